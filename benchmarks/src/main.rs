@@ -183,7 +183,7 @@ fn measure(options: &Options) -> Result<bool> {
 
 /// Returns the path of a program that `make bench` built. `path` is relative to the build directory.
 fn program_path(path: &str) -> Result<PathBuf> {
-    let program = build_directory()?.join(path);
+    let program = executable_directory()?.join(path);
     ensure!(
         program.exists(),
         "{} is missing: run `make bench`",
@@ -193,7 +193,7 @@ fn program_path(path: &str) -> Result<PathBuf> {
 }
 
 /// Returns the directory that contains this executable, such as `target/release`.
-fn build_directory() -> Result<PathBuf> {
+fn executable_directory() -> Result<PathBuf> {
     let current_exe = std::env::current_exe().context("finding this program")?;
     let directory = current_exe
         .parent()

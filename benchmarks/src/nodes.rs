@@ -7,7 +7,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::{build_directory, run_command};
+use crate::{executable_directory, run_command};
 
 /// Returns the path of a file in `nodes/`.
 pub fn source_path(file: &str) -> PathBuf {
@@ -18,7 +18,10 @@ pub fn source_path(file: &str) -> PathBuf {
 
 /// Builds a Go file in `nodes/`, and returns the path of the program.
 pub fn build_go(file: &str) -> Result<PathBuf> {
-    let node = build_directory()?.join("go").join(file).with_extension("");
+    let node = executable_directory()?
+        .join("go")
+        .join(file)
+        .with_extension("");
     run_command(
         Command::new("go")
             .args(["build", "-o"])
@@ -49,7 +52,7 @@ pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> 
     if run_command(git().args(["cat-file", "-e", &format!("{commit}^{{commit}}")])).is_err() {
         return Ok(None);
     }
-    let directory = build_directory()?.with_file_name(commit);
+    let directory = executable_directory()?.with_file_name(commit);
     fs::create_dir_all(&directory).with_context(|| format!("creating {}", directory.display()))?;
     // Extract the sources from a Git archive. The files get the commit's timestamp every time, so Cargo does not
     // rebuild them on later runs.

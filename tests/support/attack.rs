@@ -85,7 +85,7 @@ pub fn assert_survives_unless_vacuous(
 /// Asserts that the adversary exposes a bug within a few seeds. `shows_bug` runs a configuration.
 ///
 /// The adversary is the only fault. It kills nodes unless the swarm leaves kills out.
-pub fn assert_finds(swarm: Swarm, shows_bug: impl Fn(&Configuration) -> bool) {
+pub fn assert_adversary_finds_bug(swarm: Swarm, shows_bug: impl Fn(&Configuration) -> bool) {
     let swarm = swarm
         .without(&[
             FaultKind::Duplication,

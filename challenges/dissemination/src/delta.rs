@@ -115,10 +115,10 @@ impl SendState {
 #[derive(Debug, Default)]
 pub(crate) struct ReceiveState {
     /// The latest version of the peer's logs that this node holds in full.
-    pub(crate) base: u64,
+    pub(crate) complete_version: u64,
     /// Whether the peer has sent a message that starts at version 0, and so describes all of the peer's logs.
     pub(crate) has_reported_logs: bool,
-    /// The received messages that cannot advance `base` yet.
+    /// The received messages that cannot advance `complete_version` yet.
     gaps: Vec<Gap>,
     /// Whether the peer's latest message refers to an earlier incarnation of this node. Each restart begins a new
     /// incarnation.
@@ -167,7 +167,7 @@ impl ReceiveState {
             self.gaps.remove(0);
         }
         loop {
-            let base = self.base;
+            let base = self.complete_version;
             let is_closed = |gap: &Gap| {
                 let Interval { after, upto } = gap.versions;
                 // A gap is closed if its interval is not empty and the base has reached the interval's end. It is also
@@ -178,7 +178,7 @@ impl ReceiveState {
                 return;
             };
             let gap = self.gaps.swap_remove(index);
-            self.base = base.max(gap.versions.upto);
+            self.complete_version = base.max(gap.versions.upto);
         }
     }
 
@@ -226,20 +226,20 @@ mod tests {
         let mut incoming = ReceiveState::default();
         incoming.record_message(versions(10, 20), vec![], &logs_with_items(0));
         assert!(incoming.has_gaps());
-        assert_eq!(incoming.base, 0, "versions 1 to 10 are missing");
+        assert_eq!(incoming.complete_version, 0, "versions 1 to 10 are missing");
         incoming.record_message(versions(0, 12), vec![], &logs_with_items(0));
         assert!(!incoming.has_gaps());
-        assert_eq!(incoming.base, 20);
+        assert_eq!(incoming.complete_version, 20);
     }
 
     #[test]
     fn base_advances_once_listed_items_arrive() {
         let mut incoming = ReceiveState::default();
         incoming.record_message(versions(0, 5), vec![(ORIGIN, 2)], &logs_with_items(1));
-        assert_eq!(incoming.base, 0);
+        assert_eq!(incoming.complete_version, 0);
         assert_eq!(incoming.origins_with_gaps().count(), 1);
         incoming.close_gaps(&logs_with_items(2));
-        assert_eq!((incoming.base, incoming.has_gaps()), (5, false));
+        assert_eq!((incoming.complete_version, incoming.has_gaps()), (5, false));
     }
 
     #[test]

@@ -34,7 +34,7 @@ impl<T: Item> StarNode<T> {
         let mut remaining_capacity = 0;
         for origin in changed_origins {
             // A `run` is a range of consecutive items from one origin. `upto` means the highest item number in a range.
-            let mut sent_upto = self.logs.upto_at(origin, previous_version);
+            let mut sent_upto = self.logs.highest_item_number_at(origin, previous_version);
             while let Some(run) = self.logs.read_run(origin, sent_upto, MAX_ITEMS) {
                 sent_upto = run.upto;
                 if run.items.len() > remaining_capacity || messages.is_empty() {

@@ -61,7 +61,7 @@ impl<T: Item> StarNode<T> {
         self.uplink.waiting_since = now.checked_sub(self.assumed_wait_after_reconnect());
         self.send_missing_items(self.hub(), ExpectedReply::Confirmation, now);
         if previous_hub != self.me {
-            self.send_state(previous_hub, now);
+            self.send_header_only(previous_hub, now);
         }
         self.discard_timetable();
     }

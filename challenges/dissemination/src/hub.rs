@@ -93,7 +93,7 @@ impl<T: Item> StarNode<T> {
         self.timers.invalidate_all();
         self.has_new_neighbors = true;
         self.group_rounds.idle_at_version = None;
-        self.hub_rounds.idle_at_version = None;
+        self.inter_hub_rounds.idle_at_version = None;
     }
 
     /// Returns the peers to which this node sends rounds. `Level::Group` selects the peers in this node's group, and

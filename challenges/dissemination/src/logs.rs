@@ -25,7 +25,7 @@ const MAX_OUT_OF_ORDER_RUNS: usize = 64;
 pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
     /// For each node, the position in `logs` of its most recently added log. A node starts a new log whenever it
-    /// restarts, so it can have several logs. `Log::other_incarnation` links the logs of one node into a list.
+    /// restarts, so it can have several logs. `Log::previous_incarnation` links the logs of one node into a list.
     last_log_by_node: Vec<Option<Position>>,
     /// The position of the most recently changed log. This log is the tail of a linked list (`Log::prev` and
     /// `Log::next`) that holds all logs in the order of their last change.
@@ -67,7 +67,7 @@ impl<T: Item> Logs<T> {
     fn find_position(&self, origin: Origin) -> Option<Position> {
         let mut position = self.last_log_by_node.get(origin.node).copied()??;
         while self.logs[position].origin != origin {
-            position = self.logs[position].other_incarnation?;
+            position = self.logs[position].previous_incarnation?;
         }
         Some(position)
     }
@@ -89,7 +89,7 @@ impl<T: Item> Logs<T> {
 
     /// Returns the highest item number that an origin's log had at `version`. The result may be too low if superseded
     /// items have been dropped since then.
-    pub(crate) fn upto_at(&self, origin: Origin, version: u64) -> u64 {
+    pub(crate) fn highest_item_number_at(&self, origin: Origin, version: u64) -> u64 {
         let Some(log) = self.get(origin).filter(|_| version > 0) else {
             return 0;
         };
@@ -279,7 +279,7 @@ impl<T: Item> Logs<T> {
             items: VecDeque::new(),
             prev: None,
             next: None,
-            other_incarnation: self.last_log_by_node[origin.node],
+            previous_incarnation: self.last_log_by_node[origin.node],
         });
         self.last_log_by_node[origin.node] = Some(position);
         position

@@ -61,7 +61,7 @@ impl<T: Item> StarNode<T> {
     /// Returns the earliest time at which the next round may be sent, whether it is a scheduled round or an extra one.
     pub(crate) fn earliest_round_at(&self, level: Level) -> Instant {
         let scheduled_at = self.scheduled_round_at(level);
-        let extra_round_at = self.rounds(level).overdue_at;
+        let extra_round_at = self.rounds(level).extra_round_at;
         extra_round_at
             .filter(|&time| time + OVERDUE_TOLERANCE < scheduled_at)
             .unwrap_or(scheduled_at)
@@ -82,12 +82,14 @@ impl<T: Item> StarNode<T> {
     /// Returns the time of the next round on the *common schedule*, which the root sets for all hubs. Returns `None` if
     /// the common schedule does not apply to this round, or is not known yet.
     fn common_round_at(&self, level: Level, last_round_at: Instant) -> Option<Instant> {
-        let lead_time = self.exchange_lead().filter(|_| !self.is_starting(level))?;
+        let lead_time = self
+            .exchange_lead_time()
+            .filter(|_| !self.is_starting(level))?;
         // The schedule is periodic, so the time of a single round (`anchor`) determines it. This node is the root if it
         // is its own hub. The other hubs learn the root's schedule from `uplink.timetable`.
         let anchor = match (level, self.hub == self.me) {
             (Level::Hubs, true) => return None,
-            (Level::Group, true) => self.hub_rounds.last_round_at? + lead_time,
+            (Level::Group, true) => self.inter_hub_rounds.last_round_at? + lead_time,
             (Level::Hubs, false) => self.uplink.timetable?.next_send_time(),
             (Level::Group, false) => self.uplink.timetable?.next_send_time() + lead_time,
         };
@@ -106,14 +108,14 @@ impl<T: Item> StarNode<T> {
     /// The round normally waits for the next exchange. Sending it earlier would not help, because the other hubs
     /// forward items only after an exchange. The round does not wait if an item is overdue, or if the root's announced
     /// schedule has expired.
-    pub(crate) fn next_exchange_at(&self, now: Instant) -> Instant {
+    pub(crate) fn next_inter_hub_round_at(&self, now: Instant) -> Instant {
         let is_timetable_current = self
             .uplink
             .timetable
             .is_some_and(|timetable| now < timetable.expiry());
-        let has_overdue_items = self.hub_rounds.overdue_at.is_some();
+        let has_overdue_items = self.inter_hub_rounds.extra_round_at.is_some();
         let last_round_at = self
-            .hub_rounds
+            .inter_hub_rounds
             .last_round_at
             .filter(|_| is_timetable_current && !has_overdue_items);
         let previous_round_at =
@@ -125,7 +127,7 @@ impl<T: Item> StarNode<T> {
 
     /// Returns the *lead time*, which is how long after the start of an exchange this hub sends a round to its own
     /// group. Returns `None` if the hubs have no common schedule.
-    pub(crate) fn exchange_lead(&self) -> Option<Duration> {
+    pub(crate) fn exchange_lead_time(&self) -> Option<Duration> {
         if !self.groups.has_multiple_groups() {
             return None;
         }
@@ -151,7 +153,7 @@ impl<T: Item> StarNode<T> {
     /// Handles newly arrived items that their sender delayed by `waited`. Schedules an extra round for them if
     /// necessary. With high jitter or several hubs, extra rounds would cost too many messages, so this method does
     /// nothing.
-    pub(crate) fn record_sender_wait(&mut self, waited: Duration, now: Instant) {
+    pub(crate) fn handle_delayed_items(&mut self, waited: Duration, now: Instant) {
         let allows_extra_rounds =
             self.rtt.jitter() < EXTRA_ROUND_JITTER_LIMIT && !self.groups.has_multiple_groups();
         if !waited.is_zero() && allows_extra_rounds {
@@ -167,10 +169,10 @@ impl<T: Item> StarNode<T> {
         }
         let remaining_wait = self.windows.round.saturating_sub(waited);
         let deadline = now + remaining_wait.max(MIN_EXTRA_ROUND_DELAY);
-        for rounds in [&mut self.group_rounds, &mut self.hub_rounds] {
-            rounds.overdue_at = Some(
+        for rounds in [&mut self.group_rounds, &mut self.inter_hub_rounds] {
+            rounds.extra_round_at = Some(
                 rounds
-                    .overdue_at
+                    .extra_round_at
                     .map_or(deadline, |other| other.min(deadline)),
             );
         }
@@ -193,7 +195,7 @@ impl<T: Item> StarNode<T> {
     pub(crate) fn record_round(&mut self, level: Level, now: Instant) {
         let is_scheduled = now >= self.scheduled_round_at(level);
         let rounds = self.rounds_mut(level);
-        rounds.overdue_at = None;
+        rounds.extra_round_at = None;
         if is_scheduled {
             rounds.last_round_at = Some(now);
             rounds.round_count += 1;

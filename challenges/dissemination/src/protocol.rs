@@ -71,7 +71,7 @@ impl<T: Item> StarNode<T> {
             self.schedule_gap_repair(from, has_more, now);
         }
         if !new_items.is_empty() {
-            self.record_sender_wait(time_waited_at_sender, now);
+            self.handle_delayed_items(time_waited_at_sender, now);
             if was_suspected && !self.links[from].is_suspected() {
                 self.record_reconnect(now);
             }
@@ -233,7 +233,7 @@ impl<T: Item> StarNode<T> {
                 return;
             }
             for peer in due_peers {
-                self.retry_or_suspect(peer, now);
+                self.probe_or_suspect_if_due(peer, now);
                 self.probe_suspect_if_due(peer, now);
                 self.answer_or_request_if_due(peer, now);
                 self.send_confirmation_if_due(peer, now);
@@ -244,7 +244,7 @@ impl<T: Item> StarNode<T> {
     }
 
     fn run_node_timers(&mut self, now: Instant) {
-        self.send_hello(now);
+        self.send_hello_if_due(now);
         self.send_direct(now);
         // Determine which rounds are due before sending any of them. Sending the round between hubs would otherwise
         // change the time at which the group's round is due.

@@ -90,7 +90,7 @@ impl<T: Item> StarNode<T> {
             return;
         }
         if !self.is_neighbor(peer) {
-            return self.send_state(peer, now);
+            return self.send_header_only(peer, now);
         }
         // In a large cluster, a confirmation to the hub doubles as a probe. Such a confirmation is usually due because
         // the hub's rounds have stopped, so the hub may be dead. Without the probe, this node would not notice until it
@@ -153,7 +153,7 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Probes a peer whose confirmation is overdue, or suspects the peer if it has not answered the earlier probes.
-    pub(crate) fn retry_or_suspect(&mut self, peer: usize, now: Instant) {
+    pub(crate) fn probe_or_suspect_if_due(&mut self, peer: usize, now: Instant) {
         if !is_due(self.peer_confirmation_deadline(peer), now) {
             return;
         }
@@ -176,7 +176,7 @@ impl<T: Item> StarNode<T> {
     /// Sends a *hello* if it is due. A hello is the first probe that a node sends after startup. From the answer, a
     /// restarted node learns which items other nodes hold. The hello goes to this node's hub, or to another node if
     /// this node is the hub.
-    pub(crate) fn send_hello(&mut self, now: Instant) {
+    pub(crate) fn send_hello_if_due(&mut self, now: Instant) {
         if !is_due(self.hello_at, now) {
             return;
         }

@@ -32,7 +32,7 @@ impl<T: Item> StarNode<T> {
         }
         self.uplink.send_at = Some(match (self.windows.direct, &self.uplink.timetable) {
             (Some(window), _) => now + window,
-            _ if self.is_non_root_hub() => self.next_exchange_at(now),
+            _ if self.is_non_root_hub() => self.next_inter_hub_round_at(now),
             (None, Some(timetable)) => timetable.send_at(now),
             (None, None) => now,
         });

@@ -69,7 +69,7 @@ impl<T: Item> StarNode<T> {
 
     /// Sends a peer a message that has only header fields, such as timestamps and an acknowledgement. The message does
     /// not describe this node's logs.
-    pub(crate) fn send_state(&mut self, peer: usize, now: Instant) {
+    pub(crate) fn send_header_only(&mut self, peer: usize, now: Instant) {
         let empty_delta = LogDelta {
             versions: None,
             news: Vec::new(),
@@ -160,7 +160,7 @@ impl<T: Item> StarNode<T> {
         };
         let next_round_at = self.round_time_to_announce(level);
         // The *lead time* says how long before each round a group's items must reach the group's hub.
-        let lead_time = self.exchange_lead().filter(|_| level == Level::Group);
+        let lead_time = self.exchange_lead_time().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
         if expected_reply == ExpectedReply::Answer {
             // This node may have received only part of the items that the peer has announced. List the items that did
@@ -185,7 +185,7 @@ impl<T: Item> StarNode<T> {
         let header = Header {
             versions,
             have,
-            seen: link.incoming.base,
+            seen: link.incoming.complete_version,
             wants: expected_reply,
             hub,
             waited: waiting_since.map_or(0, ms_since),

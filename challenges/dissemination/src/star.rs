@@ -59,7 +59,7 @@ pub(crate) struct StarNode<T: Item> {
     /// The state of the rounds to this node's own group.
     pub(crate) group_rounds: RoundState,
     /// The state of the rounds to the hubs of other groups.
-    pub(crate) hub_rounds: RoundState,
+    pub(crate) inter_hub_rounds: RoundState,
     pub(crate) exchange: ExchangeState,
     /// In direct mode, the time at which this node next sends its items to all nodes.
     pub(crate) direct_send_at: Option<Instant>,
@@ -94,7 +94,7 @@ pub(crate) struct RoundState {
     /// The number of scheduled rounds sent so far.
     pub(crate) round_count: u32,
     /// When to send an extra round for items that missed the last round, or `None` if there are no such items.
-    pub(crate) overdue_at: Option<Instant>,
+    pub(crate) extra_round_at: Option<Instant>,
     /// A log version at which no peer needed a round. The peers need not be checked again until the version changes. If
     /// some other event makes a round necessary, this field is reset to `None`.
     pub(crate) idle_at_version: Option<u64>,
@@ -144,7 +144,7 @@ impl<T: Item> StarNode<T> {
             rtt: Rtt::default(),
             uplink: Uplink::default(),
             group_rounds: RoundState::default(),
-            hub_rounds: RoundState::default(),
+            inter_hub_rounds: RoundState::default(),
             exchange: ExchangeState::default(),
             direct_send_at: None,
             direct_sent_upto: 0,
@@ -172,7 +172,9 @@ impl<T: Item> StarNode<T> {
     /// Returns the sequence number up to which `peer` will have the items of `origin`, once all messages in flight have
     /// arrived. These messages include any that other nodes have sent directly to `peer`.
     pub(crate) fn expected_upto(&self, peer: usize, send_state: &SendState, origin: Origin) -> u64 {
-        let sent_upto = self.logs.upto_at(origin, send_state.sent_version);
+        let sent_upto = self
+            .logs
+            .highest_item_number_at(origin, send_state.sent_version);
         let reported_or_in_flight_upto = send_state
             .reported_items
             .get(origin)
@@ -204,7 +206,7 @@ impl<T: Item> StarNode<T> {
     pub(crate) fn rounds(&self, level: Level) -> &RoundState {
         match level {
             Level::Group => &self.group_rounds,
-            Level::Hubs => &self.hub_rounds,
+            Level::Hubs => &self.inter_hub_rounds,
         }
     }
 
@@ -212,7 +214,7 @@ impl<T: Item> StarNode<T> {
     pub(crate) fn rounds_mut(&mut self, level: Level) -> &mut RoundState {
         match level {
             Level::Group => &mut self.group_rounds,
-            Level::Hubs => &mut self.hub_rounds,
+            Level::Hubs => &mut self.inter_hub_rounds,
         }
     }
 

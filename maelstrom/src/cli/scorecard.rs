@@ -103,7 +103,7 @@ fn build_tasks(
     let tasks = challenges.iter().filter_map(|(suite, program)| {
         let (program, args) = program
             .as_ref()?
-            .command_line_from(node_directory.as_deref());
+            .command_line_for_directory(node_directory.as_deref());
         Some(Task::new(
             suite.adapt_to_program(&args),
             &program,

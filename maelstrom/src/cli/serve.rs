@@ -8,7 +8,7 @@ use clap::Args;
 use super::console::{missing_store_message, print};
 use super::usage_error;
 use crate::http::{Hosts, Request, Response, Server, Site};
-use crate::report::Browser;
+use crate::report::StoreBrowser;
 use eddy_bench::host::Interrupts;
 
 #[derive(Args)]
@@ -35,7 +35,7 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     // Ctrl-C would not stop Eddy. `Interrupts::watch` installs a handler, which stays installed after the returned
     // guard is dropped.
     drop(Interrupts::watch()?);
-    let browser = Browser::open(store)?;
+    let browser = StoreBrowser::open(store)?;
     let server = Server::listen(host, *port)?;
     print(&format!(
         "Showing the runs in {} at http://{}/ until Ctrl-C",
@@ -53,7 +53,7 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
 /// A site that serves the stored runs. It rejects a request if the `Host` header does not name this server.
 struct HostCheckedSite {
     allowed_hosts: Hosts,
-    browser: Browser,
+    browser: StoreBrowser,
 }
 
 impl Site for HostCheckedSite {

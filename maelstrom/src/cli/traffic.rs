@@ -10,7 +10,7 @@ use super::console::print;
 use super::usage_error;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
-use crate::results::{Load, StoredRun};
+use crate::results::{MachineLoad, StoredRun};
 use crate::spec::matching_challenges;
 use crate::views::traffic::Report;
 
@@ -57,7 +57,7 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
         traffic: &traffic,
         challenges: matching_challenges(&record),
         problem: fatal_problem(&directory),
-        overload: Load::read_from_run(&options.run).filter(|load| load.is_overloaded()),
+        overload: MachineLoad::read_from_run(&options.run).filter(|load| load.is_overloaded()),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
     };
     print(&if options.json {

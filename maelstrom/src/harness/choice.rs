@@ -188,7 +188,7 @@ fn default_maelstrom(
     match maelstrom.check_tools(workloads(tasks)) {
         Ok(()) => Ok(Ok(maelstrom)),
         Err(missing_tools) if maelstrom.origin == Origin::EnvVar => Err(missing_tools.to_error()),
-        Err(missing_tools) => prefer_eddy(&missing_tools.cause()),
+        Err(missing_tools) => prefer_eddy(&missing_tools.description()),
     }
 }
 

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::maelstrom::{self, Maelstrom};
 use super::{Purpose, RunPreferences, SeedList, Task, purpose};
 use crate::Workbench;
-use crate::results::{Bench, Load, Metric, RunResult, RunTermination, SuiteResult};
+use crate::results::{Bench, MachineLoad, Metric, RunResult, RunTermination, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::ShardResult;
@@ -194,7 +194,7 @@ impl Job {
         };
         if self.bench != Bench::Simulated {
             // Record how busy the machine is, because its load affects real-time runs.
-            result.load = Load::current();
+            result.load = MachineLoad::current();
             if let (Some(load), Some(directory)) = (result.load, &result.directory) {
                 load.store(directory);
             }

@@ -16,7 +16,7 @@ use eddy_bench::store::{MAELSTROM_STORE, MaelstromFailure, RunDirectory, create_
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::history::History;
-use crate::report::{find_runs, write_for_maelstrom};
+use crate::report::{find_runs, write_maelstrom_report};
 use crate::results::{RunResult, StoredRun, is_valid_in_eddy};
 use crate::run::housekeeping;
 use crate::spec::{TestConfig, TestSpec};
@@ -170,8 +170,9 @@ fn write_report_and_add_explanation(
     spec: &TestSpec,
     history: &History,
 ) -> RunResult {
-    let (results, problems) = write_for_maelstrom(run, &*spec.workload, history, &result.warnings)
-        .unwrap_or_else(|error| (None, vec![format!("the report is missing: {error:#}")]));
+    let (results, problems) =
+        write_maelstrom_report(run, &*spec.workload, history, &result.warnings)
+            .unwrap_or_else(|error| (None, vec![format!("the report is missing: {error:#}")]));
     print_warnings(run, problems);
     match results {
         Some(results) if Some(results.verdict()) == result.verdict() => RunResult {

@@ -157,7 +157,7 @@ impl Strategies {
             purpose::replay_and_store(&control, seed, &mut control_run);
         }
         let reason = control_run.explanation.unwrap_or_default();
-        let reason = crate::results::first_statement(&reason).unwrap_or_default();
+        let reason = crate::results::first_problem(&reason).unwrap_or_default();
         control_run.explanation = Some(format!("This cluster fails even without faults: {reason}"));
         Ok(control_run)
     }
@@ -177,7 +177,7 @@ impl Strategies {
         let (run, has_machine_stalled) =
             overload::with_stall_detection(|| plan.run_in_real_time(self.is_canceled.clone()));
         let run = run?;
-        let mut result = with_swarm_flag(run::result_from_simulation(spec, seed, &run));
+        let mut result = with_swarm_flag(run::result_from_in_memory_run(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
         if has_machine_stalled && result.outcome() != Outcome::Passed {
             result.termination = RunTermination::Overloaded;

@@ -17,7 +17,7 @@ const HTTP_PORT: u16 = 80;
 /// The values of `Host` that a server accepts.
 pub(crate) enum Hosts {
     /// Accepts only `127.0.0.1` and `localhost`, and only with the given port.
-    Exactly(u16),
+    LoopbackOnPort(u16),
     /// Accepts `localhost`, any IP address, and the given host name. Accepts any port, because a user who connects
     /// through a tunnel may use a different port.
     Local(String),
@@ -48,7 +48,7 @@ impl Hosts {
         };
         let host_is = |name: &str| authority.host().eq_ignore_ascii_case(name);
         match self {
-            Hosts::Exactly(port) => {
+            Hosts::LoopbackOnPort(port) => {
                 (host_is("127.0.0.1") || host_is("localhost"))
                     && authority.port_u16().unwrap_or(HTTP_PORT) == *port
             }

@@ -43,7 +43,7 @@ impl Guard {
         };
         let reject = |reason| Err(Response::text_error(403, reason));
         // Accept only `127.0.0.1` and `localhost`, with this server's port.
-        let hosts = Hosts::Exactly(self.port);
+        let hosts = Hosts::LoopbackOnPort(self.port);
         hosts.admit(request)?;
         let is_same_origin = |origin: &str| {
             let host = origin.strip_prefix("http://");

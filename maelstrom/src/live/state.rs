@@ -145,7 +145,7 @@ impl State {
         self.notes.extend(updates.notes);
         let excess_count = self.notes.len().saturating_sub(MAX_NOTES);
         self.notes.drain(..excess_count);
-        self.clock_report = updates.clock.unwrap_or(self.clock_report);
+        self.clock_report = updates.progress_report.unwrap_or(self.clock_report);
         changes
     }
 

@@ -26,7 +26,7 @@ pub(super) struct Updates {
     pub notes: Vec<String>,
     /// The run's latest progress report. The pair holds the run's elapsed time, and the real time at which the report
     /// was made. `None` if there has been no report since the queue was last drained.
-    pub clock: Option<(Duration, Instant)>,
+    pub progress_report: Option<(Duration, Instant)>,
 }
 
 /// A handle to the queue. Clones share the same queue.
@@ -86,7 +86,7 @@ impl Observer for Reporter {
     }
 
     fn progress(&mut self, elapsed: Duration, _: Duration) {
-        self.updates().clock = Some((elapsed, now()));
+        self.updates().progress_report = Some((elapsed, now()));
     }
 }
 

@@ -145,7 +145,7 @@ impl Programs {
     /// Returns the unconfirmed files that might solve a challenge, most likely first. If a node already matches the
     /// challenge, the criteria are stricter. A file must then match at least as well as that node, mention the
     /// challenge's request types in its contents, and belong to the user's repository.
-    pub(super) fn possible_nodes(&self, suite: &Suite) -> Vec<&Candidate> {
+    pub(super) fn unconfirmed_matches(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::for_suite(suite);
         let match_quality = |candidate: &Candidate| self.match_quality(candidate, challenge);
         let best_quality = self

@@ -142,7 +142,7 @@ impl Programs {
     fn files_to_confirm(&self, suites: &[Suite]) -> Vec<&Candidate> {
         let mut files_to_confirm: Vec<&Candidate> = suites
             .iter()
-            .flat_map(|suite| self.possible_nodes(suite))
+            .flat_map(|suite| self.unconfirmed_matches(suite))
             .collect();
         if files_to_confirm.is_empty()
             && suites

@@ -105,7 +105,7 @@ impl Program {
     ///
     /// If the program needs a different working directory, the result is a shell command that runs `cd` first. Such a
     /// command works with both Eddy and Maelstrom, and also in the replay commands that Eddy prints.
-    pub(crate) fn command_line_from(
+    pub(crate) fn command_line_for_directory(
         &self,
         node_directory: Option<&Path>,
     ) -> (PathBuf, Vec<String>) {

@@ -89,7 +89,7 @@ impl Programs {
             // may belong to another project. Mention it only if it could be the program for an unconfigured suite.
             Kind::Unconfirmed if candidate.is_external => {
                 self.unconfigured_suites(suites)
-                    .find(|suite| is_among(self.possible_nodes(suite)))?;
+                    .find(|suite| is_among(self.unconfirmed_matches(suite)))?;
                 "its source is not here"
             }
             Kind::Unconfirmed => "not clearly a node, so it was not started",
@@ -117,7 +117,8 @@ impl Programs {
     /// Suggests a `scorecard.toml` entry for a challenge. The entry names the most likely program, and ends with a
     /// comment that lists the alternatives. Returns `None` if the choice is unambiguous.
     fn suggested_entry(&self, suite: &Suite) -> Option<String> {
-        let (best_matches, possible_nodes) = (self.best_matches(suite), self.possible_nodes(suite));
+        let (best_matches, possible_nodes) =
+            (self.best_matches(suite), self.unconfirmed_matches(suite));
         if best_matches.len() <= 1 && possible_nodes.is_empty() {
             return None;
         }

@@ -391,7 +391,7 @@ fn configured_commands_take_priority_and_run_in_config_directory() {
     assert_eq!(programs[3].path, directory.path().join("gossip"));
     let config_directory = directory.path().canonicalize().unwrap();
     for start_directory in [&config_directory, Path::new("/")] {
-        let (program, args) = programs[4].command_line_from(Some(start_directory));
+        let (program, args) = programs[4].command_line_for_directory(Some(start_directory));
         let output = std::process::Command::new(program)
             .args(args)
             .current_dir(start_directory)

@@ -27,23 +27,23 @@ use crate::spec::official_tests;
 const IMAGE_STYLE: &str = "img { max-width: 100%; background: white }";
 
 /// A website for browsing a store.
-pub struct Browser {
+pub struct StoreBrowser {
     root: PathBuf,
     run_cache: RunCache,
 }
 
-impl Browser {
+impl StoreBrowser {
     /// Opens the store whose directory is `root`.
     ///
     /// # Errors
     ///
     /// Returns an error if the directory does not exist.
-    pub fn open(root: &Path) -> Result<Browser> {
+    pub fn open(root: &Path) -> Result<StoreBrowser> {
         let root = root
             .canonicalize()
             .with_context(|| format!("there is no store at {}", root.display()))?;
         let run_cache = RunCache::default();
-        Ok(Browser { root, run_cache })
+        Ok(StoreBrowser { root, run_cache })
     }
 
     /// Resolves a path relative to the store. Returns `None` if the path does not exist or is outside the store.
@@ -68,7 +68,7 @@ impl Browser {
         Ok(page_response(
             relative_path.trim_end_matches('/'),
             IMAGE_STYLE,
-            &page::home_link(),
+            &page::nav_with_home_link(),
             &html! {
                 @if let Some(run) = &run {
                     p { (page::badge(run.stored.status())) " " (run.description()) }
@@ -111,7 +111,7 @@ impl Browser {
     }
 }
 
-impl Site for Browser {
+impl Site for StoreBrowser {
     fn answer(&self, target: &str, request: &Request<()>, _: &[u8]) -> Response {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             return Response::method_not_allowed("GET, HEAD");
@@ -126,7 +126,12 @@ impl Site for Browser {
             // The next two pages are for grading. They show each student's best result for each official Fly.io test.
             "students" => {
                 let content = students::render(&runs(), official_tests());
-                return page_response("Students", students::STYLE, &page::home_link(), &content);
+                return page_response(
+                    "Students",
+                    students::STYLE,
+                    &page::nav_with_home_link(),
+                    &content,
+                );
             }
             "students.csv" => {
                 let csv = students::to_csv(&runs(), official_tests());

@@ -251,7 +251,7 @@ impl Comparison {
         page::render(
             &format!("{title} · Eddy"),
             STYLE,
-            &page::home_link(),
+            &page::nav_with_home_link(),
             &content,
         )
     }

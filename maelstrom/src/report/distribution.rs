@@ -58,7 +58,7 @@ fn choose_scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
     if max_value / min_positive > MAX_RATIO_FOR_LINEAR_AXIS {
         Scale::log(samples)
     } else {
-        Scale::linear_above(max_value)
+        Scale::linear_from_zero(max_value)
     }
 }
 

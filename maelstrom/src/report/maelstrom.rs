@@ -25,7 +25,7 @@ const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 ///
 /// Returns an error if Maelstrom's files cannot be renamed, or if the run's record (its stored options) cannot be read.
 /// In either case, no page is written.
-pub fn write_for_maelstrom(
+pub fn write_maelstrom_report(
     run: &RunDirectory,
     workload: &dyn Workload,
     history: &History,

@@ -44,7 +44,7 @@ use std::thread;
 
 use anyhow::{Context, Result};
 
-pub use browse::Browser;
+pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
 pub use compare::Comparison;
 use eddy_bench::explanation::{Explanation, paths};
@@ -55,7 +55,7 @@ pub use eddy_bench::store::{
 use eddy_bench::trace::{FaultInterval, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
 use eddy_bench::traffic::{NET_JOURNAL, read_net_journal};
-pub use maelstrom::write_for_maelstrom;
+pub use maelstrom::write_maelstrom_report;
 pub(crate) use messages::render_player_page;
 pub use runs::find_runs;
 
@@ -82,7 +82,7 @@ struct PageInputs<'a> {
 ///
 /// Returns an error if the directory cannot be created or a file cannot be written.
 pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::path::PathBuf> {
-    run.store(root, &run.record(None), Some(write))
+    run.store(root, &run.metadata(None), Some(write))
 }
 
 /// Writes all reports of a run into a directory, and records in `results` whether each report was written. Returns a

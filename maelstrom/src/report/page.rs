@@ -50,7 +50,7 @@ pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
 }
 
 /// Renders a navigation bar whose only link leads to the list of runs.
-pub(super) fn home_link() -> Markup {
+pub(super) fn nav_with_home_link() -> Markup {
     html! { nav { a href="/" { "all runs" } } }
 }
 

@@ -25,7 +25,7 @@ pub(super) fn draw_rate(timings: &Timings<'_>, faults: &[FaultInterval]) -> Stri
     let points = all_series.iter().flat_map(|series| &series.points);
     let max_value = points.map(|(_, rate)| *rate).fold(0.0, f64::max);
     let title = format!("Completions, over {window_secs} s");
-    let scale = Scale::linear_above(max_value);
+    let scale = Scale::linear_from_zero(max_value);
     let label = "operations per second";
     let mut plot = Plot::over_time(&title, label, timings.end, scale, faults);
     for series in &all_series {

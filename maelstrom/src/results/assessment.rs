@@ -10,7 +10,7 @@ use eddy_bench::runner::WarningKind;
 use eddy_bench::text::counted;
 
 use super::targets::missed_targets;
-use super::{Load, Metric, Outcome, RunResult};
+use super::{MachineLoad, Metric, Outcome, RunResult};
 use crate::suite::Suite;
 
 /// The assessment is inconclusive if fewer than one in four runs has a verdict. This matters for a swarm (a search over
@@ -114,7 +114,7 @@ pub(super) fn is_slow_only_due_to_overload(suite: &Suite, runs: &[RunResult]) ->
     let mut non_latency_limits = suite.limits.clone();
     non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
     let is_within_limits = |run: &RunResult| {
-        let limits = if run.load.is_some_and(Load::is_overloaded) {
+        let limits = if run.load.is_some_and(MachineLoad::is_overloaded) {
             &non_latency_limits
         } else {
             &suite.limits
@@ -189,7 +189,7 @@ mod tests {
             ];
             let mut result = SuiteResult::example("3d", &[&metrics]);
             result.suite.is_final_or_simple_solution = is_ours;
-            result.runs[0].load = Some(Load {
+            result.runs[0].load = Some(MachineLoad {
                 average: load_average,
                 cores: 2,
             });

@@ -13,29 +13,29 @@ const FILE_NAME: &str = "load.json";
 
 /// A machine's load average and core count.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
-pub struct Load {
+pub struct MachineLoad {
     /// The mean number of runnable threads during the last minute.
     pub average: f64,
     /// The number of cores that this process may use.
     pub cores: usize,
 }
 
-impl Load {
+impl MachineLoad {
     /// Returns the current load, or `None` if the system does not report it.
-    pub fn current() -> Option<Load> {
+    pub fn current() -> Option<MachineLoad> {
         let text = fs::read_to_string("/proc/loadavg").ok().or_else(|| {
             // macOS prints `{ 1.53 1.41 1.38 }`.
             let sysctl_output = Command::new("sysctl").args(["-n", "vm.loadavg"]).output();
             String::from_utf8(sysctl_output.ok()?.stdout).ok()
         })?;
-        Some(Load {
+        Some(MachineLoad {
             average: text.split_whitespace().find_map(|word| word.parse().ok())?,
             cores: std::thread::available_parallelism().ok()?.get(),
         })
     }
 
     /// Reads the load that is stored in a run's directory. Returns `None` if no load is stored.
-    pub fn read_from_run(directory: &Path) -> Option<Load> {
+    pub fn read_from_run(directory: &Path) -> Option<MachineLoad> {
         serde_json::from_slice(&fs::read(directory.join(FILE_NAME)).ok()?).ok()
     }
 
@@ -53,7 +53,7 @@ impl Load {
     }
 }
 
-impl fmt::Display for Load {
+impl fmt::Display for MachineLoad {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let cores = counted(self.cores, "core");
         write!(f, "load {:.1} on {cores}", self.average)

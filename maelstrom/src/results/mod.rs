@@ -20,9 +20,9 @@ mod targets;
 pub use assessment::Assessment;
 pub use bench::Bench;
 pub use eddy_bench::metrics::{Metric, Metrics};
-pub use load::Load;
+pub use load::MachineLoad;
 pub use reference::{Reference, ReferenceRun};
-pub use run::{Outcome, RunResult, RunTermination, first_statement, is_valid_in_eddy};
+pub use run::{Outcome, RunResult, RunTermination, first_problem, is_valid_in_eddy};
 pub use stored::{StoredRun, exported_status};
 pub use suite::SuiteResult;
 pub use targets::{

@@ -10,11 +10,11 @@ use std::time::Duration;
 use eddy_bench::runner::{Recovery, Warning, WarningKind};
 use eddy_bench::text::cut_off;
 
-use super::{Load, Metrics};
+use super::{MachineLoad, Metrics};
 use crate::check::{VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 
-/// The maximum number of characters that `first_statement` quotes from an explanation. The test harness's own messages
+/// The maximum number of characters that `first_problem` quotes from an explanation. The test harness's own messages
 /// are always shorter, so only node output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
 
@@ -60,7 +60,7 @@ pub struct RunResult {
     /// The directory of the run, if it is stored.
     pub directory: Option<PathBuf>,
     /// The machine's load average at the end of a real-time run.
-    pub load: Option<Load>,
+    pub load: Option<MachineLoad>,
 }
 
 /// How a run ended.
@@ -182,7 +182,7 @@ impl RunResult {
     /// Classifies the run as passed, buggy, inconclusive, or a harness error. All of Eddy's commands use this
     /// classification.
     pub fn outcome(&self) -> Outcome {
-        let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_statement) {
+        let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_problem) {
             Some(statement) => format!("{headline}: {statement}"),
             None => headline.to_owned(),
         };
@@ -270,7 +270,7 @@ pub fn is_valid_in_eddy(results: &Value) -> bool {
 
 /// Returns the first problem that an explanation reports. If the problem's description continues on indented lines, the
 /// lines are joined into one.
-pub fn first_statement(explanation: &str) -> Option<String> {
+pub fn first_problem(explanation: &str) -> Option<String> {
     let mut lines = explanation
         .lines()
         .skip_while(|line| line.trim().is_empty() || line.starts_with("workload: valid"));
@@ -314,6 +314,6 @@ mod tests {
     fn first_statement_includes_continuation_lines() {
         let text = "workload: a read may show 5, but\n  4 was read\navailability: too low";
         let expected = "a read may show 5, but 4 was read";
-        assert_eq!(first_statement(text).as_deref(), Some(expected));
+        assert_eq!(first_problem(text).as_deref(), Some(expected));
     }
 }

@@ -7,7 +7,7 @@ use eddy_bench::store::{
     MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
 
-use super::{Metric, Metrics, RunResult, first_statement, is_valid_in_eddy};
+use super::{Metric, Metrics, RunResult, first_problem, is_valid_in_eddy};
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::history::History;
@@ -107,7 +107,7 @@ impl StoredRun {
         if result.verdict() == Some(Verdict::Valid) {
             result.bug_reason()
         } else {
-            first_statement(result.explanation.as_deref()?)
+            first_problem(result.explanation.as_deref()?)
         }
     }
 }

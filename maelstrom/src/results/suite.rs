@@ -15,7 +15,7 @@ use eddy_bench::runner::Warning;
 
 use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};
-use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
+use super::{Assessment, Bench, Metric, Outcome, RunResult, first_problem};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -213,7 +213,7 @@ impl SuiteResult {
     fn checker_caveat(&self) -> Option<String> {
         // `is_valid_in_eddy` marks a history that Eddy's checker accepts but Maelstrom's checker crashes on.
         let runs_without_verdict = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
-        let cause = first_statement(runs_without_verdict().next()?.explanation.as_deref()?)?;
+        let cause = first_problem(runs_without_verdict().next()?.explanation.as_deref()?)?;
         let (count, total) = (runs_without_verdict().count(), self.runs.len());
         (self.assessment() == Assessment::Solved).then(|| {
             format!("Maelstrom would give no verdict on {count} of {total} runs: {cause}.")
@@ -277,7 +277,7 @@ impl SuiteResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::results::Load;
+    use crate::results::MachineLoad;
 
     #[test]
     fn misspelled_target_gets_a_suggestion() {
@@ -323,7 +323,7 @@ mod tests {
     fn overload_is_mentioned_only_if_a_target_is_missed() {
         let caveat = |msgs_per_op, load_average| {
             let mut result = SuiteResult::example_3d(&[msgs_per_op]);
-            result.runs[0].load = Some(Load {
+            result.runs[0].load = Some(MachineLoad {
                 average: load_average,
                 cores: 2,
             });

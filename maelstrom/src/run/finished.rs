@@ -39,14 +39,14 @@ pub struct FinishedRun {
     /// Whether the user passed `--deny-warnings`, which treats warnings as failures.
     pub denies_warnings: bool,
     /// Whether the report pages have yet to be written.
-    pub(super) has_pending_pages: bool,
+    pub(super) is_report_pending: bool,
 }
 
 impl FinishedRun {
     /// Returns the path of the run's HTML report, or `None` if the report could not be written.
     pub fn page(&self) -> Option<PathBuf> {
         let page = self.directory.join("index.html");
-        (self.has_pending_pages || page.is_file()).then_some(page)
+        (self.is_report_pending || page.is_file()).then_some(page)
     }
 
     /// Returns the content of `results.json`.
@@ -212,7 +212,7 @@ impl CheckedRun {
             write_errors
         });
         finished.write_errors.extend(write_errors);
-        finished.has_pending_pages = false;
+        finished.is_report_pending = false;
         interrupts.run_uninterrupted(|| finished.write_results(&directory));
         console.clear_progress();
         finished

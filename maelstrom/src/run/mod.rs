@@ -22,8 +22,8 @@ pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::explain_simulation_only_failure;
 pub use replay::WHY_REPLAYS_DIFFER;
 pub use result::{
-    result_from_error, result_from_simulation, run_and_store, run_in_memory,
+    result_from_error, result_from_in_memory_run, run_and_store, run_in_memory,
     run_in_memory_with_replay, store_run,
 };
 pub use shown::run_and_print;
-pub use summary::{Summary, bug_line, verdict_line};
+pub use summary::{ConsoleSummary, bug_line, verdict_line};

@@ -15,7 +15,7 @@ use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{Metrics, format_against_limits};
 use crate::seed::Seed;
-use crate::spec::{Output, RunPlan, TestSpec, Verbosity, is_fatal_to_all_runs, record};
+use crate::spec::{Output, RunPlan, TestSpec, Verbosity, build_record, is_fatal_to_all_runs};
 use crate::steering::InteractiveSteering;
 use eddy_bench::host::{Interrupted, Interrupts, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
@@ -104,7 +104,7 @@ pub fn run_and_check(
         replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run_plan = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
-    let mut record = record(&run_plan, &command);
+    let mut record = build_record(&run_plan, &command);
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
@@ -190,7 +190,7 @@ pub fn run_and_check(
         directory: directory.path().to_owned(),
         is_interrupted,
         denies_warnings: spec.config.deny_warnings,
-        has_pending_pages: true,
+        is_report_pending: true,
     };
     let mut checked_run = CheckedRun {
         finished,

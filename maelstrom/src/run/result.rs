@@ -16,7 +16,7 @@ use crate::report;
 use crate::results::{Metrics, RunResult, RunTermination, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
-use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
+use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line};
 
 /// Performs a run and writes it to the store.
 ///
@@ -44,7 +44,7 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    Ok(result_from_simulation(spec, seed, &spec.simulate(seed)?))
+    Ok(result_from_in_memory_run(spec, seed, &spec.simulate(seed)?))
 }
 
 /// Simulates a run as [`run_in_memory`] does. If the run fails, this function replays it to check that it is
@@ -55,7 +55,7 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate(seed)?;
-    let mut result = result_from_simulation(spec, seed, &run);
+    let mut result = result_from_in_memory_run(spec, seed, &run);
     if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
         let difference = find_replay_difference(spec, seed, &messages)?;
         result
@@ -111,7 +111,7 @@ impl FinishedRun {
 ///
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
-    let run_record = record(plan, &plan.test.config.command()?);
+    let run_record = build_record(plan, &plan.test.config.command()?);
     // `store` returns the path of a file in the run's directory, so remove the file name afterward.
     let mut path = run.store(Path::new("store"), &run_record, Some(report::write))?;
     path.pop();
@@ -119,7 +119,7 @@ pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
 }
 
 /// Returns the result of an in-memory run.
-pub fn result_from_simulation(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
+pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
     let mut results = run.results().clone();
     let result = if let Some(failure) = run.failure() {
         RunResult {

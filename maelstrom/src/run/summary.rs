@@ -33,7 +33,7 @@ const MOVES_MAX: usize = 7;
 const WARNINGS_MAX: usize = 4;
 
 /// The summary of a checked run or history.
-pub struct Summary<'a> {
+pub struct ConsoleSummary<'a> {
     /// The parameters, the history and the warnings of the run.
     pub run: &'a RunSummary<'a>,
     pub results: &'a Results,
@@ -48,7 +48,7 @@ pub struct Summary<'a> {
 impl FinishedRun {
     /// Prints the results of the run.
     pub fn print(&self, output: Output) {
-        let summary = Summary {
+        let summary = ConsoleSummary {
             run: &self.summary(),
             results: &self.results,
             problems: &self.write_errors,
@@ -79,7 +79,7 @@ impl CheckedRun {
     }
 }
 
-impl Summary<'_> {
+impl ConsoleSummary<'_> {
     /// Prints the results in the format `output`. `json` is called only for `Output::Json`. A summary has at most 25
     /// lines, and is colored if standard output is a terminal.
     pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
@@ -327,7 +327,7 @@ mod tests {
             failure: None,
             warnings,
         };
-        let summary = Summary {
+        let summary = ConsoleSummary {
             run: &run,
             results: &results,
             problems,

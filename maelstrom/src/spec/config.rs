@@ -281,7 +281,7 @@ impl TestConfig {
 
     /// Returns the names of the faults that start and stop on a timer. The adversary is not such a fault. If the
     /// adversary is enabled, `kill` is excluded too, because the adversary then decides when to kill nodes.
-    pub fn timed_faults(&self) -> Vec<String> {
+    pub fn periodic_faults(&self) -> Vec<String> {
         let mut faults = self.faults();
         if self.adversary().is_some() {
             faults.retain(|name| name != Adversary::NAME && name != KILL_FAULT);

@@ -27,7 +27,7 @@ pub use config::TestConfig;
 pub use official::{
     Conditions, OfficialTest, applicable_options, matching_challenges, official_tests,
 };
-pub use record::record;
+pub use record::build_record;
 pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::{RunPlan, is_fatal_to_all_runs};
 pub use seeds::Seeds;
@@ -154,7 +154,7 @@ impl TestConfig {
             .faults(&settings)
             .into_iter()
             .for_each(|fault| faults.add(fault));
-        values::check_clients(&settings)?;
+        values::check_client_count(&settings)?;
         self.check_faults(&faults)?;
         self.check_adversary(&settings)?;
         workload.validate(&settings)?;

@@ -53,7 +53,7 @@ impl TestSpec {
         let interval = self.config.nemesis_interval().as_secs_f64();
         Conditions::from_options(&RunRecord {
             latency_dist: Some(self.latency.distribution().to_string()),
-            fault_interval_s: (!self.config.timed_faults().is_empty()).then_some(interval),
+            fault_interval_s: (!self.config.periodic_faults().is_empty()).then_some(interval),
             faults,
             ..RunRecord::new(self.workload.name(), &self.settings, Seed(0))
         })

@@ -8,14 +8,14 @@ use eddy_bench::store::RunRecord;
 
 /// Builds the record for a run. `command` is the command that starts a node. The record gives the current time as the
 /// run's start time.
-pub fn record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
+pub fn build_record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
     let (spec, seed) = (run.test, run.seed);
     let config = &spec.config;
     let program = command.program.display().to_string();
     let faults = run.fault_names();
     // The configured interval between faults matters only if some fault runs on a timer. It does not apply with
     // `--swarm`, because each seed then chooses its own faults.
-    let has_fault_interval = !config.timed_faults().is_empty() && !config.swarm;
+    let has_fault_interval = !config.periodic_faults().is_empty() && !config.swarm;
     RunRecord {
         eddy: crate::VERSION.to_owned(),
         description: format!("seed {seed}: {}", run.summary()),

@@ -283,7 +283,7 @@ impl RunPlan<'_> {
     /// `FaultKind` lists. Any other periodic fault that the user requested is injected in every run.
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
-        let mut periodic_fault_names = config.timed_faults();
+        let mut periodic_fault_names = config.periodic_faults();
         if self.swarm_sample.is_some() {
             periodic_fault_names
                 .retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
@@ -349,7 +349,7 @@ impl RunPlan<'_> {
         let config = &self.test.config;
         let mut fault_descriptions = self.fault_names();
         if self.swarm_sample.is_none() {
-            fault_descriptions = config.timed_faults();
+            fault_descriptions = config.periodic_faults();
             if let Some(last) = fault_descriptions.last_mut() {
                 *last += &format!(" every {:?}", config.nemesis_interval());
             }

@@ -72,7 +72,7 @@ pub fn parse_node_count(text: &str) -> Result<u64, String> {
 
 /// Checks that the number of client threads does not exceed the limit `CLIENTS`. The parser for `--concurrency` cannot
 /// check this, because the total also depends on the node count and the workload.
-pub fn check_clients(settings: &Settings) -> Result<(), String> {
+pub fn check_client_count(settings: &Settings) -> Result<(), String> {
     let (clients, nodes) = (settings.concurrency, settings.nodes.len());
     if CLIENTS.is_exceeded_by(clients) {
         return Err(format!(

@@ -125,7 +125,7 @@ impl Suite {
 
     /// Returns the suites for Fly.io's challenges, in challenge order.
     pub fn official() -> Vec<Suite> {
-        Suite::filter_for_other_program(
+        Suite::filter_for_user_program(
             Suite::named("all").expect("the built-in suites are well-formed"),
         )
     }
@@ -213,7 +213,7 @@ impl Suite {
     /// If any of the suites are official challenges, keeps only those. Otherwise, drops the suites that pass arguments
     /// to the node, because only the final solution understands those arguments. If that would drop every suite, keeps
     /// them all.
-    pub fn filter_for_other_program(mut suites: Vec<Suite>) -> Vec<Suite> {
+    pub fn filter_for_user_program(mut suites: Vec<Suite>) -> Vec<Suite> {
         if suites.iter().any(|suite| suite.challenge.is_some()) {
             suites.retain(|suite| suite.challenge.is_some());
         } else if suites.iter().any(|suite| suite.args.is_empty()) {
@@ -322,7 +322,7 @@ mod tests {
 
     #[test]
     fn filter_prefers_official_challenges() {
-        let select = |name| Suite::filter_for_other_program(Suite::named(name).unwrap());
+        let select = |name| Suite::filter_for_user_program(Suite::named(name).unwrap());
         assert_eq!(names(&select("broadcast")), names(&select("3")));
         assert_eq!(
             names(&select("broadcast-partition")),

@@ -35,7 +35,7 @@ impl Suite {
         let is_other_program = bin.is_some() || node_args.iter().any(|arg| selects_step(arg));
         let is_bundled = bin.is_none() && bin_dir.is_none();
         if is_other_program {
-            suites = Suite::filter_for_other_program(suites);
+            suites = Suite::filter_for_user_program(suites);
         }
         for suite in &mut suites {
             if is_other_program {

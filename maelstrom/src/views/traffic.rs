@@ -8,7 +8,7 @@ use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, Value
 use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
-use crate::results::{Load, Metric};
+use crate::results::{MachineLoad, Metric};
 use crate::suite::Suite;
 use crate::table::{Table, align_columns, wrap_text};
 
@@ -31,7 +31,7 @@ pub struct Report<'a> {
     /// Why the nodes did not finish the test, or `None` if they did. This reason is shown instead of advice.
     pub problem: Option<String>,
     /// The machine's load, if the machine was overloaded during a real-time (not simulated) run.
-    pub overload: Option<Load>,
+    pub overload: Option<MachineLoad>,
     pub is_invalid: bool,
 }
 

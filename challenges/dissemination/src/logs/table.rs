@@ -27,7 +27,7 @@ pub(super) struct Log<T: Item> {
     pub(super) next: Option<Position>,
     /// A node has one log per incarnation. This field points to the same node's previous log, in the order in which the
     /// logs were added to the table.
-    pub(super) other_incarnation: Option<Position>,
+    pub(super) previous_incarnation: Option<Position>,
 }
 
 /// A log's permanent position in the table. It is stored as the index plus one, so that `Option<Position>` is no larger

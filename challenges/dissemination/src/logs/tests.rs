@@ -95,7 +95,7 @@ fn version_identifies_an_earlier_state() {
     // The highest item number in the log of `ORIGIN`, at versions 0 to 4.
     let upto_by_version = [0, 1, 2, 2, 3];
     for (version, upto) in upto_by_version.into_iter().enumerate() {
-        assert_eq!(logs.upto_at(ORIGIN, version as u64), upto);
+        assert_eq!(logs.highest_item_number_at(ORIGIN, version as u64), upto);
     }
     assert_eq!(
         Vec::from_iter(logs.changed_since(0)),

@@ -43,9 +43,9 @@ struct Cluster<T: Item> {
     /// The messages in flight, as a map from (arrival time, sequence number) to (sender, receiver, message).
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
     /// The total number of messages that all nodes have sent.
-    sent_count: u64,
+    total_sent: u64,
     /// The number of messages that each node has sent or received.
-    message_counts: Vec<u64>,
+    message_counts_by_node: Vec<u64>,
     start: Instant,
     now: Instant,
     is_lost: LossPredicate,
@@ -66,8 +66,8 @@ impl<T: Item> Cluster<T> {
             received_at: vec![Vec::new(); node_count],
             published_at: Vec::new(),
             in_flight: BTreeMap::new(),
-            sent_count: 0,
-            message_counts: vec![0; node_count],
+            total_sent: 0,
+            message_counts_by_node: vec![0; node_count],
             start: now,
             now,
             is_lost: Box::new(|_, _, _, _| false),
@@ -86,14 +86,14 @@ impl<T: Item> Cluster<T> {
     fn send_pending_messages(&mut self) {
         for node in 0..self.nodes.len() {
             for (peer, gossip) in self.nodes[node].poll_outgoing(self.now) {
-                self.sent_count += 1;
-                self.message_counts[node] += 1;
+                self.total_sent += 1;
+                self.message_counts_by_node[node] += 1;
                 let elapsed = self.now - self.start;
                 if (self.is_lost)(elapsed, node, peer, &mut self.rng) {
                     continue;
                 }
                 let jitter = self.jitter.mul_f64(self.rng.random());
-                let key = (self.now + HOP + self.extra_delay + jitter, self.sent_count);
+                let key = (self.now + HOP + self.extra_delay + jitter, self.total_sent);
                 self.in_flight.insert(key, (node, peer, gossip));
             }
         }
@@ -103,7 +103,7 @@ impl<T: Item> Cluster<T> {
     /// sent.
     fn run_until(&mut self, end: Duration) -> bool {
         let end = self.start + end;
-        let sent_before = self.sent_count;
+        let sent_before = self.total_sent;
         loop {
             self.send_pending_messages();
             let arrival = self
@@ -115,7 +115,7 @@ impl<T: Item> Cluster<T> {
             let next = arrival.into_iter().chain(timer).min();
             let Some(next) = next.filter(|next| *next <= end) else {
                 self.now = end;
-                return self.sent_count > sent_before;
+                return self.total_sent > sent_before;
             };
             assert!(
                 next > self.now || Some(next) == arrival,
@@ -126,7 +126,7 @@ impl<T: Item> Cluster<T> {
                 && entry.key().0 <= self.now
             {
                 let (from, to, gossip) = entry.remove();
-                self.message_counts[to] += 1;
+                self.message_counts_by_node[to] += 1;
                 let received = self.nodes[to].receive(from, gossip, self.now);
                 self.received_at[to].extend(received.iter().map(|_| self.now));
                 self.received[to].extend(received);
@@ -198,13 +198,13 @@ fn items_arrive_once_and_in_order_despite_loss_and_reordering() {
 fn single_item_takes_two_hops_and_one_confirmation_per_link() {
     let mut cluster = Cluster::new(5, WINDOWS, 0);
     cluster.run_until(secs(5));
-    let startup_message_count = cluster.sent_count;
+    let startup_message_count = cluster.total_sent;
     cluster.publish(3, 1_i64);
     cluster.run_until(secs(5) + 2 * HOP);
     assert!(cluster.has_converged());
     cluster.run_until(secs(10));
     assert_eq!(
-        cluster.sent_count - startup_message_count,
+        cluster.total_sent - startup_message_count,
         1 + 4 + 4,
         "one message to the hub, four from the hub, and four confirmations"
     );

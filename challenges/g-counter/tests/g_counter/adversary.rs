@@ -5,7 +5,7 @@ use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_counter::Variant;
 use glomers::Context;
 
-use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
 /// Returns a swarm (a generator of random test configurations). Its runs last only 6 s, and the last second is free of
 /// faults. Short runs are enough, because the protocol has no elections to wait for.
@@ -51,7 +51,7 @@ fn change_first_strategy_survives_adversary() {
 #[test]
 fn adversary_finds_lost_update_in_own_key_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);
-    assert_finds(swarm, |config| {
+    assert_adversary_finds_bug(swarm, |config| {
         has_anomaly(&run_strategy(config, Variant::OwnKey))
     });
 }

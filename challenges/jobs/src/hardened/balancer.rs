@@ -83,7 +83,7 @@ impl Balancer {
         for (index, node) in self.cx.nodes().iter().enumerate() {
             if index != self.own_index {
                 self.cx
-                    .send(node, &PeerRequest::Report(self.load_report_for(index)));
+                    .send(node, &PeerRequest::Report(self.make_load_report_for(index)));
             }
         }
         self.request_scheduling_pass();
@@ -147,7 +147,7 @@ impl Balancer {
 
     /// Builds the reply to a request from another node. The reply includes this node's load report.
     pub fn build_answer(&self, requester: usize, outcome: Outcome) -> Answer {
-        let report = self.load_report_for(requester);
+        let report = self.make_load_report_for(requester);
         Answer { outcome, report }
     }
 
@@ -171,7 +171,7 @@ impl Balancer {
     }
 
     /// Returns a report of this node's load, addressed to the node with index `recipient`.
-    pub(crate) fn load_report_for(&self, recipient: usize) -> Report {
+    pub(crate) fn make_load_report_for(&self, recipient: usize) -> Report {
         let now = Instant::now();
         let free_at = self.worker.free_at(now).into_iter();
         Report {

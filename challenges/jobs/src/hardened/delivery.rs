@@ -74,7 +74,7 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
         attempt,
         mode,
         number: sequence_number,
-        report: balancer.load_report_for(target),
+        report: balancer.make_load_report_for(target),
     };
     let node = &balancer.cx.nodes()[target];
     let call = balancer
@@ -267,9 +267,11 @@ impl Balancer {
             (JobStatus::Held(end), _) => Outcome::Held {
                 left_ms: end.saturating_duration_since(now).as_millis() as u64,
             },
-            (JobStatus::Absent, None) if intake.has_forwarded_job(&query.job) => Outcome::Held {
-                left_ms: FORWARDED_QUERY_INTERVAL.as_millis() as u64,
-            },
+            (JobStatus::Absent, None) if intake.is_open_and_forwarded(&query.job) => {
+                Outcome::Held {
+                    left_ms: FORWARDED_QUERY_INTERVAL.as_millis() as u64,
+                }
+            }
             (JobStatus::Absent, None) => {
                 self.worker.cancel_attempt(&query.job, query.attempt);
                 Outcome::Refused { withdrawn: true }

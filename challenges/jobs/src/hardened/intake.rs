@@ -85,7 +85,7 @@ impl Intake {
     }
 
     /// Returns whether the job is open and was forwarded by another node.
-    pub fn has_forwarded_job(&self, id: &JobId) -> bool {
+    pub fn is_open_and_forwarded(&self, id: &JobId) -> bool {
         self.open_jobs
             .get(id)
             .is_some_and(|open_job| open_job.is_forwarded)

@@ -129,7 +129,7 @@ async fn query_job_status(
             job: job.clone(),
             attempt,
             withdraw,
-            report: balancer.load_report_for(node),
+            report: balancer.make_load_report_for(node),
         };
         match call_peer(balancer, node, &PeerRequest::Ask(query)).await {
             Ok(answer) => return Some(answer.outcome),
@@ -193,7 +193,7 @@ pub fn probe_peers(balancer: &Rc<Balancer>) {
     for node in due_peers {
         let this = Rc::clone(balancer);
         balancer.cx.spawn(async move {
-            let probe = PeerRequest::Probe(this.load_report_for(node));
+            let probe = PeerRequest::Probe(this.make_load_report_for(node));
             // Ignore a timeout: the node is probed again when a later job arrives.
             let _ = call_peer(&this, node, &probe).await;
         });

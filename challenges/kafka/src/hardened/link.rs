@@ -54,7 +54,7 @@ pub struct Link {
     /// acknowledgement.
     pub offset_keys_to_relay: BTreeSet<Rc<str>>,
     /// The shards (groups of keys) for which the peer may have outdated information about the leader and the replicas.
-    pub stale_leaderships: BTreeSet<usize>,
+    pub leaderships_to_send: BTreeSet<usize>,
     /// The number of the latest outgoing message that requested an acknowledgement.
     latest_number: u64,
     /// The number and send time of each unacknowledged message.
@@ -84,7 +84,7 @@ impl Link {
             unacked_offsets: BTreeMap::new(),
             offsets_retry: RetryTimer::default(),
             offset_keys_to_relay: BTreeSet::new(),
-            stale_leaderships: BTreeSet::new(),
+            leaderships_to_send: BTreeSet::new(),
             latest_number: 0,
             unacked_messages: VecDeque::new(),
             acked_at: now,
@@ -185,7 +185,7 @@ impl Link {
     }
 
     /// Assigns the next number to an outgoing message that requests an acknowledgement, and records its send time.
-    pub fn next_number(&mut self, now: Instant) -> u64 {
+    pub fn assign_message_number(&mut self, now: Instant) -> u64 {
         self.latest_number += 1;
         self.heartbeat_at = now + HEARTBEAT_INTERVAL;
         if self.unacked_messages.len() < MAX_UNACKED_MESSAGES {

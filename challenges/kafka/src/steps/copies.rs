@@ -53,7 +53,7 @@ impl Copies {
                 let fetch_logs = async || cx.call::<LogsOk>(node, &Request::Logs).await;
                 if let Ok(reply) = cx.retry(Backoff::default(), fetch_logs).await {
                     for (key, log) in reply.logs {
-                        logs.replicate(&key, 0, log);
+                        logs.store_messages(&key, 0, log);
                     }
                 }
             }

@@ -57,7 +57,7 @@ impl Logs {
     /// Stores consecutive messages that came from another node's log. The first message has offset `from`. Skips
     /// messages that are already stored. Stores nothing if `from` is past the end of the log, because that would leave
     /// a gap.
-    pub(crate) fn replicate(&self, key: &Key, from: u64, msgs: Vec<Value>) {
+    pub(crate) fn store_messages(&self, key: &Key, from: u64, msgs: Vec<Value>) {
         let mut logs = self.0.borrow_mut();
         let log = logs.entry(key.clone()).or_default();
         if let Some(duplicate_count) = log.len().checked_sub(from as usize) {
@@ -97,7 +97,7 @@ mod tests {
     fn replica_never_has_a_gap() {
         let (logs, key) = (Logs::default(), Key::from("a"));
         let replicate = |from, msgs: &[i64]| {
-            logs.replicate(&key, from, msgs.iter().map(|msg| (*msg).into()).collect());
+            logs.store_messages(&key, from, msgs.iter().map(|msg| (*msg).into()).collect());
             logs.length(&key)
         };
         assert_eq!(replicate(0, &[10, 11]), 2);

@@ -131,7 +131,7 @@ impl<S: Step> Node for StepNode<S> {
                 offsets: self.committed_offsets(keys),
             },
             Request::Copy { key, from, msgs } => {
-                logs.replicate(&key, from, msgs);
+                logs.store_messages(&key, from, msgs);
                 Reply::CopyOk {
                     length: logs.length(&key),
                 }

@@ -8,7 +8,9 @@ use glomers::Context;
 use kafka::Variant;
 
 use crate::analysis;
-use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
+use crate::attack::{
+    Traffic, assert_adversary_finds_bug, assert_survives_unless_vacuous, has_anomaly,
+};
 
 /// Returns a swarm, which is a generator of random test configurations. The request rate is low, which keeps the runs
 /// cheap. The configurations never kill nodes, because the nodes do not persist their state.
@@ -78,7 +80,7 @@ fn compare_and_set_strategy_survives_adversary() {
 /// nodes. Partitions alone expose no bug in any strategy.
 #[test]
 fn adversary_finds_data_loss_in_leader_strategy() {
-    assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |config| {
+    assert_adversary_finds_bug(Swarm::of(workload::Kafka).nodes(2..=5), |config| {
         let run = run_strategy(config, Variant::Leader);
         has_anomaly(&run) && !is_vacuous(&run)
     });

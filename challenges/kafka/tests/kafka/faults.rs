@@ -16,8 +16,8 @@ use rand::RngExt;
 use tokio::time::sleep;
 
 use super::{
-    Outcomes, analysis, assert_all_ok, assert_refusals_are_prompt, cluster, cluster_with, load,
-    one_replica,
+    Outcomes, analysis, assert_all_ok, assert_refusals_take_under_a_second, cluster, cluster_with,
+    load, one_replica,
 };
 
 /// Runs for 20 s, with no faults in the last 6 s. Asserts that the run is valid, which means that no message was lost,
@@ -35,7 +35,7 @@ fn run_and_check_for(time_limit: Duration, nodes: usize, rate: f64, simulation: 
     run.assert_valid();
     // A paused node cannot reply promptly.
     if run.pauses() == 0 {
-        assert_refusals_are_prompt(&run);
+        assert_refusals_take_under_a_second(&run);
     }
     let all_nodes: Vec<_> = (0..nodes).collect();
     assert_all_ok(&run, nodes, &all_nodes, time_limit - secs(3), time_limit);
@@ -263,7 +263,7 @@ fn assert_only_loss_errors(run: &Run) {
         )
     };
     assert!(errors.iter().all(is_loss_error), "{errors:?}");
-    assert_refusals_are_prompt(run);
+    assert_refusals_take_under_a_second(run);
 }
 
 /// Each key has only one replica. During a partition, a node can still complete sends for the keys that are stored on

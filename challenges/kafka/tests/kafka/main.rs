@@ -122,7 +122,7 @@ fn assert_all_ok(
 }
 
 /// Asserts that every refused `send` completed within a second. A request is refused if it fails with a definite error.
-fn assert_refusals_are_prompt(run: &Run) {
+fn assert_refusals_take_under_a_second(run: &Run) {
     for (invocation, completion) in requests(run) {
         if completion.kind == Kind::Fail && completion.f == "send" {
             let latency = completion.time - invocation.time;

@@ -5,7 +5,7 @@
 
 use eddy_bench::simulation::{FaultKind, ms};
 
-use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 use crate::cluster::{Strategy, analysis};
 use crate::swarm::{run, swarm};
 
@@ -22,7 +22,7 @@ fn lease_strategy_has_no_split_brain_even_if_nodes_are_killed() {
 
 #[test]
 fn adversary_finds_split_brain_in_majority_strategy() {
-    assert_finds(swarm().without(&[FaultKind::Kill]), |config| {
+    assert_adversary_finds_bug(swarm().without(&[FaultKind::Kill]), |config| {
         let run = run(config, Strategy::Majority);
         has_anomaly(&run) && analysis(&run).split_brain() > ms(0)
     });

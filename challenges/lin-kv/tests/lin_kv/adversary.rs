@@ -5,7 +5,7 @@
 use eddy_bench::simulation::FaultKind;
 use lin_kv::Strategy;
 
-use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 use crate::swarm::{run, swarm};
 
 /// Asserts that a step of the lesson stays linearizable under the adversary. No node is killed, because the steps do
@@ -35,7 +35,7 @@ fn primary_strategy_stays_linearizable() {
 #[test]
 fn adversary_finds_split_brain_in_successor_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);
-    assert_finds(swarm, |config| {
+    assert_adversary_finds_bug(swarm, |config| {
         has_anomaly(&run(config, Strategy::Successor))
     });
 }

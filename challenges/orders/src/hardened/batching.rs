@@ -133,7 +133,7 @@ impl<R: Replicas> ShopNode<R> {
             let node = self.clone();
             cx.spawn_with(async move |cx| {
                 let reply = node
-                    .handle_as_leader(&cx, shard, request, node.deadline())
+                    .handle_as_leader(&cx, shard, request, node.request_deadline())
                     .await;
                 let reply = reply.unwrap_or(ShardReply::Failed);
                 let requester = NodeId::from(cx.sender());

@@ -96,13 +96,13 @@ impl<R: Replicas> ShopNode<R> {
     }
 
     /// Returns the deadline for a request that arrives now.
-    pub(crate) fn deadline(&self) -> Instant {
+    pub(crate) fn request_deadline(&self) -> Instant {
         Instant::now() + self.0.request_timeout
     }
 
     /// Handles a request from a client, or a sales statistics update from another node.
     pub(crate) async fn serve(&self, request: Request, cx: &Context) -> Result<Reply> {
-        let deadline = self.deadline();
+        let deadline = self.request_deadline();
         Ok(match request {
             Request::Restock {
                 restock,

@@ -74,7 +74,7 @@ impl<R: Replicas> ShopNode<R> {
             cx.spawn_with(async move |cx| {
                 // If this fails, the order stays open at its home shard, whose leader will recover it.
                 let _ = node
-                    .close_order(&cx, &form, &settlement, node.deadline())
+                    .close_order(&cx, &form, &settlement, node.request_deadline())
                     .await;
             });
         }
@@ -209,7 +209,9 @@ impl<R: Replicas> ShopNode<R> {
                 let node = self.clone();
                 cx.spawn_with(async move |cx| {
                     // If this fails, the order stays open, and the next scan starts another recovery.
-                    let _ = node.run_all_phases(&cx, &form, node.deadline()).await;
+                    let _ = node
+                        .run_all_phases(&cx, &form, node.request_deadline())
+                        .await;
                     node.recovery().in_progress.borrow_mut().remove(&form.order);
                 });
             }

@@ -94,7 +94,12 @@ impl ShopNode<Groups> {
         make_request: impl Fn() -> ShardRequest,
     ) -> ShardReply {
         loop {
-            let reply = self.call_leader(cx, CONFIGURATION_SHARD, make_request(), self.deadline());
+            let reply = self.call_leader(
+                cx,
+                CONFIGURATION_SHARD,
+                make_request(),
+                self.request_deadline(),
+            );
             // The request may fail immediately. Pause before retrying, to avoid a busy loop.
             match reply.await {
                 Ok(reply) => return reply,

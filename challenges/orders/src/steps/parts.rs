@@ -20,7 +20,7 @@ impl<R: Replicas> ShopNode<R> {
     /// Returns "temporarily unavailable" if the order definitely had no effect on any shard. Reports any other failure
     /// as a timeout.
     pub(crate) async fn sell_parts(&self, cx: &Context, form: &OrderForm) -> Result<bool> {
-        let deadline = self.deadline();
+        let deadline = self.request_deadline();
         // Each part becomes a separate order. The part's shard is that order's *home* (the shard that records the
         // decision). No other shard is involved, so `Begin` accepts or rejects the part immediately.
         let sell_command = |(shard, quantities): &(ShardId, Quantities)| {

@@ -3,7 +3,9 @@
 
 use eddy_bench::simulation::{FaultKind, Swarm};
 
-use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
+use crate::attack::{
+    Traffic, assert_adversary_finds_bug, assert_survives_unless_vacuous, has_anomaly,
+};
 use crate::cluster::Strategy;
 use crate::swarm::{has_sold_nothing, run, swarm};
 
@@ -38,5 +40,5 @@ fn one_node_strategy_survives_adversary_without_kills() {
 #[test]
 fn adversary_finds_split_brain_in_bully_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);
-    assert_finds(swarm, |config| has_anomaly(&run(config, Strategy::Bully)));
+    assert_adversary_finds_bug(swarm, |config| has_anomaly(&run(config, Strategy::Bully)));
 }

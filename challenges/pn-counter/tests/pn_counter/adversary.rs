@@ -6,7 +6,7 @@ use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
 use pn_counter::Strategy;
 
-use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
+use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
 /// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
 /// protocol has no elections to wait for.
@@ -46,7 +46,7 @@ fn totals_strategy_survives_adversary() {
 
 #[test]
 fn adversary_finds_double_counting_in_retry_strategy() {
-    assert_finds(swarm(), |config| {
+    assert_adversary_finds_bug(swarm(), |config| {
         has_anomaly(&run_step(config, Strategy::Retry))
     });
 }

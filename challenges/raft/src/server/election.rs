@@ -83,7 +83,7 @@ impl<C: Command> Raft<C> {
         // If the candidate is not a voter, tell it who the voters are; see `handle_pre_vote_reply`.
         let voters = (!self.is_voter(from)).then(|| self.voters().clone());
         self.send(from, Rpc::PreVoteReply { granted, voters });
-        self.notify_removed_server(from);
+        self.notify_if_removed(from);
     }
 
     /// Counts a pre-vote.

@@ -277,7 +277,7 @@ impl<C: Command> Raft<C> {
 
     /// Starts replicating the log to a removed server that has requested a pre-vote, so that it learns of its removal.
     /// Does nothing if `id` is a voter or this server is not the leader.
-    pub(super) fn notify_removed_server(&mut self, id: &NodeId) {
+    pub(super) fn notify_if_removed(&mut self, id: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         if self.is_voter(id) {
             return;

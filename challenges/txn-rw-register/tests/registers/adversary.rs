@@ -6,7 +6,7 @@ use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
 use txn_rw_register::Variant;
 
-use crate::attack::{Traffic, assert_finds, assert_survives};
+use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives};
 use crate::checks::final_state;
 use crate::load::{assert_no_partial_transactions, txn_load};
 use crate::transaction::Transactions;
@@ -59,7 +59,7 @@ fn counters_strategy_is_read_atomic() {
 
 #[test]
 fn adversary_finds_divergence_in_write_sets_strategy() {
-    assert_finds(swarm(), |config| {
+    assert_adversary_finds_bug(swarm(), |config| {
         let run = run_strategy(config, Variant::WriteSets);
         assert!(run.failure().is_none(), "{:?}", run.failure());
         // `final_state` returns an error if the final reads disagree.

@@ -11,7 +11,7 @@ use glomers::Context;
 use txn_rw_register::{ROUND_INTERVAL, Registers};
 
 use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cycle};
-use crate::transaction::{Transactions, read_all_txn};
+use crate::transaction::{Transactions, txn_reading_all_registers};
 
 /// The number of registers that clients read at the end of a run. Every test writes fewer registers than this, so the
 /// reads see the entire state.
@@ -20,7 +20,7 @@ const FINAL_READ_KEY_COUNT: i64 = 2500;
 /// Returns the client load for the txn-rw-register workload. The run will be checked against the consistency model
 /// named `model`. At the end of the run, every client reads all registers (the *final reads*).
 pub fn txn_load(model: &str) -> Load {
-    let reads = Invocation::new("txn", read_all_txn(FINAL_READ_KEY_COUNT));
+    let reads = Invocation::new("txn", txn_reading_all_registers(FINAL_READ_KEY_COUNT));
     Load::of(workload::TxnRwRegister)
         .consistency_model(model)
         .final_operation(reads.with("final?", true))

@@ -96,7 +96,7 @@ impl Transactions {
 }
 
 /// Returns a transaction that reads every register in `0..key_count`.
-pub fn read_all_txn(key_count: i64) -> Value {
+pub fn txn_reading_all_registers(key_count: i64) -> Value {
     let read = |key: i64| Value::Vector([Value::keyword("r"), key.into(), Value::Nil].into());
     Value::Vector((0..key_count).map(read).collect())
 }

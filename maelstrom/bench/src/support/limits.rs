@@ -172,7 +172,7 @@ impl Quota {
 /// # Errors
 ///
 /// Returns an error if the file cannot be read, or if the line is longer than Eddy could have written.
-pub(crate) fn read_record_line(reader: &mut impl BufRead, line: &mut String) -> io::Result<bool> {
+pub(crate) fn read_recorded_line(reader: &mut impl BufRead, line: &mut String) -> io::Result<bool> {
     // Besides the node's output, a recorded line contains a timestamp and node names. Double the limit to leave room
     // for them.
     let line_limit = Limit::Bytes(2 * LINE_BYTES.get());
@@ -213,7 +213,7 @@ mod tests {
     #[test]
     fn unbounded_line_is_an_error() {
         let mut reader = io::BufReader::new(io::repeat(0));
-        let error = read_record_line(&mut reader, &mut String::new()).unwrap_err();
+        let error = read_recorded_line(&mut reader, &mut String::new()).unwrap_err();
         assert_eq!(error.to_string(), "a line is longer than 64 MiB");
     }
 }

@@ -110,7 +110,7 @@ pub struct SetAnalysis {
     pub repeated: Vec<(Value, usize)>,
     stable_latencies: Vec<Duration>,
     /// The upper bounds on the stable latencies, in ascending order. See `stable_latency_bound`.
-    stable_bounds: Vec<Duration>,
+    stable_latency_upper_bounds: Vec<Duration>,
     lost_latencies: Vec<Duration>,
     contradictions: Vec<Contradiction>,
     explanation: Option<String>,
@@ -130,7 +130,7 @@ impl SetAnalysis {
     /// completes. The true convergence time lies between the stable latency and this bound, so a
     /// wide gap means that reads were infrequent.
     pub fn stable_latency_bound(&self, q: f64) -> Option<Duration> {
-        quantile(&self.stable_bounds, q)
+        quantile(&self.stable_latency_upper_bounds, q)
     }
 
     /// Returns the `q`-quantile (0 to 1) of the *lost latencies*. A lost latency measures how long
@@ -189,7 +189,7 @@ impl Element<'_> {
             Outcome::Lost
         } else if self.last_present > self.last_absent {
             Outcome::Stable
-        } else if self.known.is_some() && self.last_absent > self.known {
+        } else if self.known_index.is_some() && self.last_absent > self.known_index {
             Outcome::Lost
         } else {
             Outcome::NeverRead
@@ -204,7 +204,7 @@ impl Element<'_> {
     fn latency(&self, history: &History, read: Option<usize>) -> Duration {
         let time = |index: Option<usize>| index.and_then(|i| history.get(i)).map(|op| op.time);
         let end = time(read).map_or(Duration::ZERO, |time| time + Duration::from_nanos(1));
-        let latency = end.saturating_sub(time(self.known).unwrap_or_default());
+        let latency = end.saturating_sub(time(self.known_index).unwrap_or_default());
         Duration::from_millis(latency.as_millis() as u64)
     }
 }

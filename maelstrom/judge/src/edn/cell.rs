@@ -125,11 +125,11 @@ impl Cells {
             || self.full_values.iter().any(|value| has_key(value, text))
     }
 
-    pub fn str(&mut self, text: &str) -> Cell {
+    pub fn store_str(&mut self, text: &str) -> Cell {
         Cell::new(STR, self.intern_text(text).into())
     }
 
-    pub fn keyword(&mut self, name: &str) -> Cell {
+    pub fn store_keyword(&mut self, name: &str) -> Cell {
         Cell::new(KEYWORD, self.intern_text(name).into())
     }
 
@@ -164,8 +164,8 @@ impl Cells {
             Value::Nil => Cell::NIL,
             Value::Bool(true) => Cell::TRUE,
             Value::Bool(false) => Cell::FALSE,
-            Value::Str(text) => self.str(text),
-            Value::Keyword(text) => self.keyword(text),
+            Value::Str(text) => self.store_str(text),
+            Value::Keyword(text) => self.store_keyword(text),
             Value::Symbol(text) => Cell::new(SYMBOL, self.intern_text(text).into()),
             Value::List(items) | Value::Vector(items) => {
                 let items: Vec<Cell> = items.iter().map(|item| self.store_value(item)).collect();

@@ -249,7 +249,7 @@ impl<'t> Reader<'t> {
             (b'{', _) => self.read_map(cells),
             (b':', Notation::Edn) => {
                 self.position.byte_offset += 1;
-                Ok(cells.keyword(self.read_token()))
+                Ok(cells.store_keyword(self.read_token()))
             }
             (b'\\', Notation::Edn) => self.read_character(cells),
             (b'#', Notation::Edn) => self.read_hash_form(cells),
@@ -338,12 +338,12 @@ impl<'t> Reader<'t> {
             && rest.as_bytes()[end] == b'"'
         {
             self.position.byte_offset += end + 1;
-            return Ok(cells.str(&rest[..end]));
+            return Ok(cells.store_str(&rest[..end]));
         }
         let mut text = String::new();
         loop {
             match self.next_char() {
-                Some('"') => return Ok(cells.str(&text)),
+                Some('"') => return Ok(cells.store_str(&text)),
                 Some('\\') => text.push(self.read_escape()?),
                 Some(c) if c >= ' ' || self.notation == Notation::Edn => {
                     self.position.line += u32::from(c == '\n');
@@ -400,9 +400,9 @@ impl<'t> Reader<'t> {
         let code = name.strip_prefix('u').filter(|digits| digits.len() == 4);
         let code = code.and_then(|digits| u32::from_str_radix(digits, 16).ok());
         if let Some(c) = code.and_then(char::from_u32) {
-            return Ok(cells.str(c.encode_utf8(&mut [0; 4])));
+            return Ok(cells.store_str(c.encode_utf8(&mut [0; 4])));
         }
-        Ok(cells.str(match name {
+        Ok(cells.store_str(match name {
             "newline" => "\n",
             "space" => " ",
             "tab" => "\t",

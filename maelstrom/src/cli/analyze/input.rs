@@ -9,7 +9,7 @@ use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::history::History;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
-use crate::results::first_statement;
+use crate::results::first_problem;
 use crate::workload::{AnyWorkload, Settings};
 
 /// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read any of them.
@@ -36,7 +36,7 @@ pub(super) struct Input {
     /// The number of operations according to the run's stored results, or `None` if there are no stored results.
     pub operation_count: Option<u64>,
     /// A warning to print if the run did not finish.
-    pub warning: Option<String>,
+    pub unfinished_run_warning: Option<String>,
 }
 
 impl Input {
@@ -65,7 +65,7 @@ impl Input {
                 return Err(format!(
                     "{} aborted before the first operation: {}",
                     path.display(),
-                    first_statement(&reason).unwrap_or_default()
+                    first_problem(&reason).unwrap_or_default()
                 ));
             }
             return Err(format!(
@@ -88,7 +88,7 @@ impl Input {
         Ok(Input {
             is_truncated: source_run.is_some_and(RunDirectory::is_history_truncated),
             operation_count: source_run.and_then(RunDirectory::operation_count),
-            warning: run.as_ref().and_then(unfinished_run_warning),
+            unfinished_run_warning: run.as_ref().and_then(unfinished_run_warning),
             run,
             path,
             record,

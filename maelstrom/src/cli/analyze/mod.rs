@@ -16,7 +16,7 @@ use crate::Workbench;
 use crate::check::{self, Availability};
 use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunSummary};
-use crate::run::Summary;
+use crate::run::ConsoleSummary;
 use crate::spec::Output;
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{LOGS_FILE, STATES_FILE};
@@ -129,11 +129,11 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     for problem in problems {
         eprint_line(format_args!("eddy: {problem}"));
     }
-    let input_warnings: Vec<String> = (input.warning.into_iter())
+    let input_warnings: Vec<String> = (input.unfinished_run_warning.into_iter())
         .chain(truncation_warning)
         .chain(stale_link_warning(&input.path))
         .collect();
-    let console_summary = Summary {
+    let console_summary = ConsoleSummary {
         run: &summary,
         results: &results,
         problems: &input_warnings,

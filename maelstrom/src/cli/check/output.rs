@@ -14,18 +14,18 @@ use super::worker::FileOutcome;
 pub(super) fn to_text(file: &Path, model: &NamedModel, outcome: &FileOutcome) -> String {
     let verdict = outcome.verdict.map_or("not judged", Verdict::name);
     let mut text = format!("{}: {verdict}", file.display());
-    if outcome.operations > 0 {
+    if outcome.operation_count > 0 {
         text += &format!(
             " ({}, {})",
             model.name,
-            counted(outcome.operations, "operation")
+            counted(outcome.operation_count, "operation")
         );
     }
     let explanation = outcome.explanation.as_deref().unwrap_or_default();
     for line in explanation.trim_end().lines() {
         text += &format!("\n  {line}");
     }
-    for remark in &outcome.remarks {
+    for remark in &outcome.notes {
         text += &format!("\n  note: {remark}");
     }
     text
@@ -37,9 +37,9 @@ pub(super) fn to_json(model: &NamedModel, outcomes: &[(&PathBuf, FileOutcome)]) 
             "file": file.display().to_string(),
             "model": model.name,
             "verdict": outcome.verdict.map(Verdict::name),
-            "operations": outcome.operations,
+            "operations": outcome.operation_count,
             "explanation": outcome.explanation,
-            "notes": outcome.remarks,
+            "notes": outcome.notes,
             "findings": outcome.findings,
             "results": outcome.results,
         })

@@ -40,11 +40,11 @@ pub(super) struct FileOutcome {
     /// `None` if the file could not be read.
     pub verdict: Option<Verdict>,
     /// The number of operations in the history.
-    pub operations: usize,
+    pub operation_count: usize,
     /// Why the history is not valid, or why it has no verdict.
     pub explanation: Option<String>,
     /// Notes that tell the user what the checker assumed, and which command-line options override those assumptions.
-    pub remarks: Vec<String>,
+    pub notes: Vec<String>,
     /// The anomalies that the checker found, as a JSON array.
     pub findings: Json,
     /// The checker's full analysis. It is null unless `--json` is given.
@@ -82,9 +82,9 @@ impl CheckOptions {
             .map(|text| text.replace("key :register", "the register"));
         FileOutcome {
             verdict: Some(analysis.verdict()),
-            operations: transcript.operations(),
+            operation_count: transcript.operations(),
             explanation,
-            remarks: analysis.remarks(),
+            notes: analysis.remarks(),
             findings: findings::to_edn(&analysis.findings()).to_plain_json(),
             results: if self.json {
                 analysis.to_edn().to_plain_json()
@@ -140,7 +140,7 @@ impl Worker {
                 Err(RecvTimeoutError::Timeout) if is_searching => {
                     return FileOutcome {
                         verdict: Some(Verdict::Valid),
-                        remarks: vec![models::NOT_RULED_OUT.to_owned()],
+                        notes: vec![models::NOT_RULED_OUT.to_owned()],
                         findings: json!([]),
                         ..FileOutcome::default()
                     };

@@ -72,7 +72,7 @@ pub(super) fn take_challenge_argument(
     }
     Ok(Some(Challenge {
         name: words.remove(0),
-        suites: Suite::filter_for_other_program(suites),
+        suites: Suite::filter_for_user_program(suites),
     }))
 }
 

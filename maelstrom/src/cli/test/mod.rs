@@ -105,7 +105,7 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
         challenge::take_challenge_argument(&mut command, workbench).map_err(usage_error)?;
     let (config, reporting) = command.args.into_parts();
     if config.adversary().is_some()
-        && config.timed_faults().is_empty()
+        && config.periodic_faults().is_empty()
         && config.nemesis_interval.is_some()
     {
         return Err(usage_error(

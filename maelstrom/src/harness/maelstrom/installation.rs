@@ -78,7 +78,7 @@ pub struct MissingTools(Vec<&'static Tool>);
 
 impl MissingTools {
     /// Describes the missing tools. The text has no final period, so it can be embedded in a longer sentence.
-    pub fn cause(&self) -> String {
+    pub fn description(&self) -> String {
         let programs = list(self.0.iter().map(|tool| tool.program.to_owned()));
         let verb = if self.0.len() == 1 { "does" } else { "do" };
         format!("Maelstrom needs {programs}, which {verb} not run here")
@@ -93,7 +93,7 @@ impl MissingTools {
             "{}.\n  Debian:   apt-get install {}\n  Homebrew: brew install {}\n\
              Or use Eddy instead with BENCH=eddy or --bench eddy. If your launcher brings its own tools, set \
              {SKIP_CHECKS_VAR}=1.",
-            self.cause(),
+            self.description(),
             debian_packages.join(" "),
             homebrew_packages.join(" ")
         )

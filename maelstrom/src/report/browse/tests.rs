@@ -2,10 +2,10 @@
 
 use super::*;
 
-/// Creates a store with four runs, and a `Browser` for it. A `Browser` serves a store as a website. From oldest to
-/// newest, the runs have the statuses `valid`, `unknown`, `aborted` and `died`. A run has *died* if it stopped without
-/// writing a result.
-fn create_store_and_browser() -> (tempfile::TempDir, Browser) {
+/// Creates a store with four runs, and a `StoreBrowser` for it. A `StoreBrowser` serves a store as a website. From
+/// oldest to newest, the runs have the statuses `valid`, `unknown`, `aborted` and `died`. A run has *died* if it
+/// stopped without writing a result.
+fn create_store_and_browser() -> (tempfile::TempDir, StoreBrowser) {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path().join("store");
     let write = |name: &str, text: &str| {
@@ -32,17 +32,17 @@ fn create_store_and_browser() -> (tempfile::TempDir, Browser) {
     write("g-set/20250103T000000+0000/node-logs/<n 1>.log", "words");
     std::os::unix::fs::symlink("20250103T000000+0000", root.join("g-set/latest")).unwrap();
     std::os::unix::fs::symlink(directory.path(), root.join("out")).unwrap();
-    let browser = Browser::open(&root).unwrap();
+    let browser = StoreBrowser::open(&root).unwrap();
     (directory, browser)
 }
 
-fn respond(browser: &Browser, target: &str) -> Response {
+fn respond(browser: &StoreBrowser, target: &str) -> Response {
     let request = Request::get(target).body(()).unwrap();
     browser.answer(request.uri().path(), &request, &[])
 }
 
 /// Sends a GET request, and returns the status code and the body.
-fn get(browser: &Browser, target: &str) -> (u16, String) {
+fn get(browser: &StoreBrowser, target: &str) -> (u16, String) {
     let response = respond(browser, target);
     (
         response.status(),
@@ -169,7 +169,7 @@ fn create_legacy_store() -> (tempfile::TempDir, String) {
 #[test]
 fn legacy_player_and_timeline_are_regenerated() {
     let (directory, run) = create_legacy_store();
-    let browser = Browser::open(directory.path()).unwrap();
+    let browser = StoreBrowser::open(directory.path()).unwrap();
     assert!(get(&browser, "/").1.contains("invalid</span>"));
     assert_eq!(get(&browser, &format!("/{run}/")).1, "a page of that time");
     for (page, module) in [

@@ -40,7 +40,7 @@ impl Scale {
     }
 
     /// Creates a scale from 0 to a round number above `max_value`.
-    pub fn linear_above(max_value: f64) -> Scale {
+    pub fn linear_from_zero(max_value: f64) -> Scale {
         let step = round_step_up(max_value.max(1e-3) / TARGET_TICK_COUNT);
         Scale::linear((max_value.max(1e-3) / step).floor() * step + step)
     }
@@ -48,7 +48,7 @@ impl Scale {
     /// Creates a scale that contains 0, `min_value` and `max_value`. `min_value` may be negative.
     pub fn linear_around(min_value: f64, max_value: f64) -> Scale {
         // Make the positive side of the axis at least a quarter as long as the negative side.
-        let to = Scale::linear_above(max_value.max(-min_value / 4.0)).value_at(1.0);
+        let to = Scale::linear_from_zero(max_value.max(-min_value / 4.0)).value_at(1.0);
         if min_value >= 0.0 {
             return Scale::linear(to);
         }
@@ -159,8 +159,8 @@ mod tests {
     fn linear_axis_has_round_ticks() {
         assert_eq!(labels(Scale::linear(20.4)), ["0", "5", "10", "15", "20"]);
         assert_eq!(labels(Scale::linear(0.3)).last().unwrap(), "0.30");
-        assert_eq!(Scale::linear_above(100.0), Scale::Linear(0.0, 120.0));
-        assert_eq!(Scale::linear_above(0.0).position_of(0.0), 0.0);
+        assert_eq!(Scale::linear_from_zero(100.0), Scale::Linear(0.0, 120.0));
+        assert_eq!(Scale::linear_from_zero(0.0).position_of(0.0), 0.0);
         let signed_scale = Scale::linear_around(-3.0, 10.0);
         assert_eq!(signed_scale, Scale::Linear(-4.0, 12.0));
         assert_eq!(

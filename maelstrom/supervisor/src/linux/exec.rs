@@ -110,7 +110,7 @@ impl Guest {
         let (tracee, arguments) = self.tracee_and_arguments(id);
         let [_, length, _, flags, fd, offset] = arguments;
         let is_file = flags as i32 & libc::MAP_ANONYMOUS == 0;
-        let Some(replacement) = arch::RANDOM_FUNCTION.filter(|_| is_file) else {
+        let Some(replacement) = arch::RANDOM_DEVICE_REPLACEMENT.filter(|_| is_file) else {
             return Ok(Outcome::PROCEED);
         };
         let fd_path = format!("/proc/{}/fd/{}", tracee.0, fd as i32);

@@ -46,7 +46,7 @@ impl Guest {
     }
 
     /// Handles `clone`.
-    pub(super) fn clone_thread(&mut self, id: Id) -> HandlerResult {
+    pub(super) fn handle_clone(&mut self, id: Id) -> HandlerResult {
         let (tracee, [flags, _, parent_tid_address, child_tid_address, ..]) =
             self.tracee_and_arguments(id);
         let has_flag = |flag: i32| flags as i32 & flag != 0;
@@ -185,14 +185,14 @@ impl Guest {
             // Keep the leader stopped until all other threads have exited. The supervisor needs to duplicate the
             // process's file descriptors, which is possible only while the leader is alive.
             self.thread(id).exit_futex = 0;
-            let wait = Wait::new(Event::LastThread, Resume::Proceed).on_signal(None);
+            let wait = Wait::new(Event::OtherThreadsExited, Resume::Proceed).on_signal(None);
             return Ok(Outcome::Wait(wait));
         }
         tracee.reap()?;
         self.threads.remove(&id);
         if remaining_threads == 1 {
             self.wake_where(|waiting_process, event| {
-                waiting_process == process && matches!(event, Event::LastThread)
+                waiting_process == process && matches!(event, Event::OtherThreadsExited)
             });
         }
         Ok(Outcome::Gone)

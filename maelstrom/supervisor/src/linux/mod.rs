@@ -62,7 +62,7 @@ impl Supervisor {
         // Start the watchdog thread before pinning this thread, so that the watchdog does not inherit the CPU affinity.
         let watchdog = Watchdog::start(max_cpu_time).map_err(system_error("start its watchdog"))?;
         let _pin =
-            PinGuard::to_least_used_core().map_err(system_error("pin its thread to a core"))?;
+            PinGuard::pin_to_least_used_core().map_err(system_error("pin its thread to a core"))?;
         Ok(Supervisor(Rc::new(SharedState {
             watchdog,
             max_cpu_time,

@@ -259,10 +259,10 @@ impl Guest {
         let thread = self.thread(id);
         let (tracee, process, registers) = (thread.tracee, thread.process, thread.registers);
         match resume {
-            Resume::Proceed | Resume::Spin => {}
+            Resume::Proceed | Resume::ContinueSpinning => {}
             Resume::Return(result) => tracee.set_registers(registers.with_return(result))?,
             Resume::Restart => tracee.set_registers(registers.with_restart())?,
-            Resume::Retry => return self.handle_call(id),
+            Resume::RerunHandler => return self.handle_call(id),
             Resume::InterruptSleep { end, address } => {
                 return self.interrupt_sleep(id, end, address);
             }
@@ -282,7 +282,7 @@ impl Guest {
                 self.finish_call(tracee)?;
                 return Ok(Outcome::returning(child));
             }
-            Resume::PassBreakpoint(address) => self.pass_breakpoint(id, address)?,
+            Resume::StepOverBreakpoint(address) => self.pass_breakpoint(id, address)?,
         }
         let mut signal = 0;
         loop {
@@ -394,7 +394,7 @@ impl Guest {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
             Some(Alarm::CpuLimit(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
-            Some(Alarm::Computing)
+            Some(Alarm::PossibleSpin)
                 if time_slice.register_samples.add_and_detect_spin(registers) =>
             {
                 Ok(self.wait_for_paused_threads())
@@ -408,7 +408,7 @@ impl Guest {
                 // The kernel restarts the write when the thread continues.
                 self.thread(id).registers = registers;
                 let pipe = self.descriptor(id, registers.arguments()[0])?;
-                if let Some(output) = self.streams.output_of(&pipe) {
+                if let Some(output) = self.streams.find_output_stream(&pipe) {
                     output.drain();
                     time_slice.has_filled_pipe = true;
                     return Ok(Outcome::PROCEED);

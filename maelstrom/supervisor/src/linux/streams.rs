@@ -82,7 +82,7 @@ impl Streams {
     }
 
     /// Returns the output stream that `file` refers to, if any.
-    pub fn output_of(&mut self, file: &Descriptor) -> Option<&mut Output> {
+    pub fn find_output_stream(&mut self, file: &Descriptor) -> Option<&mut Output> {
         self.outputs
             .iter_mut()
             .find(|output| file.is_same_file(&output.stat))

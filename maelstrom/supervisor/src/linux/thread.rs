@@ -122,7 +122,7 @@ pub enum Resume {
     /// The system call returns this result.
     Return(i64),
     /// The thread stays stopped, and the supervisor's handler for the system call runs again.
-    Retry,
+    RerunHandler,
     /// The thread is rewound, so that it executes its system call instruction again.
     Restart,
     /// The thread's sleep fails with `EINTR`. The sleep would have lasted until `end`, and the remaining time is
@@ -141,9 +141,9 @@ pub enum Resume {
     /// The kernel completes a `clone`, and the supervisor replaces the result with this virtual ID.
     FinishClone(Id),
     /// The thread has hit the breakpoint at this address. The thread now executes the original instruction there.
-    PassBreakpoint(u64),
+    StepOverBreakpoint(u64),
     /// The supervisor interrupted the thread in a spin loop, not at a system call. The thread continues from there.
-    Spin,
+    ContinueSpinning,
 }
 
 impl Resume {
@@ -211,7 +211,7 @@ pub enum Event {
     FifoPeer(FifoEnd),
     ChildExit,
     /// All other threads of the process have exited.
-    LastThread,
+    OtherThreadsExited,
     /// The `vfork` child with this ID calls `execve` or exits.
     VforkDone(Id),
 }

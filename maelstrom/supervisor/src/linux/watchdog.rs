@@ -24,8 +24,8 @@ use super::kernel::tracee::{Stop, Tracee};
 /// this limit, because the supervisor does most of the work in such a loop.
 const INSTANT_LIMIT_FACTOR: u32 = 2;
 
-/// [`Alarm::Computing`], if enabled, is raised once a step has used this much CPU time. The kernel counts CPU time in
-/// ticks of 10 ms, so this is two ticks. A typical message handler takes far less than one tick.
+/// [`Alarm::PossibleSpin`], if enabled, is raised once a step has used this much CPU time. The kernel counts CPU time
+/// in ticks of 10 ms, so this is two ticks. A typical message handler takes far less than one tick.
 const SPIN_ALARM_THRESHOLD: Duration = Duration::from_millis(20);
 
 /// The longest wall-clock time that a guest thread may sleep in one system call.
@@ -44,7 +44,7 @@ pub enum Alarm {
     /// intercept.
     FullPipe,
     /// The thread has been running for a while, and might be spinning on a lock.
-    Computing,
+    PossibleSpin,
     /// The CPU time limit per step or per instant was reached. The field is the CPU time used.
     CpuLimit(Duration),
     /// The thread has been asleep in a system call for too long.
@@ -87,8 +87,8 @@ impl Watchdog {
         state.is_spin_alarm_enabled = false;
     }
 
-    /// Sets whether [`Alarm::Computing`] is raised during the rest of this instant.
-    pub fn set_computing_alarm_enabled(&self, enabled: bool) {
+    /// Sets whether [`Alarm::PossibleSpin`] is raised during the rest of this instant.
+    pub fn set_spin_alarm_enabled(&self, enabled: bool) {
         lock(&self.state).is_spin_alarm_enabled = enabled;
     }
 
@@ -202,7 +202,7 @@ impl Sampler {
         } else if !stat.is_sleeping {
             self.blocked_time = Duration::ZERO;
             (state.is_spin_alarm_enabled && self.step_cpu >= SPIN_ALARM_THRESHOLD)
-                .then_some(Alarm::Computing)
+                .then_some(Alarm::PossibleSpin)
         } else if is_in_write(tracee) {
             Some(Alarm::FullPipe)
         } else {

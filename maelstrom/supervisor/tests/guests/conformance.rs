@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::{TempDir, calls_program, can_trace, compile, guest_output_with_mount};
+use crate::{TempDir, can_trace, compile, guest_output_with_mount, syscall_test_program};
 
 /// A user ID that is unlikely to be in use.
 const OTHER_USER: u32 = 54_321;
@@ -90,7 +90,11 @@ fn tests_pass_without_privileges() {
     let mut copy = Command::new("cp");
     native_output(copy.arg(std::env::current_exe().unwrap()).arg(&test_binary));
     let mut copy = Command::new("cp");
-    native_output(copy.args(&*PROGRAMS).arg(calls_program()).arg(&directory.0));
+    native_output(
+        copy.args(&*PROGRAMS)
+            .arg(syscall_test_program())
+            .arg(&directory.0),
+    );
 
     let report = native_output(
         Command::new(test_binary)

@@ -114,14 +114,14 @@ impl Drop for TempDir {
 }
 
 /// Returns the path of the executable for `calls.c`, which is compiled on first use.
-fn calls_program() -> &'static Path {
+fn syscall_test_program() -> &'static Path {
     static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| compile(&["cc", "-pthread"], "calls.c"));
     &PROGRAM
 }
 
 /// Returns a command that runs one of the test cases that `calls.c` defines.
 fn case_command(name: &str) -> Command {
-    let mut command = Command::new(calls_program());
+    let mut command = Command::new(syscall_test_program());
     command.arg(name);
     command
 }

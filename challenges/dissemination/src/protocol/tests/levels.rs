@@ -70,10 +70,10 @@ fn single_item_is_not_delayed() {
 fn busiest_node_handles_at_most_4_sqrt_n_messages_per_round() {
     let mut cluster = cluster(0);
     cluster.publish_until(secs(5), |_| false);
-    cluster.message_counts.fill(0);
+    cluster.message_counts_by_node.fill(0);
     let rounds = 20;
     cluster.publish_until(secs(5) + WINDOWS.round * rounds, |_| false);
-    let max_message_count = cluster.message_counts.iter().max().copied();
+    let max_message_count = cluster.message_counts_by_node.iter().max().copied();
     let per_round = max_message_count.unwrap_or(0) as f64 / f64::from(rounds);
     assert!(per_round <= 4.0 * 10.0, "{per_round}");
 }

@@ -111,5 +111,5 @@ fn acknowledged_item_is_resent_after_hub_restart() {
 fn idle_startup_costs_two_messages_per_node() {
     let mut cluster = Cluster::<i64>::new(25, WINDOWS, 0);
     cluster.run_until(IDLE_AT);
-    assert_eq!(cluster.sent_count, 2 * 25);
+    assert_eq!(cluster.total_sent, 2 * 25);
 }

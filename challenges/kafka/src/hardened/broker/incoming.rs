@@ -108,7 +108,7 @@ impl Broker {
             return;
         };
         if append.epoch < leadership.epoch {
-            self.links[node].stale_leaderships.insert(shard_index);
+            self.links[node].leaderships_to_send.insert(shard_index);
             self.links[node].schedule_send_by(now);
             return;
         }
@@ -146,7 +146,7 @@ impl Broker {
                 self.commit_replicated(shard_index, now);
             }
             (Role::Follower(_), Some(leadership)) if ack.epoch < leadership.epoch => {
-                self.links[node].stale_leaderships.insert(shard_index);
+                self.links[node].leaderships_to_send.insert(shard_index);
                 self.links[node].schedule_send_by(now);
             }
             _ => {}
@@ -166,7 +166,7 @@ impl Broker {
         let origin = self.member(node);
         let shard = &mut self.shards[shard_index];
         if !shard.is_leader() {
-            self.links[node].stale_leaderships.insert(shard_index);
+            self.links[node].leaderships_to_send.insert(shard_index);
             self.links[node].schedule_send_by(now + reply_budget);
             return;
         }

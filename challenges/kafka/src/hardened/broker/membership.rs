@@ -284,7 +284,7 @@ impl Broker {
         // Mark each peer's record as stale, so that the next message to that peer includes this node's record.
         for member in successors.filter(|member| member.node != self.me.node) {
             self.links[member.node]
-                .stale_leaderships
+                .leaderships_to_send
                 .insert(shard_index);
             self.links[member.node].schedule_send_by(now);
         }

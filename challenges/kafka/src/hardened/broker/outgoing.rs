@@ -33,7 +33,7 @@ impl Broker {
             ..Batch::default()
         };
         // A leadership record lists a shard's leader and replicas. Send the records that may be out of date on `node`.
-        for shard_index in std::mem::take(&mut link.stale_leaderships) {
+        for shard_index in std::mem::take(&mut link.leaderships_to_send) {
             let record = self.shards[shard_index].leadership.clone();
             batch
                 .leaderships
@@ -50,7 +50,7 @@ impl Broker {
             || !link.unacked_offsets.is_empty();
         if wants_ack || link.heartbeat_is_due(now) {
             // Number the batch, which tells the receiver to acknowledge it.
-            batch.number = Some(link.next_number(now));
+            batch.number = Some(link.assign_message_number(now));
             // Relay the consumer offsets that this broker has learned from other brokers. `None` means that no batch
             // has carried the offset yet.
             let relayed_keys = std::mem::take(&mut link.offset_keys_to_relay);

@@ -44,7 +44,7 @@ impl Elector {
         let last_pre_vote_failed =
             matches!(&self.role, Role::Candidate(candidate) if candidate.is_in_pre_vote());
         self.leader = None;
-        self.has_deferred = false;
+        self.has_postponed_candidacy = false;
         self.start_stage(now, Stage::PreVote, self.term + 1);
         if last_pre_vote_failed {
             // The last pre-vote failed, so this node probably cannot reach a quorum. Retrying less often is harmless:

@@ -64,7 +64,7 @@ pub struct Elector {
     /// The time at which a follower or candidate starts an election. A leader ignores this field.
     election_at: Duration,
     /// Whether the node has *deferred* to another candidate by postponing its own candidacy.
-    has_deferred: bool,
+    has_postponed_candidacy: bool,
     output: Output,
 }
 
@@ -116,7 +116,7 @@ impl Elector {
             last_leader: None,
             promise_until,
             election_at: now,
-            has_deferred: false,
+            has_postponed_candidacy: false,
             output: Output::default(),
         };
         elector.election_at = elector.staggered_election_deadline(promise_until);

@@ -55,8 +55,8 @@ impl Elector {
             Role::Follower => true,
             Role::Leader(_) => false,
         };
-        if should_defer && !self.has_deferred {
-            self.has_deferred = true;
+        if should_defer && !self.has_postponed_candidacy {
+            self.has_postponed_candidacy = true;
             self.role = Role::Follower;
             self.election_at = self.election_at.max(self.randomized_election_deadline(now));
         }
@@ -105,7 +105,7 @@ impl Elector {
         self.last_leader = self.leader.clone();
         self.promise_until = self.promise_until.max(now + self.timing.promise);
         self.election_at = self.staggered_election_deadline(self.promise_until);
-        self.has_deferred = false;
+        self.has_postponed_candidacy = false;
         true
     }
 }

@@ -89,7 +89,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds a mark to the lane of `node`. The mark starts at the time of `event`.
-    pub fn mark_on_lane(
+    pub fn add_mark_at_event(
         &mut self,
         event: usize,
         shape: Shape,

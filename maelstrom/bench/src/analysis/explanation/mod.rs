@@ -133,7 +133,7 @@ impl Explanation {
         headline: String,
     ) -> Explanation {
         let records = Records::new(results, history, messages);
-        anomaly::first_operations(&records).finish("", &headline, None)
+        anomaly::draft_from_first_operations(&records).finish("", &headline, None)
     }
 
     /// Returns the names of the faults that this explanation mentions, such as `partition`. A fault is included if its

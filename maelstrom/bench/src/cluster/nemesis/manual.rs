@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::partition::{Blocked, cut_links, heal_record};
+use super::partition::{Blocked, cut_links, partition_end_record};
 use super::process::{KILL, PAUSE, Transition, apply_transition};
 use super::{Delays, Duplication, Fault, FaultContext, FaultRecord, Loss};
 use crate::edn::Value;
@@ -170,7 +170,7 @@ impl ManualFaults {
         // A changed partition is recorded as the end of the old partition and the start of a new one.
         if let Some(previous) = self.partition_id.replace(partition_id) {
             cx.faults.borrow_mut().remove(previous);
-            records.push(heal_record());
+            records.push(partition_end_record());
         }
         records.push(FaultRecord {
             f: "start-partition",
@@ -186,7 +186,7 @@ impl ManualFaults {
         let mut records = Vec::new();
         if let Some(partition_id) = self.partition_id.take() {
             cx.faults.borrow_mut().remove(partition_id);
-            records.push(heal_record());
+            records.push(partition_end_record());
         }
         for fault in [&mut self.loss, &mut self.duplication, &mut self.delays] {
             records.extend(fault.take().map(|mut fault| fault.stop(cx)));

@@ -257,7 +257,7 @@ impl Fault for Partition {
         if let Some(fault_id) = self.fault_id.take() {
             cx.faults.borrow_mut().remove(fault_id);
         }
-        heal_record()
+        partition_end_record()
     }
 
     fn name(&self) -> String {
@@ -294,7 +294,7 @@ pub(super) fn cut_links(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, V
 }
 
 /// Returns the history record for the end of a partition.
-pub(super) fn heal_record() -> FaultRecord {
+pub(super) fn partition_end_record() -> FaultRecord {
     FaultRecord {
         f: "stop-partition",
         request: Value::Nil,

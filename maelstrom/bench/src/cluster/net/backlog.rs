@@ -14,7 +14,7 @@ const OVERHEAD_BYTES: usize = 128;
 /// interval is large: an eighth of `BACKLOG_BYTES`.
 const MEASUREMENT_INTERVAL_BYTES: usize = BACKLOG_BYTES.get() as usize / 8;
 
-pub(super) fn queued_bytes(body: &Body) -> usize {
+pub(super) fn size_in_memory(body: &Body) -> usize {
     body.len() + OVERHEAD_BYTES
 }
 
@@ -28,7 +28,7 @@ impl Net {
         self.unmeasured_bytes = 0;
         let inboxes = self.endpoints.iter().flat_map(|endpoint| &endpoint.inbox);
         let inbox_bytes: usize = inboxes
-            .map(|envelope| queued_bytes(&envelope.message.body))
+            .map(|envelope| size_in_memory(&envelope.message.body))
             .sum();
         let in_flight_bytes = self.in_flight.as_ref().map_or(0, InFlight::bytes);
         if BACKLOG_BYTES.is_exceeded_by(inbox_bytes + in_flight_bytes) {

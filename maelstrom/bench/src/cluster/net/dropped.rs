@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use super::backlog::queued_bytes;
+use super::backlog::size_in_memory;
 use super::message::Message;
 
 /// The memory limit for stored messages. Beyond this limit, the oldest messages are discarded. For comparison, the
@@ -34,12 +34,12 @@ pub(crate) struct DroppedMessages {
 
 impl DroppedMessages {
     pub(super) fn push(&mut self, at: Duration, message: Message) {
-        self.bytes += queued_bytes(&message.body);
+        self.bytes += size_in_memory(&message.body);
         self.messages.push_back(DroppedMessage { at, message });
         while self.bytes > MAX_BYTES
             && let Some(oldest) = self.messages.pop_front()
         {
-            self.bytes -= queued_bytes(&oldest.message.body);
+            self.bytes -= size_in_memory(&oldest.message.body);
         }
     }
 
@@ -55,7 +55,7 @@ impl DroppedMessages {
                 self.messages.push_back(dropped);
                 continue;
             };
-            self.bytes -= queued_bytes(&dropped.message.body);
+            self.bytes -= size_in_memory(&dropped.message.body);
             self.late_deliveries
                 .insert((at, self.next_sequence), dropped.message);
             self.next_sequence += 1;

@@ -46,7 +46,7 @@ pub(super) enum Pump {
     /// Incoming messages are dropped. This is the state of a node that is down.
     Down,
     /// The endpoint has been unregistered.
-    Gone,
+    Unregistered,
 }
 
 /// A message in an inbox. Its `deadline` is its scheduled arrival time, and `sequence` numbers the messages in the

@@ -139,7 +139,7 @@ impl Faults {
     }
 
     /// Protects the in-flight messages whose ID is below `id`, so that no partition drops them.
-    pub(crate) fn spare_messages_before(&mut self, id: u64) {
+    pub(crate) fn protect_messages_before(&mut self, id: u64) {
         self.first_droppable_id = id;
     }
 
@@ -179,7 +179,7 @@ impl Faults {
     }
 
     /// Returns whether a partition drops the message. If so, increments the count of dropped messages.
-    pub(super) fn is_partitioned(&mut self, now: Duration, message: &Message) -> bool {
+    pub(super) fn is_dropped_by_partition(&mut self, now: Duration, message: &Message) -> bool {
         let (sender, receiver) = (message.src, message.dest);
         let is_blocked = self.cuts.values().any(|blocked| {
             blocked

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::backlog::queued_bytes;
+use super::backlog::size_in_memory;
 use super::message::Message;
 
 /// The messages in flight between servers. Clones share the same messages.
@@ -81,7 +81,9 @@ impl InFlight {
     pub(super) fn bytes(&self) -> usize {
         let messages = self.0.borrow();
         let pending = messages.by_number.values();
-        pending.map(|entry| queued_bytes(&entry.message.body)).sum()
+        pending
+            .map(|entry| size_in_memory(&entry.message.body))
+            .sum()
     }
 
     /// Delivers the oldest message immediately. Returns false if no message is in flight.

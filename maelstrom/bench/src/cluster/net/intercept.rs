@@ -47,7 +47,7 @@ impl Net {
             let (at, message) = in_flight.take_due(now)?;
             let mut faults = self.faults.borrow_mut();
             let is_droppable = self.is_intercepting && message.id >= faults.first_droppable_id;
-            if !(is_droppable && faults.is_partitioned(now, &message)) {
+            if !(is_droppable && faults.is_dropped_by_partition(now, &message)) {
                 return Some((at, message));
             }
             drop(faults);

@@ -162,7 +162,7 @@ impl Net {
     /// Removes an endpoint, which can then neither send nor receive.
     pub fn unregister(&mut self, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
-        endpoint.pump = Pump::Gone;
+        endpoint.pump = Pump::Unregistered;
         endpoint.inbox = BinaryHeap::new();
     }
 
@@ -173,7 +173,7 @@ impl Net {
     /// Returns an error if the endpoint does not exist or has been unregistered.
     pub fn resolve(&self, name: &str) -> Result<EndpointId, SendError> {
         match self.by_name.get(name) {
-            Some(id) if !matches!(self.endpoints[id.index()].pump, Pump::Gone) => Ok(*id),
+            Some(id) if !matches!(self.endpoints[id.index()].pump, Pump::Unregistered) => Ok(*id),
             Some(_) => Err(SendError::Gone(name.to_owned())),
             None => Err(SendError::Unknown(name.to_owned())),
         }
@@ -264,7 +264,7 @@ impl Net {
         dest: EndpointId,
         body: Body,
     ) -> u64 {
-        self.unmeasured_bytes += backlog::queued_bytes(&body);
+        self.unmeasured_bytes += backlog::size_in_memory(&body);
         let id = self.next_id;
         let past = &mut self.endpoints[src.index()].causal_past;
         if let Some(operation) = operation {
@@ -430,7 +430,7 @@ impl Net {
         {
             let dest = message.dest;
             match self.endpoints[dest.index()].pump {
-                Pump::Down | Pump::Gone => {
+                Pump::Down | Pump::Unregistered => {
                     self.journal.log_fate(now, message.id, Fate::ReceiverDown);
                 }
                 // The caller can force a delivery through `InFlight`. In that case `at` is zero, and the message
@@ -457,7 +457,12 @@ impl Net {
         {
             // In reordering mode, a partition normally drops a message here, at send time. While an adversary is
             // active, the partition is checked on arrival instead.
-            if !self.is_intercepting && self.faults.borrow_mut().is_partitioned(now, &message) {
+            if !self.is_intercepting
+                && self
+                    .faults
+                    .borrow_mut()
+                    .is_dropped_by_partition(now, &message)
+            {
                 self.journal.log_fate(now, message.id, Fate::Partitioned);
             } else {
                 in_flight.insert(deadline, message);
@@ -489,7 +494,7 @@ impl Net {
             if self
                 .faults
                 .borrow_mut()
-                .is_partitioned(now, &envelope.message)
+                .is_dropped_by_partition(now, &envelope.message)
             {
                 let id = envelope.message.id;
                 self.journal.log_fate(now, id, Fate::Partitioned);

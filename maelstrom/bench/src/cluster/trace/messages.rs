@@ -18,7 +18,7 @@ use serde_json::{Map, Value as Json};
 
 use super::events::MessageEvent;
 use crate::history::{History, Process};
-use crate::limits::{Quota, read_record_line};
+use crate::limits::{Quota, read_recorded_line};
 use crate::net::{EventKind, Fate, Journal};
 use crate::service;
 use crate::text::floor_char_boundary;
@@ -105,7 +105,7 @@ impl MessageTable {
         let mut line = String::new();
         let mut line_number = 0;
         let mut quota = Quota::MESSAGES;
-        while read_record_line(&mut log, &mut line).context("reading the messages")? {
+        while read_recorded_line(&mut log, &mut line).context("reading the messages")? {
             line_number += 1;
             match MessageEvent::parse(&line) {
                 Ok(Some(MessageEvent::Sent { body, .. })) if !quota.try_charge(body.len()) => break,

@@ -5,7 +5,7 @@ use std::io::BufRead;
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 
-use crate::limits::{Quota, read_record_line};
+use crate::limits::{Quota, read_recorded_line};
 
 #[derive(Deserialize)]
 struct Header {
@@ -38,7 +38,7 @@ pub(super) fn read(
     let mut line = String::new();
     let mut line_number = 0;
     while !quota.is_exhausted()
-        && read_record_line(&mut file, &mut line)
+        && read_recorded_line(&mut file, &mut line)
             .with_context(|| format!("reading the {plural_noun}"))?
     {
         line_number += 1;

@@ -117,7 +117,7 @@ impl RunDirectory {
         let read_tail = |file: &Path| read_excerpt(file, SeekFrom::End(-(EXCERPT_BYTES as i64)));
         let log = read_tail(&self.file(MAELSTROM_LOG_FILE))?;
         let (_, trace) = log.rsplit_once("jepsen.core: Test crashed!")?;
-        MaelstromFailure::of_crash(trace, |node| {
+        MaelstromFailure::of_crashed_test(trace, |node| {
             read_tail(&self.file(&format!("node-logs/{node}.log")))
         })
     }

@@ -85,7 +85,7 @@ pub(super) fn unanswered_requests<'a>(
 
 /// Creates an `Example` (one occurrence of an anomaly) that involves a single operation. Its text is `text`, followed
 /// by a reference such as `(operation 17 at 3.214 s)`.
-pub(super) fn example_at(operation: &Operation, text: &str) -> Example {
+pub(super) fn single_operation_example(operation: &Operation, text: &str) -> Example {
     let text = format!("{text} ({})", cite_without_process(operation));
     Example::new(text, [operation.index])
 }

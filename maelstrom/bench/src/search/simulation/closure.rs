@@ -68,7 +68,7 @@ pub(super) fn replay(scenario: &dyn Fn(), reduction: &Reduction) -> Result<Run> 
 }
 
 /// Returns whether the current thread is inside [`replay`].
-pub(super) fn is_probing() -> bool {
+pub(super) fn is_replaying_to_shrink() -> bool {
     CALL.with_borrow(|call| call.as_ref().is_some_and(|call| call.is_probe))
 }
 
@@ -83,7 +83,7 @@ pub(super) fn intercept(simulate: impl FnOnce(Option<Reduction>) -> Run) -> Run 
         call.runs_started += 1;
         is_run_to_reduce.then(|| call.reduction.clone())
     });
-    if reduction.is_none() || !is_probing() {
+    if reduction.is_none() || !is_replaying_to_shrink() {
         return simulate(reduction);
     }
     let reduced_run = Some(simulate(reduction));

@@ -139,7 +139,7 @@ pub(super) struct ScheduledFault {
 }
 
 impl ScheduledFault {
-    pub(super) fn schedule(&self) -> Schedule {
+    pub(super) fn to_schedule(self) -> Schedule {
         // Round to whole percentages and milliseconds, so that the printed values are exact.
         let scaled_probability =
             |max_percent: f64| (1.0 + self.severity * (max_percent - 1.0)).round() / 100.0;

@@ -315,14 +315,14 @@ impl Run {
     ///
     /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
     pub fn write_report(&self, root: &Path) -> anyhow::Result<std::path::PathBuf> {
-        self.store(root, &self.record(None), None)
+        self.store(root, &self.metadata(None), None)
     }
 
     /// Stores this failed run under `$EDDY_REPORT_DIR`. `command` is the command line that replays the run. Returns a
     /// line for the user, which says either how to render the run's report or why the run could not be stored.
     pub(super) fn store_failed_run(&self, command: &str) -> String {
         let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
-        match self.store(Path::new(&root), &self.record(Some(command)), None) {
+        match self.store(Path::new(&root), &self.metadata(Some(command)), None) {
             Ok(results_path) => {
                 let run_dir = results_path.parent().unwrap_or(&results_path).display();
                 format!("its page: `eddy analyze {run_dir} --report {run_dir}` draws it")
@@ -333,7 +333,7 @@ impl Run {
 
     /// Returns the run's metadata. `command` is the command line that replays the run.
     #[doc(hidden)]
-    pub fn record(&self, command: Option<&str>) -> RunRecord {
+    pub fn metadata(&self, command: Option<&str>) -> RunRecord {
         RunRecord {
             description: format!("seed {}: {}", self.seed, self.description),
             command: command.map(str::to_owned),

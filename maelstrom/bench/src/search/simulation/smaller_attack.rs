@@ -75,7 +75,7 @@ impl RecordedAttack {
 
     /// Returns all moves from the start of the attack through round `failure_round + extra_rounds`. A replay with these
     /// moves matches the original run until the end of that round.
-    pub fn moves_until_failure(&self, extra_rounds: u64) -> Kept {
+    pub fn moves_through_failure_round(&self, extra_rounds: u64) -> Kept {
         self.select_moves(|id| id.round() <= self.failure_round + extra_rounds)
     }
 

@@ -318,7 +318,7 @@ impl Configuration {
     /// Returns the schedule of each fault.
     pub fn schedules(&self) -> impl Iterator<Item = Schedule> {
         let adversary = self.adversary.map(Adversary::always);
-        let scheduled_faults = self.faults.iter().map(ScheduledFault::schedule);
+        let scheduled_faults = self.faults.iter().copied().map(ScheduledFault::to_schedule);
         adversary.into_iter().chain(scheduled_faults)
     }
 

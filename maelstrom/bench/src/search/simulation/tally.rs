@@ -52,7 +52,7 @@ thread_local! {
 /// If the environment variable `EDDY_SEED` is set, this function also prints the description. The exception is a replay
 /// during *shrinking*, which is the search for a smaller failing run.
 pub(super) fn record_run_start(seed: Seed, description: &str) {
-    if std::env::var_os("EDDY_SEED").is_some() && !super::closure::is_probing() {
+    if std::env::var_os("EDDY_SEED").is_some() && !super::closure::is_replaying_to_shrink() {
         eprintln!("seed {seed}: {description}");
     }
     SEED_RECORD.with_borrow_mut(|record| {

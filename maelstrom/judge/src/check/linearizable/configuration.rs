@@ -115,7 +115,7 @@ impl Problem {
         while config.layer < self.layer_count() {
             // Passing `false` selects the reads. `true` would select writes and compare-and-sets.
             for read in self.pending(config.layer, false) {
-                if self.op(read).required_value() == Some(config.state)
+                if self.op(read).expected_value() == Some(config.state)
                     && config.reads.binary_search(&read).is_err()
                 {
                     insert_sorted(&mut config.reads, read);
@@ -192,7 +192,7 @@ impl Problem {
         let reads: Vec<u32> = reads
             .filter(|read| config.reads.binary_search(read).is_err())
             .collect();
-        let state_needed_by = |&call: &u32| self.op(call).required_value();
+        let state_needed_by = |&call: &u32| self.op(call).expected_value();
         let needed_states: BTreeSet<Symbol> = candidates
             .iter()
             .chain(&reads)
@@ -268,7 +268,7 @@ impl Problem {
                 let op = self.optional[class as usize].op;
                 // A write is legal in any state, so any calls before it would be wasted. Use a
                 // write only at the start of a path.
-                if path_index > 0 && op.required_value().is_none() {
+                if path_index > 0 && op.expected_value().is_none() {
                     continue;
                 }
                 let Some(state) = op.step(path.state) else {
@@ -319,7 +319,7 @@ impl Problem {
         match reuse_limit {
             ReuseLimit::Once => Some((class, available)),
             ReuseLimit::SharedFor(limited_state) if limited_state == state => {
-                let classes = self.classes_setting(state);
+                let classes = self.classes_that_write(state);
                 // All classes that write the state share one counter. Use the counter of the class
                 // with the earliest invocation, because that class becomes available first.
                 let first_invocation = |class: &u32| self.optional[*class as usize].members[0];
@@ -354,14 +354,14 @@ impl Problem {
         while !unvisited.is_empty() {
             let writing_classes = unvisited
                 .drain(..)
-                .flat_map(|state| self.classes_setting(state));
+                .flat_map(|state| self.classes_that_write(state));
             let mut classes: Vec<u32> = writing_classes.copied().filter(is_useful).collect();
             classes.sort_unstable();
             for class in classes {
                 useful_classes.push((class, self.available_count(class, config.layer)));
                 unvisited.extend(
                     op(class)
-                        .required_value()
+                        .expected_value()
                         .filter(|state| target_states.insert(*state)),
                 );
             }
@@ -374,7 +374,7 @@ impl Problem {
     /// move that spends the fewest unanswered writes. Writes are worth keeping for later, because
     /// they are legal in any state.
     fn sort_most_promising_last(&self, moves: &mut [Move]) {
-        let is_write = |class: u32| self.optional[class as usize].op.required_value().is_none();
+        let is_write = |class: u32| self.optional[class as usize].op.expected_value().is_none();
         moves.sort_by_key(|Move { to, steps }| {
             let write_steps = steps
                 .iter()

@@ -75,10 +75,7 @@ pub(super) fn explain_unique_writes_violation(
 
 /// Explains a stale read: the call observed a value that had been overwritten before the call
 /// began.
-pub(super) fn explain_overwritten(
-    key: &KeyHistory<'_>,
-    overwritten: StaleReadProof,
-) -> Explanation {
+pub(super) fn explain_stale_read(key: &KeyHistory<'_>, overwritten: StaleReadProof) -> Explanation {
     let StaleReadProof {
         call: stuck,
         setter,
@@ -125,7 +122,7 @@ fn headline(key: &KeyHistory<'_>, stuck: usize) -> String {
 
 /// Returns the value that the register must hold for a call to be legal.
 fn required_value<'k>(key: &'k KeyHistory<'_>, call: usize) -> &'k Value {
-    let needed = key.calls[call].op.required_value();
+    let needed = key.calls[call].op.expected_value();
     needed.map_or(&Value::Nil, |value| key.value(value))
 }
 
@@ -169,7 +166,7 @@ fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
     match *reason {
         Reason::NeverSet(call) => {
             let (value, returned) = (
-                key.calls[call].op.required_value(),
+                key.calls[call].op.expected_value(),
                 key.calls[call].returned,
             );
             let mut failed = key.failed_calls();
@@ -270,7 +267,7 @@ fn describe_possible_values(
     let possible_states = reachable_states(key, states, call.returned);
     if call
         .op
-        .required_value()
+        .expected_value()
         .is_some_and(|needed| possible_states.contains(&needed))
     {
         // An unanswered call could have set the value that `stuck` needs. However, that call can
@@ -326,7 +323,7 @@ fn format_alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> Strin
 /// nothing useful to say.
 fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
-    let value = call.op.required_value()?;
+    let value = call.op.expected_value()?;
     let failed_setter = window.and_then(|window| {
         let mut failed = key.failed_calls().rev();
         failed.find(|call| {

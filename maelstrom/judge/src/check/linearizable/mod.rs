@@ -178,7 +178,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
             return decide_without_search(unique_writes);
         }
         if let Some(overwritten) = overwritten::find(&key.calls) {
-            return report::not_linearizable(key, explain::explain_overwritten(key, overwritten));
+            return report::not_linearizable(key, explain::explain_stale_read(key, overwritten));
         }
         outcome = decide_with_full_budget(&problem, budget);
     }
@@ -213,7 +213,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 ///    detects a history that needs more writes of *v* than the clients invoked.
 /// 4. A depth-first search that memoizes its dead ends. This search gets the whole budget.
 fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
-    let written_values = problem.states_of_optional_calls();
+    let written_values = problem.values_of_unanswered_writes();
     let per_value_budget = budget / 4 / written_values.len().max(1);
     let reuse_limits = [
         (ReuseLimit::Unlimited, budget / 2),

@@ -20,7 +20,7 @@ impl RegisterOp {
     ///
     /// If the register holds a different value, the search looks for a possible writer of the required value among the
     /// operations whose outcome is unknown.
-    pub fn required_value(self) -> Option<Symbol> {
+    pub fn expected_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
             RegisterOp::Write(_) => None,
@@ -40,7 +40,7 @@ impl RegisterOp {
     /// Applies the operation to a register that holds `value`. Returns the register's new value, or `None` if the
     /// operation is illegal in that state.
     pub fn step(self, value: Symbol) -> Option<Symbol> {
-        match self.required_value() {
+        match self.expected_value() {
             Some(needed) if needed != value => None,
             _ => Some(self.written_value().unwrap_or(value)),
         }

@@ -33,7 +33,7 @@ pub(super) fn find(calls: &[Call]) -> Option<StaleReadProof> {
     // Each entry holds a setter's return time, its call index and the value that it stored.
     let mut writes: Vec<(usize, usize, Symbol)> = Vec::new();
     for (index, call) in calls.iter().enumerate() {
-        if let (Some(value), Some(_)) = (call.op.required_value(), call.returned) {
+        if let (Some(value), Some(_)) = (call.op.expected_value(), call.returned) {
             readers.push((index, value));
         }
         if let (Some(value), Some(returned)) = (call.op.written_value(), call.returned) {
@@ -198,7 +198,7 @@ mod tests {
             }).collect();
             let sets_value = |call: &Call, value| call.op.written_value() == Some(value);
             let is_stale = |call: &Call| {
-                let (Some(value), Some(returned)) = (call.op.required_value(), call.returned) else { return false };
+                let (Some(value), Some(returned)) = (call.op.expected_value(), call.returned) else { return false };
                 let mut setters = calls.iter().filter(|other| sets_value(other, value) && other.invoked < returned).peekable();
                 setters.peek().is_some() && setters.all(|setter| calls.iter().any(|other| {
                     other.op.written_value().is_some_and(|written| written != value)

@@ -148,12 +148,12 @@ impl Problem {
     }
 
     /// Returns the indices of the classes whose calls write `state`, in ascending order.
-    pub fn classes_setting(&self, state: Symbol) -> &[u32] {
+    pub fn classes_that_write(&self, state: Symbol) -> &[u32] {
         self.classes_by_state.get(&state).map_or(&[], Vec::as_slice)
     }
 
     /// Returns every state that some unanswered call writes.
-    pub fn states_of_optional_calls(&self) -> impl ExactSizeIterator<Item = Symbol> {
+    pub fn values_of_unanswered_writes(&self) -> impl ExactSizeIterator<Item = Symbol> {
         self.classes_by_state.keys().copied()
     }
 
@@ -208,7 +208,7 @@ fn observable_classes(
     for call in required {
         // Map each state to the latest return time among the calls that expect it. The calls are
         // sorted by return time, so later times overwrite earlier ones.
-        if let Some(state) = call.op.required_value() {
+        if let Some(state) = call.op.expected_value() {
             last_expected_at.insert(state, call.returned);
         }
     }
@@ -225,7 +225,7 @@ fn observable_classes(
         let mut is_fixed_point = true;
         for &(op, invoked, _) in &unanswered {
             if let Some(deadline) = last_observation(&last_expected_at, op, invoked)
-                && let Some(expected_state) = op.required_value()
+                && let Some(expected_state) = op.expected_value()
                 && last_expected_at
                     .get(&expected_state)
                     .is_none_or(|&last| last < deadline)
@@ -254,7 +254,7 @@ fn observable_classes(
     let mut classes: Vec<OptionalClass> = classes.into_values().collect();
     for class in &mut classes {
         class.members.sort_unstable();
-        if let (Some(_), Some(written)) = (class.op.required_value(), class.op.written_value()) {
+        if let (Some(_), Some(written)) = (class.op.expected_value(), class.op.written_value()) {
             let write = ops.binary_search(&RegisterOp::Write(written));
             class.substitute_write = write.ok().map(|class| class as u32);
         }

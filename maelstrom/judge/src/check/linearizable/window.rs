@@ -153,7 +153,7 @@ impl Window {
             initial_states.extend(
                 required
                     .chain(optional)
-                    .filter_map(|op| op.required_value()),
+                    .filter_map(|op| op.expected_value()),
             );
             initial_states.insert(UNUSED_VALUE);
         }

@@ -141,7 +141,7 @@ pub(super) enum Anomaly {
     /// A cycle of dependencies between operations.
     Cycle(Vec<Edge>),
     /// A strongly connected component of the dependency graph.
-    Component(Vec<OpId>),
+    StronglyConnectedComponent(Vec<OpId>),
     /// The dependency graph has no edges.
     NoDependencies,
 }
@@ -166,7 +166,7 @@ pub(super) enum ViolationKind {
     /// The message is at several offsets.
     Duplicate { offsets: Vec<i64> },
     /// The last operation polled an aborted or uncommitted message.
-    Dirty,
+    DirtyRead,
     /// No operation polled the message at `index`, but the last operation polled a later message,
     /// at `max_read_index`.
     Lost { index: usize, max_read_index: usize },
@@ -188,7 +188,7 @@ impl Anomaly {
                 let messages = edges.iter().filter_map(|edge| edge.message);
                 messages.map(|(key, _)| key).collect()
             }
-            Anomaly::Component(_) | Anomaly::NoDependencies => Vec::new(),
+            Anomaly::StronglyConnectedComponent(_) | Anomaly::NoDependencies => Vec::new(),
         }
     }
 

@@ -95,7 +95,10 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
             }
         };
         let members = members.into_iter().map(|position| scc[position]).collect();
-        anomalies.add(component_error, Anomaly::Component(members));
+        anomalies.add(
+            component_error,
+            Anomaly::StronglyConnectedComponent(members),
+        );
         let mut path_finder = PathFinder::new(scc.len(), search_edges.into_iter());
         let shortest_cycle = path_finder.shortest_cycle(write_read_edges.into_iter(), |_| true);
         let shortest_cycle =

@@ -138,7 +138,7 @@ pub(super) fn find_dirty_reads(parsed: &ParsedHistory, anomalies: &mut Anomalies
     for (reader, op) in parsed.ops.iter().enumerate() {
         let mut add = |error, key, message| {
             let ops = vec![parsed.writer(key, message), reader];
-            anomalies.add_violation(error, key, vec![message], ops, ViolationKind::Dirty);
+            anomalies.add_violation(error, key, vec![message], ops, ViolationKind::DirtyRead);
         };
         for (key, records) in &op.polls {
             let messages = &parsed.keys[*key].messages;

@@ -183,7 +183,7 @@ impl Report<'_, '_> {
                 (writers.collect(), Some((*key, messages)))
             }
             Anomaly::Cycle(edges) => (edges.iter().map(|edge| edge.from).collect(), None),
-            Anomaly::Component(ops) => (ops.clone(), None),
+            Anomaly::StronglyConnectedComponent(ops) => (ops.clone(), None),
             Anomaly::NoDependencies => (Vec::new(), None),
         }
     }
@@ -194,7 +194,7 @@ impl Report<'_, '_> {
             Anomaly::Violation(violation) => self.describe_violation(error, violation),
             Anomaly::Unseen(messages) => self.describe_unseen(messages),
             Anomaly::Cycle(edges) => self.describe_cycle(error, edges),
-            Anomaly::Component(ops) => self.describe_component(error, ops),
+            Anomaly::StronglyConnectedComponent(ops) => self.describe_component(error, ops),
             Anomaly::NoDependencies => (
                 true.into(),
                 "no operation began after another was acknowledged, and nothing was polled, so \
@@ -235,12 +235,12 @@ impl Report<'_, '_> {
                 let offsets = format_list(offsets.iter());
                 format!("key {key_value} has message {messages_text} at several offsets: {offsets}")
             }
-            ViolationKind::Dirty if error == ErrorType::PrecommittedRead => {
+            ViolationKind::DirtyRead if error == ErrorType::PrecommittedRead => {
                 add_entry("value", value.clone());
                 add_entry("op", operation_edn(last_op, messages));
                 format!("{reader} polled message {value} of key {key_value}, which it sent itself")
             }
-            ViolationKind::Dirty => {
+            ViolationKind::DirtyRead => {
                 add_entry("value", value);
                 add_entry("writer", operation_edn(ops[0], messages));
                 add_entry("reader", operation_edn(last_op, messages));

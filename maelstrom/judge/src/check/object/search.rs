@@ -289,7 +289,7 @@ impl<M: Model> Search<'_, M> {
     /// at the end of the list, so that it is popped first.
     fn moves(&self, config: &Configuration<M::State>) -> Vec<Configuration<M::State>> {
         let mut moves = Vec::new();
-        let unplaced: Vec<u32> = self.unplaced_calls(config).collect();
+        let unplaced: Vec<u32> = self.pending_calls(config).collect();
         for (i, &call) in unplaced.iter().enumerate().rev() {
             let is_duplicate = |&earlier: &u32| (self.are_equal)(self.op(earlier), self.op(call));
             if unplaced[..i].iter().any(is_duplicate) {
@@ -308,7 +308,7 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Returns the pending calls that have not been placed yet.
-    fn unplaced_calls(&self, config: &Configuration<M::State>) -> impl Iterator<Item = u32> {
+    fn pending_calls(&self, config: &Configuration<M::State>) -> impl Iterator<Item = u32> {
         let pending = self.call_index.pending(config.layer).iter().copied();
         pending.filter(|call| config.placed.binary_search(call).is_err())
     }

@@ -14,7 +14,7 @@ pub(super) struct Element<'h> {
     add_invocation: usize,
     /// The history index at which the element became *known* to exist. An element becomes known as
     /// soon as its add is acknowledged or a read returns it.
-    pub known: Option<usize>,
+    pub known_index: Option<usize>,
     /// The invocation index of the last read that contained the element.
     pub last_present: Option<usize>,
     /// The invocation index of the last read that missed the element.
@@ -23,7 +23,7 @@ pub(super) struct Element<'h> {
     /// missed it. The final phase consists of the reads at the end of the run.
     pub is_missed_in_final_phase: bool,
     /// The highest number of times that the element occurred in a single read.
-    pub copies_max: usize,
+    pub max_copies: usize,
     /// The completion index of a read. `record_read` updates this field whenever it finds the
     /// element in another read.
     counted_read: Option<usize>,
@@ -34,7 +34,10 @@ pub(super) struct Element<'h> {
 impl Element<'_> {
     /// Records that the element was known to exist at history index `completion`.
     fn mark_known(&mut self, completion: usize) {
-        self.known = Some(self.known.map_or(completion, |known| known.min(completion)));
+        self.known_index = Some(
+            self.known_index
+                .map_or(completion, |known| known.min(completion)),
+        );
     }
 }
 
@@ -63,11 +66,11 @@ impl<'h> Elements<'h> {
             self.elements.push(Element {
                 value,
                 add_invocation: invocation,
-                known: None,
+                known_index: None,
                 last_present: None,
                 last_absent: None,
                 is_missed_in_final_phase: false,
-                copies_max: 0,
+                max_copies: 0,
                 counted_read: None,
                 copies_in_counted_read: 0,
             });
@@ -128,7 +131,7 @@ impl<'h> Elements<'h> {
                 element.copies_in_counted_read = 0;
             }
             element.copies_in_counted_read += 1;
-            element.copies_max = element.copies_max.max(element.copies_in_counted_read);
+            element.max_copies = element.max_copies.max(element.copies_in_counted_read);
         }
     }
 
@@ -138,7 +141,7 @@ impl<'h> Elements<'h> {
         let mut elements = self.elements;
         if let Some(start) = final_phase_start {
             for element in &mut elements {
-                let was_known = element.known.is_some_and(|known| known < start);
+                let was_known = element.known_index.is_some_and(|known| known < start);
                 // Checking the last miss is enough, because no read comes after the final phase.
                 element.is_missed_in_final_phase = was_known && element.last_absent >= Some(start);
             }

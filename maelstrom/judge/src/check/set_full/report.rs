@@ -83,11 +83,11 @@ pub(super) fn analyze(
             .collect(),
         repeated: elements
             .iter()
-            .filter(|element| element.copies_max > 1)
-            .map(|element| (element.value.clone(), element.copies_max))
+            .filter(|element| element.max_copies > 1)
+            .map(|element| (element.value.clone(), element.max_copies))
             .collect(),
         stable_latencies: sorted(stable.iter().map(|(latency, _)| *latency)),
-        stable_bounds: stable_latency_bounds(history, &stable),
+        stable_latency_upper_bounds: stable_latency_bounds(history, &stable),
         lost_latencies: sorted(lost.iter().map(lost_latency)),
         contradictions,
         explanation,
@@ -104,7 +104,7 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
     let elements = lost.iter().filter_map(|element| {
         Some(LostElement {
             element: element.value.clone(),
-            known: element.known?,
+            known: element.known_index?,
             last_present: element.last_present.and_then(completion),
             last_absent: completion(element.last_absent?)?,
         })
@@ -128,7 +128,7 @@ fn stable_latency_bounds(history: &History, stable: &[(Duration, &Element)]) -> 
         })
         .collect();
     let bounds = stable.iter().filter_map(|(_, element)| {
-        let known = element.known?;
+        let known = element.known_index?;
         let search_start_index = element.last_absent.unwrap_or(0).max(known);
         let next =
             reads.partition_point(|(invocation_index, _)| *invocation_index <= search_start_index);
@@ -150,7 +150,7 @@ fn stale_element(
     element: &Element,
     stable_latency: Duration,
 ) -> Option<StaleElement> {
-    let mut known = history.get(element.known?)?.clone();
+    let mut known = history.get(element.known_index?)?.clone();
     if known.f == add_function {
         // In the results, this operation is always named `add`, even if the workload has another
         // name for it, such as `broadcast`.
@@ -172,8 +172,8 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
         let entry = history.get(index?)?;
         Some(cite(history.completion(entry).unwrap_or(entry)))
     };
-    let known = cite_completion(element.known).unwrap_or_default();
-    let verb = match element.known.and_then(|i| history.get(i)) {
+    let known = cite_completion(element.known_index).unwrap_or_default();
+    let verb = match element.known_index.and_then(|i| history.get(i)) {
         Some(op) if op.f == "read" => "first read by",
         _ => "acknowledged to",
     };
@@ -184,7 +184,11 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
     let absent = cite_completion(element.last_absent).unwrap_or_default();
     let value = element.value;
     let text = format!("value {value}: {verb} {known}, {present}, missing for {absent}");
-    let evidence = [element.known, element.last_present, element.last_absent];
+    let evidence = [
+        element.known_index,
+        element.last_present,
+        element.last_absent,
+    ];
     let evidence: Vec<usize> = evidence.into_iter().flatten().collect();
     Contradiction::new("lost", text, evidence).about(Flaw::Lost, None, vec![value.clone()])
 }
@@ -269,7 +273,7 @@ impl Analysis for SetAnalysis {
     fn charts(&self, _: &History) -> Vec<Chart> {
         let groups = [
             ("stable latency", &self.stable_latencies),
-            ("upper bound", &self.stable_bounds),
+            ("upper bound", &self.stable_latency_upper_bounds),
         ];
         let groups = groups.map(|(name, latencies)| {
             let samples = latencies.iter();

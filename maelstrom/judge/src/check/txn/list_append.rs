@@ -94,7 +94,7 @@ impl<'h> Dependencies<'h> for ListDependencies<'_, 'h> {
                 Access::new(node, micro_op_index),
                 self.versions.key(append.key),
             );
-            let length_before = self.versions.length(second);
+            let length_before = self.versions.observed_length(second);
             let length_before = length_before.expect("every append has a position");
             let mut add_link = |relation, first| {
                 yield_link(Link {

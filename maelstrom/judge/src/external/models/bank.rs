@@ -81,9 +81,9 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
             continue;
         };
         // The proof lists the reads that show the anomaly, each with the history index of its completion.
-        let mut proof = vec![(read.attempt, read.attempt.returned)];
+        let mut proof = vec![(read.attempt, read.attempt.completion_index)];
         if settings.total.is_none() && anomaly != "negative-balance" {
-            proof.push((first_read.attempt, first_read.attempt.returned));
+            proof.push((first_read.attempt, first_read.attempt.completion_index));
         }
         return Box::new(CheckResult::with_proof(anomaly, &summary, &proof));
     }

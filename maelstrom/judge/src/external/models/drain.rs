@@ -36,9 +36,10 @@ pub(super) fn check_order(
         find_reordered_drain(steps).filter(|_| collection == Collection::Queue);
     let result = reordering_violation.or_else(|| {
         let mut positioned_steps = Vec::new();
-        for steps in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
+        for steps in steps.chunk_by(|a, b| a.1.invocation_index == b.1.invocation_index) {
             positioned_steps.extend((0..).zip(steps).map(|(position, (op, attempt))| {
-                let drain_position = (steps.len() > 1).then_some((attempt.invoked, position));
+                let drain_position =
+                    (steps.len() > 1).then_some((attempt.invocation_index, position));
                 ((op.clone(), drain_position), *attempt)
             }));
         }
@@ -62,7 +63,7 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
         .into_iter()
         .map(|element| (element.value, element))
         .collect();
-    for drain in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
+    for drain in steps.chunk_by(|a, b| a.1.invocation_index == b.1.invocation_index) {
         let mut drained_elements = drain.iter().filter_map(|(op, _)| match op {
             CollectionOp::Remove(Some(value)) => elements.get(value).copied(),
             _ => None,
@@ -71,7 +72,7 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
             continue;
         };
         for element in drained_elements {
-            if element.addition.returned < last_enqueued.addition.invoked {
+            if element.addition.completion_index < last_enqueued.addition.invocation_index {
                 let (first, second) = (element.value, last_enqueued.value);
                 let summary = format!("{first} was enqueued before {second}, but drained after it");
                 return Some(violation_with_proof(
@@ -81,7 +82,7 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
                     [element, last_enqueued],
                 ));
             }
-            if element.addition.invoked > last_enqueued.addition.invoked {
+            if element.addition.invocation_index > last_enqueued.addition.invocation_index {
                 last_enqueued = element;
             }
         }

@@ -28,17 +28,19 @@ pub(super) struct Element<'a> {
 impl Element<'_> {
     /// Returns the start of the period in which the element was certainly present.
     pub(super) fn present_from(&self) -> usize {
-        self.addition.returned
+        self.addition.completion_index
     }
 
     /// Returns the end of the period in which the element was certainly present.
     pub(super) fn present_until(&self) -> usize {
-        self.removal.map_or(usize::MAX, |removal| removal.invoked)
+        self.removal
+            .map_or(usize::MAX, |removal| removal.invocation_index)
     }
 
     /// Returns the earliest time at which the element had certainly been removed.
     pub(super) fn absent_from(&self) -> usize {
-        self.removal.map_or(usize::MAX, |removal| removal.returned)
+        self.removal
+            .map_or(usize::MAX, |removal| removal.completion_index)
     }
 }
 
@@ -110,12 +112,12 @@ impl<'a> Elements<'a> {
         // empty. The element must be gone before that removal completes. This gives the element
         // another deadline.
         let next_found_empty_at = |element: &Element<'_>| {
-            let is_later = |removal: &&&Attempt| removal.invoked > element.present_from();
+            let is_later = |removal: &&&Attempt| removal.invocation_index > element.present_from();
             let completion_times = self
                 .empty_removals
                 .iter()
                 .filter(is_later)
-                .map(|removal| removal.returned);
+                .map(|removal| removal.completion_index);
             completion_times.min().unwrap_or(usize::MAX)
         };
         let mut deadlines_and_positions: Vec<(usize, usize)> = Vec::new();
@@ -129,7 +131,7 @@ impl<'a> Elements<'a> {
         }
         deadlines_and_positions.sort_unstable();
         self.indeterminate_removals
-            .sort_by_key(|removal| removal.invoked);
+            .sort_by_key(|removal| removal.invocation_index);
         let mut are_deadlines_met = true;
         for (i, (deadline, position)) in deadlines_and_positions.into_iter().enumerate() {
             self.all[position].removal = self.indeterminate_removals.get(i).copied();
@@ -153,7 +155,10 @@ impl<'a> Elements<'a> {
                 .collect(),
         );
         for &empty_removal in &self.empty_removals {
-            let (start, end) = (empty_removal.invoked, empty_removal.returned);
+            let (start, end) = (
+                empty_removal.invocation_index,
+                empty_removal.completion_index,
+            );
             let started_period_count =
                 nonempty_periods.partition_point(|(_, group)| group[0].present_from() < start);
             let Some((period_end, group)) = started_period_count
@@ -233,7 +238,7 @@ fn record_removal<'a>(
             [*element],
         ));
     }
-    if removal.returned < element.addition.invoked {
+    if removal.completion_index < element.addition.invocation_index {
         let summary = format!("{value} was removed before it was added");
         return Err(violation_with_proof(
             "early-element",
@@ -258,8 +263,10 @@ pub(super) fn violation_with_proof<'a>(
         .into_iter()
         .flat_map(|element| [Some(element.addition), element.removal]);
     let mut attempts: Vec<&Attempt> = element_attempts.flatten().chain(operation).collect();
-    attempts.sort_by_key(|attempt| attempt.invoked);
-    attempts.dedup_by_key(|attempt| attempt.invoked);
-    let proof = attempts.iter().map(|attempt| (*attempt, attempt.invoked));
+    attempts.sort_by_key(|attempt| attempt.invocation_index);
+    attempts.dedup_by_key(|attempt| attempt.invocation_index);
+    let proof = attempts
+        .iter()
+        .map(|attempt| (*attempt, attempt.invocation_index));
     CheckResult::with_proof(anomaly, &summary, &proof.collect::<Vec<_>>())
 }

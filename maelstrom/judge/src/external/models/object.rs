@@ -96,8 +96,8 @@ pub(super) fn check_steps<M: Sequential>(
 ) -> CheckResult {
     let calls = steps.iter().map(|(op, attempt)| Call {
         op: op.clone(),
-        invoked: attempt.invoked,
-        returned: attempt.result.is_some().then_some(attempt.returned),
+        invoked: attempt.invocation_index,
+        returned: attempt.result.is_some().then_some(attempt.completion_index),
     });
     let calls: Vec<Call<M::Op>> = calls.collect();
     let budget = SEARCH_BUDGET.max(SEARCH_BUDGET_PER_CALL * calls.len());

@@ -100,7 +100,7 @@ impl PairedOperations {
         model: &NamedModel,
     ) -> Result<PairedOperations, Box<dyn Analysis>> {
         // For each invocation, `counterparts` holds the position of its completion.
-        let (counterparts, is_well_formed) = transcript.pairs();
+        let (counterparts, is_well_formed) = transcript.pair_entries();
         // Maps each operation name (by its interned ID) to an index into `model.functions`.
         let mut function_cache: Vec<Option<u8>> = Vec::new();
         let mut function_index_of = |entry: &Entry| {
@@ -323,8 +323,8 @@ impl Object<'_> {
                 process: Process::Client(invocation.client().unwrap_or_default()),
                 argument: transcript.cells.value(call.argument),
                 result: is_ok.then(|| transcript.cells.value(call.result)),
-                invoked: invocation.index as usize,
-                returned: if is_ok {
+                invocation_index: invocation.index as usize,
+                completion_index: if is_ok {
                     completion.index as usize
                 } else {
                     usize::MAX

@@ -69,9 +69,9 @@ pub(super) struct Attempt {
     /// The result, or `None` if the operation is indeterminate.
     pub result: Option<Value>,
     /// The history index of the invocation.
-    pub invoked: usize,
+    pub invocation_index: usize,
     /// The history index of the completion, or `usize::MAX` if the operation is indeterminate.
-    pub returned: usize,
+    pub completion_index: usize,
 }
 
 /// The explanation of an anomaly shows at most this many characters of a value.
@@ -100,10 +100,10 @@ impl Attempt {
             value => format!(" {value}"),
         });
         let end = match self.result {
-            Some(_) => format!("to {}", self.returned),
+            Some(_) => format!("to {}", self.completion_index),
             None => "on, with no response".to_owned(),
         };
-        let (process, f, start) = (self.process, self.f, self.invoked);
+        let (process, f, start) = (self.process, self.f, self.invocation_index);
         format!("process {process}: {f}{value} (from operation {start} {end})")
     }
 }

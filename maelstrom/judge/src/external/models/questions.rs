@@ -96,7 +96,7 @@ pub(super) fn find_questions(
     {
         return Vec::new();
     }
-    let (counterparts, _) = transcript.pairs();
+    let (counterparts, _) = transcript.pair_entries();
     let objects = OnceCell::new();
     let objects = || {
         objects

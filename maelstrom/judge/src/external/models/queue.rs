@@ -16,7 +16,7 @@ use super::elements::{Element, violation_with_proof};
 pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
     let lifetimes = elements
         .iter()
-        .map(|element| (element.addition.invoked, element.absent_from()));
+        .map(|element| (element.addition.invocation_index, element.absent_from()));
     let mut lifetimes: Vec<(usize, usize)> = lifetimes.collect();
     lifetimes.sort();
     // Compute the suffix minimum: entry `i` gets the earliest removal time in `lifetimes[i..]`.
@@ -38,13 +38,13 @@ pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     let (mut by_enqueue_end, mut by_enqueue_start): (Vec<_>, Vec<_>) =
         (elements.to_vec(), elements.to_vec());
     by_enqueue_end.sort_by_key(Element::present_from);
-    by_enqueue_start.sort_by_key(|element| element.addition.invoked);
+    by_enqueue_start.sort_by_key(|element| element.addition.invocation_index);
     let mut by_enqueue_end = by_enqueue_end.into_iter().peekable();
     // Of the elements that were certainly enqueued before the loop's current element (`later`),
     // this one leaves the queue last.
     let mut last_removed: Option<Element<'_>> = None;
     for later in by_enqueue_start {
-        let enqueue_start = later.addition.invoked;
+        let enqueue_start = later.addition.invocation_index;
         while let Some(earlier) =
             by_enqueue_end.next_if(|earlier| earlier.present_from() < enqueue_start)
         {

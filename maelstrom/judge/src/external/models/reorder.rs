@@ -93,7 +93,7 @@ pub(super) fn check<M: Sequential>(
     if order == OrderRequirement::Any || objects.len() == 1 {
         return undecided_result.unwrap_or_default();
     }
-    steps.sort_by_key(|step| step.attempt.invoked);
+    steps.sort_by_key(|step| step.attempt.invocation_index);
     remaining_budget = budget;
     Search::new(model, &steps, order).run(objects, &mut remaining_budget)
 }
@@ -162,11 +162,11 @@ impl<'a, M: Sequential> Search<'a, M> {
             // so each operation is in a separate session.
             let session = (
                 attempt.process,
-                (order == OrderRequirement::Any).then_some(attempt.invoked),
+                (order == OrderRequirement::Any).then_some(attempt.invocation_index),
             );
             match latest_step_by_session.get(&session) {
                 Some(previous) => successors[*previous].push(step),
-                None => _ = ready_steps.insert((attempt.returned, step)),
+                None => _ = ready_steps.insert((attempt.completion_index, step)),
             }
             if attempt.result.is_some() {
                 latest_step_by_session.insert(session, step);
@@ -279,7 +279,7 @@ impl<'a, M: Sequential> Search<'a, M> {
     /// current state of the step's object, and updates `ready_steps` and `fingerprint`.
     fn toggle_step(&mut self, step: usize, state: usize) {
         for &step in self.successors[step].iter().chain([&step]) {
-            let entry = (self.steps[step].attempt.returned, step);
+            let entry = (self.steps[step].attempt.completion_index, step);
             if !self.ready_steps.remove(&entry) {
                 self.ready_steps.insert(entry);
             }
@@ -330,8 +330,8 @@ impl<'a, M: Sequential> Search<'a, M> {
             format_operation_list(lines)
         );
         let blocked_moves = deepest_dead_end.blocked_moves.iter();
-        let operations =
-            blocked_moves.map(|blocked_move| self.steps[blocked_move.step].attempt.invoked);
+        let operations = blocked_moves
+            .map(|blocked_move| self.steps[blocked_move.step].attempt.invocation_index);
         CheckResult::invalid("no-valid-order", text, operations.collect())
     }
 }

@@ -184,7 +184,7 @@ impl ResponseMeanings {
                 .iter()
                 .zip(&mut meanings.classifiers);
             for (_, classifier) in functions.filter(|(function, _)| function.role == Role::Cas) {
-                classifier.expect_confirmation();
+                classifier.expect_explicit_success();
             }
         }
         notes.extend(meanings.unchecked_data_note(&splitter, paired_operations));

@@ -45,7 +45,9 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
     let mut first_add_index: BTreeMap<&Value, usize> = BTreeMap::new();
     for add in attempts.iter().filter(|attempt| attempt.f == "add") {
-        first_add_index.entry(&add.argument).or_insert(add.invoked);
+        first_add_index
+            .entry(&add.argument)
+            .or_insert(add.invocation_index);
     }
     attempts
         .iter()
@@ -54,7 +56,7 @@ fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
             let is_added = |element: &Value| {
                 first_add_index
                     .get(element)
-                    .is_some_and(|add_index| *add_index < read.returned)
+                    .is_some_and(|add_index| *add_index < read.completion_index)
             };
             let read_elements = elements(read.result.as_ref()?)?;
             let element = read_elements
@@ -64,7 +66,7 @@ fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
             Some(CheckResult::with_proof(
                 "unexpected-element",
                 &summary,
-                &[(read, read.returned)],
+                &[(read, read.completion_index)],
             ))
         })
 }
@@ -108,7 +110,7 @@ pub(super) fn check_linearizability(attempts: &[Attempt]) -> CheckResult {
                 return CheckResult::with_proof(
                     "unexpected-element",
                     &summary,
-                    &[(read, read.returned)],
+                    &[(read, read.completion_index)],
                 );
             };
             element_ids.push(*id);
@@ -204,7 +206,10 @@ fn assign_layers<'h>(
 
 fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckResult {
     let describe_read = |read: &Read<'_>| read.attempt.describe();
-    let mut completion_indexes = vec![first.attempt.returned, second.attempt.returned];
+    let mut completion_indexes = vec![
+        first.attempt.completion_index,
+        second.attempt.completion_index,
+    ];
     completion_indexes.sort_unstable();
     let text = format!(
         "two reads contradict each other: each shows an element that the other misses, such as {missing}\n  {}\n  {}",
@@ -217,7 +222,7 @@ fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Valu
 /// Checks that the order of the layers agrees with real time: an operation must not end before an
 /// operation of a lower layer begins. If the check passes, the result contains a linearization.
 fn check_real_time_order(operations: Vec<LayeredOperation<'_>>) -> CheckResult {
-    let start_of = |operation: &LayeredOperation<'_>| operation.attempt.invoked;
+    let start_of = |operation: &LayeredOperation<'_>| operation.attempt.invocation_index;
     // Of all operations in the lower layers, the one that began last.
     let mut last_to_start: Option<&LayeredOperation<'_>> = None;
     // Linearize each operation as early as possible: as soon as it has begun and all lower layers
@@ -225,9 +230,9 @@ fn check_real_time_order(operations: Vec<LayeredOperation<'_>>) -> CheckResult {
     let mut linearization_points = Vec::with_capacity(operations.len());
     for layer_operations in operations.chunk_by(|a, b| a.layer == b.layer) {
         for operation in layer_operations {
-            if let Some(last_to_start) = last_to_start
-                .filter(|last_to_start| start_of(last_to_start) > operation.attempt.returned)
-            {
+            if let Some(last_to_start) = last_to_start.filter(|last_to_start| {
+                start_of(last_to_start) > operation.attempt.completion_index
+            }) {
                 return real_time_violation(last_to_start, operation);
             }
             linearization_points.push((
@@ -276,6 +281,9 @@ fn real_time_violation(lower: &LayeredOperation<'_>, upper: &LayeredOperation<'_
         ),
     };
     let (upper, lower) = (upper.attempt, lower.attempt);
-    let proof = [(upper, upper.returned), (lower, lower.invoked)];
+    let proof = [
+        (upper, upper.completion_index),
+        (lower, lower.invocation_index),
+    ];
     CheckResult::with_proof(anomaly, summary, &proof)
 }

@@ -27,7 +27,7 @@ const MAX_ELEMENTS_TO_MINIMIZE: usize = 500;
 /// Times are history indices, and `usize::MAX` means that there is no deadline.
 pub(super) fn pop_deadline(element: &Element<'_>, all_elements: &[Element<'_>]) -> usize {
     let is_below = |other: &&Element<'_>| {
-        other.present_from() < element.addition.invoked
+        other.present_from() < element.addition.invocation_index
             && other.present_until() > element.present_from()
     };
     let removal_times = all_elements
@@ -85,7 +85,7 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         order.sort_by_key(|&position| key(&elements[position]));
         order
     };
-    let by_push_start = order_by(&|element| element.addition.invoked);
+    let by_push_start = order_by(&|element| element.addition.invocation_index);
     let by_push_end = order_by(&|element| element.present_from());
     let mut by_pop_start = order_by(&|element| element.present_until());
     by_pop_start.reverse();
@@ -114,13 +114,12 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
             let element = &elements[position];
             let first_other_pushed = first_except(&by_push_end[starts[1]..], position);
             let last_other_popped = first_except(&by_pop_start[starts[2]..], position);
-            first_other_pushed
-                .is_none_or(|other| element.addition.invoked < elements[other].present_from())
-                && last_other_popped.is_none_or(|other| {
-                    // An element that is never popped can stay at the bottom.
-                    element.removal.is_none()
-                        || element.absent_from() > elements[other].present_until()
-                })
+            first_other_pushed.is_none_or(|other| {
+                element.addition.invocation_index < elements[other].present_from()
+            }) && last_other_popped.is_none_or(|other| {
+                // An element that is never popped can stay at the bottom.
+                element.removal.is_none() || element.absent_from() > elements[other].present_until()
+            })
         };
         let Some(&first) = by_push_end.get(starts[1]) else {
             break;
@@ -131,7 +130,7 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
             .copied()
             .filter(|&position| is_retained[position]);
         let mut candidates = candidates.take_while(|&position| {
-            elements[position].addition.invoked <= elements[first].present_from()
+            elements[position].addition.invocation_index <= elements[first].present_from()
         });
         let Some(outermost) = candidates.find(|&position| is_outermost(position)) else {
             break;

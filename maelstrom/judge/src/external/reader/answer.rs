@@ -123,7 +123,7 @@ impl OutcomeSignal {
     /// - any unrecognized word in a flag or a status field
     /// - an unrecognized error that contains a failure word such as "denied", unless a status field
     ///   already says that the operation failed
-    pub fn first_word_to_declare(
+    pub fn first_word_needing_user_input(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
         let is_rejected = (signals.clone()).any(|(signal, _)| {
@@ -209,14 +209,19 @@ impl Transcript {
                 }
                 _ => OutcomeSignal::combine(answer.as_map()?.iter().filter_map(|(name, value)| {
                     let name = name.as_name()?;
-                    self.signal(name, self.meaning_of_field(name), value)
+                    self.signal_from_field(name, self.meaning_of_field(name), value)
                 })),
             })
     }
 
     /// Returns what the value of one field indicates about the outcome, or `None` if it indicates
     /// nothing. `name` is the field's name in the file, and `field` is its meaning.
-    pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<OutcomeSignal> {
+    pub(super) fn signal_from_field(
+        &self,
+        name: &str,
+        field: Field,
+        value: &Value,
+    ) -> Option<OutcomeSignal> {
         let answer_kind = || self.answer_kind_in(name, value);
         let as_flag = || match value.as_int() {
             Some(number) => matches!(number, 0 | 1).then_some(number == 1),
@@ -279,7 +284,7 @@ impl Transcript {
         for (name, value) in answer.as_map().into_iter().flatten() {
             let Some(name) = name.as_name() else { continue };
             let field = self.meaning_of_field(name);
-            if self.signal(name, field, value).is_some() {
+            if self.signal_from_field(name, field, value).is_some() {
                 cli_options.extend(self.inferred_option_for_name(name));
                 cli_options.extend(self.inferred_options_for_field(name, field, value));
             }
@@ -295,7 +300,7 @@ impl Transcript {
         field: Field,
         value: &Value,
     ) -> Vec<CliOption> {
-        match (self.signal(name, field, value), value.as_int()) {
+        match (self.signal_from_field(name, field, value), value.as_int()) {
             (Some(OutcomeSignal::Status(answer_kind)), Some(_))
                 if self.dialect.declared_answer_kind(name, value).is_none() =>
             {

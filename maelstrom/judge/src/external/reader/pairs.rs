@@ -16,7 +16,7 @@ use crate::history::Kind;
 /// Set `are_clients_numbered` if every client has a numeric ID, which distinguishes it from the
 /// nemesis. The nemesis's entries are then skipped. Otherwise any entry might belong to the
 /// nemesis, so an `info` entry without an invocation counts as well-formed.
-pub(super) fn pairs(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>, bool) {
+pub(super) fn pair_entries(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
     let mut open_invocations: HashMap<u64, u32> = HashMap::default();
     let mut is_well_formed = true;
@@ -46,9 +46,9 @@ pub(super) fn dedicated_client(position: usize) -> Cell {
 }
 
 impl Transcript {
-    /// Pairs invocations with completions; see [`pairs`].
-    pub(crate) fn pairs(&self) -> (Vec<u32>, bool) {
-        pairs(&self.entries, true)
+    /// Pairs invocations with completions; see [`pair_entries`].
+    pub(crate) fn pair_entries(&self) -> (Vec<u32>, bool) {
+        pair_entries(&self.entries, true)
     }
 
     /// Returns a copy of this transcript in which each completion has an invocation. The original
@@ -85,7 +85,7 @@ impl Transcript {
     /// its own client.
     pub(crate) fn with_concurrent_ties(&self) -> Transcript {
         let mut transcript = self.clone();
-        let (counterparts, _) = self.pairs();
+        let (counterparts, _) = self.pair_entries();
         for (position, entry) in transcript.entries.iter_mut().enumerate() {
             entry.index = NO_INDEX;
             if entry.client().is_some() {

@@ -78,13 +78,13 @@ impl Transcript {
 
         transcript.infer_order_by_time();
         transcript.apply_order_by_time()?;
-        transcript.fill_in_and_filter()?;
+        transcript.fill_in_fields_and_drop_ignored()?;
 
         // Some files keep an operation's response in an *answer field*, which is separate from the
         // value field.
         if transcript.has_any_field(&[Field::Answer]) {
             // For each completion, `counterparts` gives the position of its invocation.
-            let (counterparts, _) = transcript.pairs();
+            let (counterparts, _) = transcript.pair_entries();
             transcript.infer_statuses_in_answers(&counterparts);
             transcript.apply_answers(&counterparts);
         }

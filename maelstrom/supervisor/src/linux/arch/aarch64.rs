@@ -43,7 +43,7 @@ pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
 
 /// The machine code that replaces libstdc++'s source of random numbers. No replacement is needed on aarch64, where
 /// libstdc++ gets its random numbers from the kernel.
-pub const RANDOM_FUNCTION: Option<&[u8]> = None;
+pub const RANDOM_DEVICE_REPLACEMENT: Option<&[u8]> = None;
 
 /// The vDSO functions that the assembly code below replaces. The replacements are defined in this order.
 pub const VDSO_FUNCTIONS: [&str; 3] = [

@@ -15,9 +15,9 @@ mod atomics;
 
 pub use atomics::points_around_atomics;
 pub use native::{
-    CALL_AND_TRAP, CAN_ALWAYS_TRAP_COUNTER, FSTATAT, HIDDEN_HWCAP2, RANDOM_FUNCTION, Registers,
-    SECCOMP_ARCH, SHARED_ADDRESS, TRAP, UNTRACED, VDSO_FUNCTIONS, fast_path_patch, jump_to_shared,
-    legacy_call,
+    CALL_AND_TRAP, CAN_ALWAYS_TRAP_COUNTER, FSTATAT, HIDDEN_HWCAP2, RANDOM_DEVICE_REPLACEMENT,
+    Registers, SECCOMP_ARCH, SHARED_ADDRESS, TRAP, UNTRACED, VDSO_FUNCTIONS, fast_path_patch,
+    jump_to_shared, legacy_call,
 };
 
 /// A legacy system call that exists only on some architectures. It cannot be translated into its modern equivalent,

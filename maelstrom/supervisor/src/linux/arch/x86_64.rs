@@ -46,7 +46,7 @@ pub const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
 /// Machine code that replaces the function behind libstdc++'s `std::random_device`. The original function uses the
 /// `rdseed` instruction, which the supervisor cannot trap. The replacement instead returns 32 bits from `getrandom`:
 /// `push rax; mov rdi, rsp; mov esi, 4; xor edx, edx; mov eax, 318; syscall; pop rax; mov eax, eax; ret`.
-pub const RANDOM_FUNCTION: Option<&[u8]> = Some(&[
+pub const RANDOM_DEVICE_REPLACEMENT: Option<&[u8]> = Some(&[
     0x50, 0x48, 0x89, 0xe7, 0xbe, 4, 0, 0, 0, 0x31, 0xd2, 0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05, 0x58,
     0x89, 0xc0, 0xc3,
 ]);

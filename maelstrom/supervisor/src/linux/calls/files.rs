@@ -91,11 +91,11 @@ impl Guest {
 
     /// Handles a call that modifies a file and cannot block, such as `ftruncate`. `fd` is the file's descriptor.
     pub(super) fn handle_file_change(&mut self, id: Id, fd: u64) -> HandlerResult {
-        Ok(self.record_write(&self.descriptor(id, fd)?))
+        Ok(self.record_write_and_proceed(&self.descriptor(id, fd)?))
     }
 
     /// Updates a file's virtual modification time, and lets the write proceed.
-    pub(super) fn record_write(&self, file: &Descriptor) -> Outcome {
+    pub(super) fn record_write_and_proceed(&self, file: &Descriptor) -> Outcome {
         let mut mounts = self.shared.mounts.borrow_mut();
         mounts.record_write(Inode::from(&file.stat), self.clock.wall());
         Outcome::PROCEED

@@ -67,7 +67,7 @@ impl Guest {
         // A write is "simple" if it has no destination address and no control messages.
         let is_simple_write = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
             && (call != Sysno::sendto || arguments[4] == 0);
-        if is_simple_write && let Some(output) = self.streams.output_of(&file) {
+        if is_simple_write && let Some(output) = self.streams.find_output_stream(&file) {
             let bytes = gather_bytes(
                 tracee,
                 &guest_buffers(tracee, call, arguments)?,
@@ -89,7 +89,7 @@ impl Guest {
                 return Err(Abort::Errno(libc::ENETUNREACH));
             }
             FileType::Fifo | FileType::Socket => {}
-            _ => return Ok(self.record_write(&file)),
+            _ => return Ok(self.record_write_and_proceed(&file)),
         }
         if is_simple_write && may_block(&file, call, arguments)? {
             return self.write_in_chunks(id, file, &guest_buffers(tracee, call, arguments)?);
@@ -117,7 +117,10 @@ impl Guest {
                 self.thread(id).bytes_written = bytes_written;
                 let event = Event::Files(vec![(file, PollFlags::OUT)]);
                 let on_signal = (bytes_written == 0).then_some(Resume::Proceed);
-                return self.block_thread(id, Wait::new(event, Resume::Retry).on_signal(on_signal));
+                return self.block_thread(
+                    id,
+                    Wait::new(event, Resume::RerunHandler).on_signal(on_signal),
+                );
             }
             let result = if events != PollFlags::OUT {
                 None

@@ -84,7 +84,7 @@ impl Guest {
             }
             timerfd_create | timerfd_settime | timerfd_gettime => self.handle_timerfd(id, call),
 
-            clone => self.clone_thread(id),
+            clone => self.handle_clone(id),
             execve | execveat => self.handle_execve(id, call),
             exit => self.exit_thread(id),
             wait4 | waitid => self.wait_for_child(id, call),

@@ -36,7 +36,7 @@ impl Guest {
             return Err(Abort::Errno(libc::EPERM));
         }
         let file = self.descriptor(id, fd)?;
-        Ok(match self.streams.output_of(&file) {
+        Ok(match self.streams.find_output_stream(&file) {
             Some(_) => Outcome::returning(pipe::capacity() as i64),
             None => Outcome::PROCEED,
         })
@@ -47,7 +47,7 @@ impl Guest {
     /// capacity. Blocking mode is harmless, because a write to these pipes takes no simulated time.
     pub(super) fn set_status_flags(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
-        Ok(match self.streams.output_of(&file) {
+        Ok(match self.streams.find_output_stream(&file) {
             Some(_) => Outcome::returning(0),
             None => Outcome::PROCEED,
         })
@@ -90,7 +90,7 @@ impl Guest {
             peer.fifo = Some(Descriptor::new(both_ends.into())?);
             peer.wake();
         } else if !self.has_file_open(inode) {
-            let wait = Wait::new(Event::FifoPeer(end), Resume::Retry);
+            let wait = Wait::new(Event::FifoPeer(end), Resume::RerunHandler);
             return self.block_thread(id, wait.on_signal(Some(Resume::Interrupt)));
         }
         self.forward_call(id, Sysno::openat, call)

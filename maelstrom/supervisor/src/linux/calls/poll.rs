@@ -162,7 +162,7 @@ impl Guest {
             count += 1;
         }
         if count == 0 && end.is_none_or(|end| end > self.clock.now()) {
-            return Ok(Outcome::Continue(Resume::Retry));
+            return Ok(Outcome::Continue(Resume::RerunHandler));
         }
         for (address, set) in [read, write, except].into_iter().zip(sets) {
             if address != 0 {

@@ -105,7 +105,7 @@ impl Guest {
             .find(|child| self.processes[child].status.is_some());
         let Some(child) = exited_child else {
             if options as i32 & libc::WNOHANG == 0 {
-                let wait = Wait::new(Event::ChildExit, Resume::Retry);
+                let wait = Wait::new(Event::ChildExit, Resume::RerunHandler);
                 return self.block_thread(id, wait.on_signal(Some(Resume::Interrupt)));
             }
             if call == Sysno::waitid {

@@ -203,7 +203,7 @@ impl Guest {
         if SignalMasks::read(tracee).is_none_or(|masks| masks.pending & awaited_signals == 0) {
             let deadline =
                 read_timespec(tracee, timeout)?.map(|duration| self.clock.deadline_after(duration));
-            let wait = Wait::new(Event::Signals(awaited_signals), Resume::Retry)
+            let wait = Wait::new(Event::Signals(awaited_signals), Resume::RerunHandler)
                 .until(deadline, Resume::error(libc::EAGAIN));
             return self.block_thread(id, wait);
         }

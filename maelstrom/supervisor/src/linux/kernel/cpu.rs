@@ -23,7 +23,7 @@ pub struct PinGuard {
 
 impl PinGuard {
     /// Pins the calling thread to the core with the fewest supervisors, among the cores that the thread may use.
-    pub fn to_least_used_core() -> io::Result<PinGuard> {
+    pub fn pin_to_least_used_core() -> io::Result<PinGuard> {
         let mut previous_affinity = CpuSet::default();
         // SAFETY: the pointer refers to a whole `CpuSet`, and the kernel writes at most `size_of::<CpuSet>()` bytes.
         check_errno(unsafe {

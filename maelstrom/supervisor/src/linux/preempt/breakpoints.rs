@@ -101,7 +101,7 @@ impl Guest {
         let Some(&Breakpoint { point, .. }) = self.breakpoints(id).by_address.get(&address) else {
             return Ok(None);
         };
-        let resume = Resume::PassBreakpoint(address);
+        let resume = Resume::StepOverBreakpoint(address);
         if opportunities.any_remain() && self.has_other_threads(id) {
             match point {
                 SyncPoint::PauseLocation => {

@@ -128,7 +128,7 @@ impl Guest {
             preemption.has_begun
                 && preemption.debt_end <= self.clock.now() + MAX_DEBT
                 && self.threads.len() > 1
-                && !matches!(resume, Resume::Spin)
+                && !matches!(resume, Resume::ContinueSpinning)
         });
         PauseOpportunities(if may_pause {
             MAX_OPPORTUNITIES_PER_SLICE

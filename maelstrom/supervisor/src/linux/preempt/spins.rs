@@ -51,7 +51,7 @@ impl Guest {
             // The watchdog's `Computing` alarm interrupts a thread that has been running for a while.
             self.shared
                 .watchdog
-                .set_computing_alarm_enabled(other_may_hold_lock);
+                .set_spin_alarm_enabled(other_may_hold_lock);
         }
     }
 
@@ -72,7 +72,7 @@ impl Guest {
             .max();
         self.delay_thread(
             longest_remaining.unwrap_or_default() + RESOLUTION,
-            Resume::Spin,
+            Resume::ContinueSpinning,
         )
     }
 }

@@ -50,7 +50,7 @@ struct InFlightMessage {
 pub struct EventCounts {
     pub kills: u64,
     /// The number of changes to leadership records.
-    pub record_changes: u64,
+    pub leadership_changes: u64,
     /// The number of record changes that added an in-sync replica.
     pub joins: u64,
     /// The number of overtaken batches. A batch counts only if its receiver already has uncommitted entries beyond the
@@ -61,7 +61,7 @@ pub struct EventCounts {
 impl AddAssign for EventCounts {
     fn add_assign(&mut self, other: Self) {
         self.kills += other.kills;
-        self.record_changes += other.record_changes;
+        self.leadership_changes += other.leadership_changes;
         self.joins += other.joins;
         self.overtaken_by_join += other.overtaken_by_join;
     }
@@ -289,7 +289,7 @@ impl SimulatedCluster {
         let Proposal { shard, from, to } = proposal;
         if self.lin_kv_records[*shard] == *from {
             self.lin_kv_records[*shard] = to.clone();
-            self.counts.record_changes += 1;
+            self.counts.leadership_changes += 1;
             if to.in_sync.iter().any(|member| !from.is_in_sync(*member)) {
                 self.counts.joins += 1;
                 self.maybe_schedule_leader_kill(from);

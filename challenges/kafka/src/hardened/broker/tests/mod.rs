@@ -78,7 +78,7 @@ fn assert_replicas_agree(
     // Guard against a vacuous test: the runs must include many kills and many changes of the leader or the in-sync
     // replicas.
     assert!(total.kills > 10, "{total:?}");
-    assert!(total.record_changes > 20, "{total:?}");
+    assert!(total.leadership_changes > 20, "{total:?}");
     // A join can overtake a batch only if there are at least three replicas: the leader, the follower that receives the
     // batch, and the joining node.
     if replicas > 2 {

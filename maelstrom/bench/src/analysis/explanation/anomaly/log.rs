@@ -245,7 +245,7 @@ impl<'a> AffectedMessages<'a> {
                 || self
                     .offsets
                     .iter()
-                    .any(|offset| view.poll_spans_offset(*offset))
+                    .any(|offset| view.is_poll_spanning(*offset))
         };
         // The anomaly `unseen` means that no poll reached the message's offset. In that case, also include the poll
         // that reached the highest offset, to show how far the polls got.
@@ -305,7 +305,7 @@ impl<'a> AffectedMessages<'a> {
             .messages
             .iter()
             .find(|(message_offset, _)| *message_offset == offset);
-        let is_skipped = self.offsets.contains(&offset) && view.poll_spans_offset(offset);
+        let is_skipped = self.offsets.contains(&offset) && view.is_poll_spanning(offset);
         let tone = match message {
             Some((_, message)) if !self.contradiction.values.contains(message) => Tone::Plain,
             Some(_) if view.is_send => Tone::Established,

@@ -168,7 +168,7 @@ impl<'a> Register<'a> {
             let label = format!("has {value}");
             let node = records.node(witness.invocation);
             // In the diagram, show the witness's value on the timeline of its node.
-            draft.mark_on_lane(event, Shape::Span, Tone::Established, &label, &node);
+            draft.add_mark_at_event(event, Shape::Span, Tone::Established, &label, &node);
             event
         });
         let wrong_event = draft.add_operation(invalid_call.invocation, Tone::Wrong);

@@ -60,7 +60,7 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Caus
             .adds
             .iter()
             .filter(loss_matches_error_sign)
-            .find_map(|add| service::detect_ignored_refusal(records, add)),
+            .find_map(|add| service::detect_ignored_service_error(records, add)),
         any_loss_matches_error_sign
             .then(|| service::detect_stale_read(records, read, None))
             .flatten(),

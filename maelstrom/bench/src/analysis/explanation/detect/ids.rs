@@ -38,7 +38,7 @@ fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operati
 }
 
 /// Detects that all IDs are wall-clock timestamps.
-pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
+pub(super) fn detect_timestamp_ids(records: &Records<'_>) -> Option<Cause> {
     let ids = ok_completions(records).map(|op| {
         let id = op
             .value
@@ -62,7 +62,7 @@ pub(super) fn detect_timestamps(records: &Records<'_>) -> Option<Cause> {
 /// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
 /// every large ID must look like a double that Go or JavaScript printed. These languages print only enough significant
 /// digits to identify the double, and fill the remaining places with zeros.
-pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
+pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
     as_large_number(&records.ok_completion(duplicate)?.value)?;
     let ids: BTreeSet<&Value> = ok_completions(records)

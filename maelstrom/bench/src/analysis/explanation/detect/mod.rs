@@ -86,7 +86,7 @@ fn run_detectors(
             service::detect_lost_update(records, |overwrite| {
                 overwrite.removes_element(records, missing.add, missing.element)
             }),
-            service::detect_ignored_refusal(records, missing.add),
+            service::detect_ignored_service_error(records, missing.add),
             service::detect_stale_read(records, missing.read, Some(missing.element)),
             fields.and_then(|fields| set::find_cause(records, fields, missing)),
         ],
@@ -106,7 +106,8 @@ fn run_detectors(
                 }),
             ]);
             causes.extend(
-                operations.map(|operation| service::detect_ignored_refusal(records, operation)),
+                operations
+                    .map(|operation| service::detect_ignored_service_error(records, operation)),
             );
             causes
         }
@@ -136,12 +137,13 @@ fn run_detectors(
                     overwrite.involves_both(records, operations)
                 }),
                 ids::detect_restart(records, operations),
-                ids::detect_timestamps(records),
-                ids::detect_rounding(records, operations[0]),
+                ids::detect_timestamp_ids(records),
+                ids::detect_rounded_ids(records, operations[0]),
                 ids::detect_same_sequence(records, operations),
             ];
             causes.extend(
-                operations.map(|operation| service::detect_ignored_refusal(records, operation)),
+                operations
+                    .map(|operation| service::detect_ignored_service_error(records, operation)),
             );
             causes
         }

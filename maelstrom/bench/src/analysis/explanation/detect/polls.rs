@@ -163,7 +163,7 @@ fn detect_skipped_in_flight_send(
     for poll in polls {
         let poll_invocation_index = records.invocation_and_completion(poll.operation).0.index;
         let skipped_sends = sends.iter().filter(|send| {
-            poll.poll_spans_offset(send.offset_range().0)
+            poll.is_poll_spanning(send.offset_range().0)
                 && !poll.messages.contains(&send.messages[0])
         });
         for send in skipped_sends {

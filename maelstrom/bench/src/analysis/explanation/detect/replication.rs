@@ -81,7 +81,7 @@ pub(super) fn unpolled_message_causes(
         detect_kill(records, operations),
         detect_no_messages(records, operations),
         dropped_update,
-        super::service::detect_ignored_refusal(records, missed_write.first),
+        super::service::detect_ignored_service_error(records, missed_write.first),
     ]
 }
 

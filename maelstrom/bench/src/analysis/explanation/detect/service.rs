@@ -162,7 +162,7 @@ pub(super) fn detect_unchecked_write(
 /// Detects that a node ignored a *refusal*, which is an error reply from a service. The node failed to store a client's
 /// write, but acknowledged the write anyway. Returns `None` if the node did anything else that could have stored the
 /// write.
-pub(super) fn detect_ignored_refusal(
+pub(super) fn detect_ignored_service_error(
     records: &Records<'_>,
     operation: &Operation,
 ) -> Option<Cause> {

@@ -70,7 +70,7 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
             service::render_ignored_refusal(draft, operation, refusal)
         }
         &Cause::OverwroteAfterRestart { old, new, kill } => {
-            service::render_overwrote_after_restart(draft, old, new, kill)
+            service::render_overwrite_after_restart(draft, old, new, kill)
         }
         &Cause::StoredTwice { add, first, second } => {
             service::render_stored_twice(draft, add, first, second)

@@ -158,7 +158,7 @@ pub(super) fn render_ignored_refusal(
 }
 
 /// After a restart, a node replaced its count in the service with a lower count.
-pub(super) fn render_overwrote_after_restart(
+pub(super) fn render_overwrite_after_restart(
     draft: &mut Draft<'_>,
     old: Row,
     new: Row,

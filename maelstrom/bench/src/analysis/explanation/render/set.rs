@@ -115,7 +115,7 @@ pub(super) fn render(
         } => {
             let event = add_path(draft, &path.rows);
             draft.append_to_event(event, &format!(", but {neighbor} never sent it to {node}"));
-            draft.mark_on_lane(
+            draft.add_mark_at_event(
                 event,
                 Shape::Note,
                 Tone::Wrong,
@@ -141,7 +141,7 @@ pub(super) fn render(
             {
                 let text = format!("the fault ended, and no node sent {value} to {node} again.");
                 let event = draft.add_event(fault.to, sender, text, Record::Fault(repair_index));
-                draft.mark_on_lane(
+                draft.add_mark_at_event(
                     event,
                     Shape::Note,
                     Tone::Wrong,
@@ -169,7 +169,7 @@ fn mark_membership(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, 
     } else {
         "should have"
     };
-    draft.mark_on_lane(event, Shape::Span, tone, &format!("{verb} {value}"), node);
+    draft.add_mark_at_event(event, Shape::Span, tone, &format!("{verb} {value}"), node);
 }
 
 /// Adds the last few messages in `rows` to the draft. `rows` holds indices into the run's message table, and all of

@@ -29,7 +29,7 @@ pub(super) struct NodeLog {
     /// (`state {…}`), and lines that merely echo a sent or received message.
     pub(super) recent_lines: VecDeque<String>,
     /// A detector for stack traces. It sees all lines, including lines that did not fit into the log.
-    pub(super) traces: TraceDetector,
+    pub(super) trace_detector: TraceDetector,
 }
 
 impl NodeLog {
@@ -48,7 +48,7 @@ impl NodeLog {
             logged_bytes: 0,
             omitted_bytes: 0,
             recent_lines: VecDeque::new(),
-            traces: TraceDetector::default(),
+            trace_detector: TraceDetector::default(),
         })
     }
 
@@ -65,7 +65,7 @@ impl NodeLog {
     /// Clears the recent lines and the latest stack trace. Call this when the node restarts.
     pub(super) fn reset_recent(&mut self) {
         self.recent_lines.clear();
-        self.traces.reset_latest();
+        self.trace_detector.reset_latest();
     }
 
     /// Appends lines until the log is full, and counts the bytes that do not fit.
@@ -76,7 +76,9 @@ impl NodeLog {
             &mut self.recent_lines,
             lines.iter().filter(is_worth_showing),
         );
-        lines.iter().for_each(|line| self.traces.scan_line(line));
+        lines
+            .iter()
+            .for_each(|line| self.trace_detector.scan_line(line));
         let mut accepted_count = 0;
         for line in lines {
             let length = line.len() as u64 + 1;

@@ -181,7 +181,11 @@ impl Outputs {
     /// Implements [`Host::stack_traces`](super::Host::stack_traces). Returns the number of stack traces that the node
     /// printed and a summary of the first trace, or `None` if it printed none.
     pub(super) fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
-        self.nodes[node].log.traces.count_and_first_summary.clone()
+        self.nodes[node]
+            .log
+            .trace_detector
+            .count_and_first_summary
+            .clone()
     }
 
     /// Implements [`Host::unlogged_bytes`](super::Host::unlogged_bytes).

@@ -20,7 +20,7 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
         "Node {name} {} before the test was over.",
         describe_status(status)
     );
-    report.extend(likely_cause(&log.traces).map(|cause| format!(" {cause}")));
+    report.extend(likely_cause(&log.trace_detector).map(|cause| format!(" {cause}")));
     report.extend(hint.map(|hint| format!("\n{hint}")));
     if log.recent_lines.is_empty() {
         // `log` is the node's stderr. It may have content even though `recent_lines` is empty, because `recent_lines`

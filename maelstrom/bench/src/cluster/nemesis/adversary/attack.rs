@@ -188,7 +188,7 @@ impl Attack {
         if self.round.end_condition == EndCondition::VoteReply
             && self.candidate == Some(message.dest.index())
         {
-            self.end_round();
+            self.schedule_round_end();
         }
         if observation == Observation::NoBroadcast {
             return;
@@ -342,13 +342,13 @@ impl Attack {
         self.measure_failover();
         if self.round.delivers_messages_sent_before_takeover {
             // Keep the next round's partition from dropping the messages that were sent before the takeover.
-            cx.faults.borrow_mut().spare_messages_before(first_id);
+            cx.faults.borrow_mut().protect_messages_before(first_id);
         }
         if matches!(
             self.round.end_condition,
             EndCondition::Takeover | EndCondition::VoteReply
         ) {
-            self.end_round();
+            self.schedule_round_end();
         } else if self.awaits_end_condition {
             self.start_probing();
         }
@@ -367,7 +367,7 @@ impl Attack {
 
     /// Schedules the end of the round, either immediately or after a short delay. Called when the round's end condition
     /// is met.
-    fn end_round(&mut self) {
+    fn schedule_round_end(&mut self) {
         if !std::mem::take(&mut self.awaits_end_condition) {
             return;
         }

@@ -147,13 +147,13 @@ impl Ledger {
         self.writes.clear();
     }
 
-    /// Returns the key that `new_key` will reserve next. It is higher than every key used so far.
+    /// Returns the key that `reserve_key` will reserve next. It is higher than every key used so far.
     pub fn next_key(&self) -> u64 {
         self.next_key
     }
 
     /// Reserves a key that has never been written.
-    pub fn new_key(&mut self) -> u64 {
+    pub fn reserve_key(&mut self) -> u64 {
         self.next_key += 1;
         self.next_key - 1
     }

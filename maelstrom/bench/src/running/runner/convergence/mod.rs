@@ -113,15 +113,15 @@ impl RecoveryPhase {
 /// An error that ends the check early, because the check would not add anything to the run's result. The string gives
 /// the reason.
 #[derive(Debug)]
-struct RedundantCheck(&'static str);
+struct CheckNotNeeded(&'static str);
 
-impl fmt::Display for RedundantCheck {
+impl fmt::Display for CheckNotNeeded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0)
     }
 }
 
-impl std::error::Error for RedundantCheck {}
+impl std::error::Error for CheckNotNeeded {}
 
 impl Run<'_> {
     /// Checks whether the cluster recovers, and adds the result and its warnings to the outcome.
@@ -243,7 +243,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let has_late_replies = [WarningKind::LateReply, WarningKind::ReplyToGoneClient]
             .into_iter()
             .any(|kind| has_warning(outcome, kind));
-        if let Some(text) = self.refusals_in_history(has_late_replies) {
+        if let Some(text) = self.describe_refusals_in_history(has_late_replies) {
             self.report(WarningKind::RefusedRequests, 1, &text);
             return Ok(());
         }
@@ -252,7 +252,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         if self.run.host.is_real_time() || !self.is_healthy() {
             return Ok(());
         }
-        if let Some(text) = self.refusals_when_idle().await? {
+        if let Some(text) = self.describe_refusals_when_idle().await? {
             self.report(WarningKind::RefusedRequests, 1, &text);
             return Ok(());
         }
@@ -311,7 +311,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
             self.observe_final_reads(&mut queries);
             if self.lacks_values(&queries) {
                 let redundant_check =
-                    RedundantCheck("the final reads lack values, which the verdict shows");
+                    CheckNotNeeded("the final reads lack values, which the verdict shows");
                 let may_wait = !self.run.host.is_real_time() || self.run.plan.awaits_late_values;
                 ensure!(may_wait, redundant_check);
                 if !self.has_stale_reads(outcome) {
@@ -330,7 +330,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         } else if has_warning(outcome, WarningKind::UnreadableWrites) {
             ensure!(
                 !queries.is_empty(),
-                RedundantCheck("a warning already proves a bug")
+                CheckNotNeeded("a warning already proves a bug")
             );
             return self.await_late_values(&phase, queries).await;
         }
@@ -390,7 +390,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let wait_outcome = self.await_complete_answers(queries).await?;
         let text = match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
-                let time = timing.at + timing.duration - phase.started_at;
+                let time = timing.round_started_at + timing.duration - phase.started_at;
                 self.recovery.time = self.recovery.time.max(time);
                 format!(
                     "the run's reads missed values, but every acknowledged value was readable on every node {:.1} s {}",
@@ -436,7 +436,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         // exception is a first round that began as soon as the fault ended.
         let is_informative = |wait_outcome: &WaitOutcome| match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
-                !timing.is_first_round || timing.at <= phase.started_at
+                !timing.is_first_round || timing.round_started_at <= phase.started_at
             }
             _ => true,
         };
@@ -487,7 +487,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
     fn record_wait_outcome(&mut self, phase: &RecoveryPhase, wait_outcome: WaitOutcome) -> bool {
         match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
-                let time = (timing.at + timing.duration).saturating_sub(phase.started_at);
+                let time =
+                    (timing.round_started_at + timing.duration).saturating_sub(phase.started_at);
                 self.recovery.time = self.recovery.time.max(time);
                 if time > RECOVERY_PERIOD {
                     let text = format!(
@@ -577,5 +578,5 @@ fn is_expected_stop(error: &anyhow::Error) -> bool {
     if error.is::<crate::host::TooManyMessages>() {
         return true;
     }
-    error.is::<RedundantCheck>() || error.is::<Interrupted>()
+    error.is::<CheckNotNeeded>() || error.is::<Interrupted>()
 }

@@ -249,7 +249,9 @@ impl ConvergenceCheck<'_, '_> {
             .await_accepted_writes(&majority, FAILOVER_TIMEOUT)
             .await?
         {
-            WaitOutcome::Succeeded(timing) => Some(timing.at + timing.duration - started_at),
+            WaitOutcome::Succeeded(timing) => {
+                Some(timing.round_started_at + timing.duration - started_at)
+            }
             WaitOutcome::Unfinished => None,
             WaitOutcome::Failed(stall_time, failure) => {
                 let when_phrase = format!("while {}", outage.describe(&minority));
@@ -272,7 +274,7 @@ impl ConvergenceCheck<'_, '_> {
         for _ in 0..LAG_WRITE_COUNT {
             let mut wait = self
                 .begin_wait(self.stall_timeout)
-                .with_timeout(LAG_WRITE_INTERVAL);
+                .with_request_timeout(LAG_WRITE_INTERVAL);
             let next_write_at = self.run.now() + LAG_WRITE_INTERVAL;
             self.write_to_new_key(&[0], &mut wait).await?;
             self.run.idle_until(next_write_at).await?;

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::query::{Discrepancy, Query};
 use super::wait::{Failure, RequestResult, SuccessTiming, Wait, WaitOutcome};
-use super::{ConvergenceCheck, RedundantCheck};
+use super::{CheckNotNeeded, ConvergenceCheck};
 
 /// A query, and each node's progress toward answering it completely.
 struct QueryState {
@@ -99,7 +99,7 @@ impl ConvergenceCheck<'_, '_> {
         let mut is_first_round = true;
         loop {
             let mut timing = SuccessTiming {
-                at: self.run.now(),
+                round_started_at: self.run.now(),
                 duration: Duration::ZERO,
                 is_first_round,
             };
@@ -107,7 +107,7 @@ impl ConvergenceCheck<'_, '_> {
                 let duration = self.send_query(state, &mut wait).await?;
                 timing.duration = timing.duration.max(duration);
                 let now = self.run.now();
-                if wait.stalled_for(now).is_some() || wait.is_at_limit(now) {
+                if wait.stalled_for(now).is_some() || wait.has_reached_time_limit(now) {
                     break;
                 }
             }
@@ -122,7 +122,7 @@ impl ConvergenceCheck<'_, '_> {
                     self.diagnose_failure(states)?,
                 ));
             }
-            if wait.is_at_limit(now) {
+            if wait.has_reached_time_limit(now) {
                 return Ok(WaitOutcome::Unfinished);
             }
             is_first_round = false;
@@ -140,7 +140,7 @@ impl ConvergenceCheck<'_, '_> {
         let requests = pending
             .map(|node| (node, state.query.request(node)))
             .collect();
-        let is_sequential = self.data_kind.has_conflicting_reads();
+        let is_sequential = self.data_kind.reads_can_abort_each_other();
         let results = self.send_requests(wait, requests, is_sequential).await?;
         let duration = results.iter().map(|result| result.duration).max();
         for result in results {
@@ -182,7 +182,7 @@ impl ConvergenceCheck<'_, '_> {
         let first = discrepancies.into_iter().next();
         // If no query can name the missing data, abandon this check. The workload's checker will explain the problem
         // instead.
-        let first = first.ok_or(RedundantCheck("the nodes agree on a wrong value"))?;
+        let first = first.ok_or(CheckNotNeeded("the nodes agree on a wrong value"))?;
         Ok(Failure::MissingData(Discrepancy { count, ..first }))
     }
 }

@@ -171,7 +171,7 @@ impl<'h> ConvergenceCheck<'h, '_> {
     /// Returns a description of the refusals if there were too many. Only runs without faults are checked. Ignores the
     /// first `RECOVERY_PERIOD` of the run, because an election may be in progress. If any reply arrived after its
     /// timeout (`has_late_replies`), the nodes may just be slow, so requests that timed out are ignored too.
-    pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
+    pub(super) fn describe_refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
         let is_long_enough =
             self.run.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_EXAMINED_DURATION;
         if self.last_fault_end.is_some() || !is_long_enough {
@@ -195,7 +195,7 @@ impl<'h> ConvergenceCheck<'h, '_> {
 
     /// If most requests failed after the run's last fault, tests whether requests also fail on an idle cluster with low
     /// latency. Returns a description if they do.
-    pub(super) async fn refusals_when_idle(&mut self) -> Result<Option<String>> {
+    pub(super) async fn describe_refusals_when_idle(&mut self) -> Result<Option<String>> {
         let recent_tally = self.tally_since(self.last_fault_end.unwrap_or_default(), |_| true);
         if recent_tally
             .describe_excess_failures(self.data_kind, self.node_names())
@@ -211,7 +211,7 @@ impl<'h> ConvergenceCheck<'h, '_> {
         for _ in 0..IDLE_REQUESTS_PER_KIND {
             let mut wait = self
                 .begin_wait(self.stall_timeout)
-                .with_timeout(RECOVERY_PERIOD);
+                .with_request_timeout(RECOVERY_PERIOD);
             // `write_to_new_key` picks one key, and sends a write for that key to each of the given nodes. If nodes may
             // redirect clients, pass all nodes as one group, so that one of the writes reaches the key's owner.
             // Otherwise, each node gets its own key.

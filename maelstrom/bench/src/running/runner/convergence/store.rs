@@ -48,7 +48,7 @@ impl DataKind {
 
     /// Returns whether concurrent reads can abort each other. This can happen if a node executes each read as a
     /// transaction or as a Paxos round.
-    pub fn has_conflicting_reads(self) -> bool {
+    pub fn reads_can_abort_each_other(self) -> bool {
         matches!(
             self,
             DataKind::LinKvRegisters | DataKind::Lists | DataKind::TxnRegisters

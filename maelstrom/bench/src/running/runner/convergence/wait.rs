@@ -94,7 +94,7 @@ pub(super) enum WaitOutcome {
 #[derive(Clone, Copy)]
 pub(super) struct SuccessTiming {
     /// The start time of the successful round of requests.
-    pub at: Duration,
+    pub round_started_at: Duration,
     /// The latency of the slowest request in that round.
     pub duration: Duration,
     pub is_first_round: bool,
@@ -166,7 +166,7 @@ pub(super) struct Wait {
 
 impl Wait {
     /// Sets the initial request timeout.
-    pub fn with_timeout(self, request_timeout: Duration) -> Wait {
+    pub fn with_request_timeout(self, request_timeout: Duration) -> Wait {
         Wait {
             request_timeout,
             ..self
@@ -182,7 +182,7 @@ impl Wait {
         Some(now - self.last_progress_at).filter(|stall_time| *stall_time >= self.stall_timeout)
     }
 
-    pub fn is_at_limit(&self, now: Duration) -> bool {
+    pub fn has_reached_time_limit(&self, now: Duration) -> bool {
         now - self.started_at >= self.stall_timeout * WAIT_LIMIT_FACTOR
     }
 }

@@ -62,7 +62,7 @@ impl ConvergenceCheck<'_, '_> {
                 }
             }
             let timing = SuccessTiming {
-                at,
+                round_started_at: at,
                 duration: round.duration,
                 is_first_round,
             };
@@ -88,7 +88,7 @@ impl ConvergenceCheck<'_, '_> {
                 let failure = Failure::RequestsFailed("write", round.failed);
                 return Ok(WaitOutcome::Failed(stall_time, failure));
             }
-            if wait.is_at_limit(now) {
+            if wait.has_reached_time_limit(now) {
                 return Ok(WaitOutcome::Unfinished);
             }
             is_first_round = false;
@@ -121,7 +121,7 @@ impl ConvergenceCheck<'_, '_> {
         wait: &mut Wait,
     ) -> Result<WriteRound> {
         let workload = self.run.plan.workload.clone();
-        let key = self.ledger.new_key();
+        let key = self.ledger.reserve_key();
         let (mut requests, mut operations) = (Vec::new(), Vec::new());
         for &node in nodes {
             let (access, settings) = (self.ledger.new_write(key), &self.run.plan.settings);
@@ -179,7 +179,7 @@ impl ConvergenceCheck<'_, '_> {
         let mut offsets = Vec::new();
         for _ in 0..COMMITS_PER_NODE {
             let nodes = self.nodes.clone();
-            let keys: Vec<u64> = nodes.iter().map(|_| self.ledger.new_key()).collect();
+            let keys: Vec<u64> = nodes.iter().map(|_| self.ledger.reserve_key()).collect();
             let requests_with_message = |message: i64| {
                 let send =
                     |key: &u64| json!({ "type": "send", "key": key.to_string(), "msg": message });

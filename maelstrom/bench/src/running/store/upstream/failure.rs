@@ -27,7 +27,7 @@ pub enum MaelstromFailure {
 impl MaelstromFailure {
     /// Determines the cause from `trace`, the stack trace that follows `Test crashed!` in `jepsen.log`. Returns `None`
     /// if `trace` is empty. The callback `node_log` takes a node's name and returns that node's stderr.
-    pub(super) fn of_crash(
+    pub(super) fn of_crashed_test(
         trace: &str,
         node_log: impl FnOnce(&str) -> Option<String>,
     ) -> Option<MaelstromFailure> {
@@ -241,7 +241,7 @@ mod tests {
 
     fn parse_crash(log: &str, node_log: Option<&str>) -> MaelstromFailure {
         let (_, trace) = log.split_once("Test crashed!").unwrap();
-        MaelstromFailure::of_crash(trace, |_| node_log.map(str::to_owned)).unwrap()
+        MaelstromFailure::of_crashed_test(trace, |_| node_log.map(str::to_owned)).unwrap()
     }
 
     fn harness_failure(text: &str) -> MaelstromFailure {

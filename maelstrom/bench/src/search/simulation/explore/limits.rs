@@ -43,7 +43,7 @@ impl IdleStates {
             .expect("the trace ends with a timeout step");
         let state = match last_step.effect.location {
             Location::Everywhere => trace.state_hashes[trace.executed_steps.len() - 1],
-            _ => last_step.local_state,
+            _ => last_step.local_state_hash,
         };
         let mut states = self.0.lock().expect("recording a state does not panic");
         states.insert((last_step.effect.location, state));
@@ -144,7 +144,7 @@ impl Limits {
             let location = Location::Node(node);
             let state = match trace.executed_steps.get(depth) {
                 Some(next_step) if next_step.effect.location == location => {
-                    Some(next_step.local_state)
+                    Some(next_step.local_state_hash)
                 }
                 Some(_) => None,
                 None => Some(

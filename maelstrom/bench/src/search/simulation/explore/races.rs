@@ -19,7 +19,7 @@ pub(super) struct ExecutedStep {
     pub(super) enabled_by: Option<usize>,
     /// The state of this step's location, represented by a hash of all earlier events there. For example, the location
     /// of a delivery is the receiving node.
-    pub(super) local_state: u64,
+    pub(super) local_state_hash: u64,
 }
 
 /// The reversal of a race, which the search must also try.
@@ -176,7 +176,7 @@ mod tests {
                 completes_operation: false,
             },
             enabled_by,
-            local_state: 0,
+            local_state_hash: 0,
         }
     }
 

@@ -207,7 +207,7 @@ impl StepTracker {
         self.trace.executed_steps.push(ExecutedStep {
             effect,
             enabled_by,
-            local_state,
+            local_state_hash: local_state,
         });
         self.trace.input_descriptions.push(input_description);
         self.is_step_open = true;

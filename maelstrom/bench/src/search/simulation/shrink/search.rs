@@ -188,7 +188,7 @@ impl Search<'_> {
         };
         (0..2).any(|extra_rounds| {
             self.try_candidate(Reduction {
-                moves: attack.moves_until_failure(extra_rounds),
+                moves: attack.moves_through_failure_round(extra_rounds),
                 ..self.best_reduction.clone()
             })
         });

@@ -215,7 +215,7 @@ fn relaxed_sweep_has_no_false_rejections() {
             matches!(sweep_outcome, Outcome::NotLinearizable(_))
         };
         let reuse_limits = problem
-            .states_of_optional_calls()
+            .values_of_unanswered_writes()
             .map(ReuseLimit::SharedFor);
         if reuse_limits.chain([ReuseLimit::Unlimited]).any(is_rejected) {
             assert!(is_rejected(ReuseLimit::Once), "seed {seed}");

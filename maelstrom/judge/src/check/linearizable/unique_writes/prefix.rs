@@ -54,7 +54,7 @@ impl<'a> Prefix<'a> {
         };
         for call in 0..writes.calls.len() {
             if prefix.return_time(call).is_some()
-                && let Some(value) = prefix.op(call).required_value()
+                && let Some(value) = prefix.op(call).expected_value()
             {
                 if prefix.op(call).written_value().is_none() {
                     prefix.add_read(value, call);
@@ -67,7 +67,7 @@ impl<'a> Prefix<'a> {
                 continue;
             };
             prefix.definitely_set_count += 1;
-            if let Some(replaced) = prefix.op(setter).required_value() {
+            if let Some(replaced) = prefix.op(setter).expected_value() {
                 let slot = &mut prefix.values[replaced as usize].replaced_by;
                 if let Some(other) = slot.replace(setter as u32) {
                     let both = [other as usize, setter];
@@ -128,7 +128,7 @@ impl<'a> Prefix<'a> {
             else {
                 return Err(self.conflict(Reason::NeverSet(call), &[call]));
             };
-            match self.op(setter).required_value() {
+            match self.op(setter).expected_value() {
                 Some(replaced) if self.return_time(setter).is_none() => {
                     (value, call) = (replaced, setter)
                 }
@@ -171,7 +171,7 @@ impl<'a> Prefix<'a> {
         }
         for value in 0..self.values.len() as Symbol {
             let setter = self.definite_setter(value);
-            if setter.is_some_and(|setter| self.op(setter).required_value().is_none()) {
+            if setter.is_some_and(|setter| self.op(setter).expected_value().is_none()) {
                 blocks.push(self.build_block(value, &mut values_in_blocks)?);
             }
         }
@@ -315,7 +315,7 @@ impl<'a> Prefix<'a> {
             cycle.push(value);
             let replaced = self
                 .definite_setter(value)
-                .and_then(|setter| self.op(setter).required_value());
+                .and_then(|setter| self.op(setter).expected_value());
             value = replaced.expect("a value outside all blocks was set by a compare-and-set");
         }
         let start = cycle.iter().position(|&other| other == value);
@@ -360,7 +360,7 @@ impl<'a> Prefix<'a> {
         }
         let calls = 0..self.writes.calls.len();
         let mut dependent_calls =
-            calls.filter(|&call| self.op(call).required_value() == Some(value));
+            calls.filter(|&call| self.op(call).expected_value() == Some(value));
         dependent_calls.find(|&call| {
             let written_value = self.op(call).written_value();
             self.return_time(call).is_some()
@@ -388,7 +388,7 @@ impl<'a> Prefix<'a> {
                     Some((positions[value as usize], false, call))
                 }
                 None if self.return_time(call).is_some() => {
-                    Some((positions[op.required_value()? as usize], true, call))
+                    Some((positions[op.expected_value()? as usize], true, call))
                 }
                 _ => None,
             }

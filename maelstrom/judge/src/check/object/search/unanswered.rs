@@ -79,7 +79,7 @@ impl<M: Model> Search<'_, M> {
                 let op = self.calls[index_in_calls].op;
                 // If an answered call with the same operation is pending, it must be placed first.
                 if self
-                    .unplaced_calls(config)
+                    .pending_calls(config)
                     .any(|other| (self.are_equal)(self.op(other), op))
                 {
                     continue;

@@ -255,7 +255,7 @@ impl<'h> Versions<'h> {
     /// For a read, returns the length of the version that was read. For an append, returns the
     /// length before the append. Returns `None` for a read whose last element is not in the longest
     /// list.
-    pub fn length(&self, step: Access) -> Option<usize> {
+    pub fn observed_length(&self, step: Access) -> Option<usize> {
         let length = self.lengths[self.starts[step.node()] as usize + step.step()];
         (length != UNKNOWN_LENGTH).then_some(length as usize)
     }
@@ -263,7 +263,7 @@ impl<'h> Versions<'h> {
     /// Returns the append that wrote the last element of a read's result. `last` is that element.
     pub fn writer_of_last_element(&self, read: Access, key: Key, last: &Value) -> Option<Access> {
         let key = self.key(key);
-        match self.length(read) {
+        match self.observed_length(read) {
             Some(length) => key.writer_of_version(length),
             None => key.writer(last),
         }

@@ -93,7 +93,7 @@ impl<'h> Versions<'h> {
             }
         }
         if use_real_time {
-            recency::for_each_successor(txns, |key, earlier, later, operations| {
+            recency::for_each_ordered_version_pair(txns, |key, earlier, later, operations| {
                 let predecessors = registers[key as usize]
                     .predecessors
                     .entry(later)

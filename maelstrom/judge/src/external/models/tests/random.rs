@@ -258,8 +258,8 @@ fn set_checker_agrees_with_the_general_search() {
                             .collect()
                     })),
                 },
-                invoked: attempt.invoked,
-                returned: attempt.result.is_some().then_some(attempt.returned),
+                invoked: attempt.invocation_index,
+                returned: attempt.result.is_some().then_some(attempt.completion_index),
             })
             .collect();
         let search_verdict = match search(&GrowOnlySet, &calls, &mut |_| true) {

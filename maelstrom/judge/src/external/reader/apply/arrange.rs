@@ -34,7 +34,7 @@ impl Transcript {
     /// # Errors
     ///
     /// Returns an error with a line number if an operation has no name.
-    pub(in crate::external) fn fill_in_and_filter(&mut self) -> Result<()> {
+    pub(in crate::external) fn fill_in_fields_and_drop_ignored(&mut self) -> Result<()> {
         self.normalize_case();
         self.fill_in_functions_and_values()?;
         if self.dialect.has_operation_mappings() {
@@ -128,7 +128,7 @@ impl Transcript {
         }
         let txn_function = self.cells.intern_text("txn");
         // An invocation's *counterpart* is its completion, and vice versa.
-        let (counterparts, _) = self.pairs();
+        let (counterparts, _) = self.pair_entries();
         for (position, counterpart) in counterparts.iter().enumerate() {
             let entry = self.entries[position];
             if entry.client().is_none() {

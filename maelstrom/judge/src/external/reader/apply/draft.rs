@@ -288,7 +288,7 @@ impl DraftEntry {
         if mapped_name == name && !has_function_field {
             return;
         }
-        let function = transcript.cells.keyword(mapped_name);
+        let function = transcript.cells.store_keyword(mapped_name);
         self.take_field(source_field);
         self.set(
             ResolvedField {

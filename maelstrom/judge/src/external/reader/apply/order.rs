@@ -75,7 +75,7 @@ impl Transcript {
         if inverted_line.is_some() || self.dialect.has_invocations() {
             return;
         }
-        let (_, are_clients_sequential) = self.pairs();
+        let (_, are_clients_sequential) = self.pair_entries();
         if are_clients_sequential {
             return;
         }

@@ -68,7 +68,7 @@ pub(crate) struct ResponseClassifier {
     unknown_count: usize,
     has_success_word: bool,
     /// Whether success may be reported explicitly, that is, with a response other than `nil`. This
-    /// flag is set by any response that could mean success, and by `expect_confirmation`.
+    /// flag is set by any response that could mean success, and by `expect_explicit_success`.
     may_have_explicit_success: bool,
     has_zero: bool,
     has_nil: bool,
@@ -106,7 +106,7 @@ impl ResponseClassifier {
 
     /// Records that other functions confirm success explicitly, for example with `OK`. The function
     /// being classified presumably does too. A `nil` response may therefore mean a rejection.
-    pub fn expect_confirmation(&mut self) {
+    pub fn expect_explicit_success(&mut self) {
         self.may_have_explicit_success = true;
     }
 
@@ -402,7 +402,7 @@ pub(super) fn error_note(error: &Value) -> String {
 /// status, flag or error field. Returns `None` if there is no such word, or if the response is not
 /// a map.
 fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
-    OutcomeSignal::first_word_to_declare(signals_in(answer, transcript)?)
+    OutcomeSignal::first_word_needing_user_input(signals_in(answer, transcript)?)
 }
 
 /// Finds the response's fields that say something about the outcome. Returns what each field
@@ -417,7 +417,9 @@ fn signals_in(
         let unknown = (field == Field::Status && value.as_name().is_some())
             .then_some(OutcomeSignal::UnknownFlagOrStatus);
         Some((
-            transcript.signal(name, field, value).or(unknown)?,
+            transcript
+                .signal_from_field(name, field, value)
+                .or(unknown)?,
             value.clone(),
         ))
     });

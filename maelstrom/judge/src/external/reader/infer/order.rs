@@ -12,7 +12,7 @@ use foldhash::HashMap;
 use crate::external::reader::apply::order::{sort_by_index, sort_by_time};
 use crate::external::reader::cli_option::format_option;
 use crate::external::reader::dialect::Order;
-use crate::external::reader::pairs::pairs;
+use crate::external::reader::pairs::pair_entries;
 use crate::external::reader::{Entry, NO_INDEX, Transcript};
 
 impl Transcript {
@@ -140,6 +140,6 @@ fn is_concatenated(entries: &[Entry]) -> bool {
 }
 
 fn is_well_formed(entries: &[Entry]) -> bool {
-    let (_, do_clients_alternate) = pairs(entries, false);
+    let (_, do_clients_alternate) = pair_entries(entries, false);
     do_clients_alternate
 }

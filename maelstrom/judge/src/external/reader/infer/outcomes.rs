@@ -136,13 +136,13 @@ impl Transcript {
                     })
                 } else {
                     cli_options.extend(self.inferred_options_for_field(name, field.field, &value));
-                    self.signal(name, field.field, &value)
+                    self.signal_from_field(name, field.field, &value)
                 };
                 signals.set(entry, field, signal);
             }
         }
         let unknown_word = self.find_unrecognized_value(&signals, |entry_signals| {
-            OutcomeSignal::first_word_to_declare(entry_signals.iter().cloned())
+            OutcomeSignal::first_word_needing_user_input(entry_signals.iter().cloned())
         });
         let unknown_error = self.find_unrecognized_value(&signals, |entry_signals| {
             OutcomeSignal::first_unrecognized_error(entry_signals.iter().cloned())

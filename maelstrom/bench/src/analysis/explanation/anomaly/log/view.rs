@@ -72,7 +72,7 @@ impl<'a> LogView<'a> {
     }
 
     /// Returns whether this view is a poll whose lowest offset is below `offset` and whose highest offset is above it.
-    pub fn poll_spans_offset(&self, offset: i64) -> bool {
+    pub fn is_poll_spanning(&self, offset: i64) -> bool {
         let (first, last) = self.offset_range();
         !self.is_send && first < offset && offset < last
     }

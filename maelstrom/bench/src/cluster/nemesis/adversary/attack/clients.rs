@@ -160,7 +160,7 @@ impl Attack {
             if self.probes.count > 1 {
                 self.measure_failover();
             }
-            self.end_round();
+            self.schedule_round_end();
         } else if self.round.end_condition == EndCondition::Takeover && !self.awaits_end_condition {
             // A new leader has already taken over, so the round is due to end after a delay. Cut that delay short.
             self.schedule(Duration::ZERO, Task::EndRound(self.round.number));

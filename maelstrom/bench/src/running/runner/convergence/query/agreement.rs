@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{Discrepancy, Query, Write, parse_integer, read_txn_request, txn_read_value};
+use super::{Discrepancy, Query, Write, parse_integer, request_to_read_keys, value_read_by_txn};
 use crate::runner::WarningKind;
 use crate::runner::audit::short_excerpt;
 
@@ -44,13 +44,13 @@ impl AgreementQuery {
 
 impl Query for AgreementQuery {
     fn request(&self, _: usize) -> Json {
-        read_txn_request(self.keys.iter().map(|(key, _)| *key))
+        request_to_read_keys(self.keys.iter().map(|(key, _)| *key))
     }
 
     /// Records a node's reply. Returns `false` if the reply is malformed or is an error.
     fn observe(&mut self, node: usize, reply: &Json) -> bool {
         let values = self.keys.iter().map(|(key, _)| {
-            let value = txn_read_value(reply, *key)?;
+            let value = value_read_by_txn(reply, *key)?;
             Some(parse_integer(value).map_or_else(|| value.clone(), Json::from))
         });
         let Some(values) = values.collect() else {

@@ -74,7 +74,7 @@ fn parse_array(json: &Json) -> Option<&[Json]> {
 }
 
 /// Returns the request body of a transaction that reads these keys.
-fn read_txn_request(keys: impl Iterator<Item = i64>) -> Json {
+fn request_to_read_keys(keys: impl Iterator<Item = i64>) -> Json {
     let reads: Json = keys
         .map(|key| serde_json::json!(["r", key, null]))
         .collect();
@@ -82,7 +82,7 @@ fn read_txn_request(keys: impl Iterator<Item = i64>) -> Json {
 }
 
 /// Returns the value that a transaction read for `key`, according to its reply.
-fn txn_read_value(reply: &Json, key: i64) -> Option<&Json> {
+fn value_read_by_txn(reply: &Json, key: i64) -> Option<&Json> {
     let reads = reply["txn"].as_array()?;
     let read = reads
         .iter()

@@ -8,8 +8,8 @@ use glomers::ErrorCode;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Discrepancy, Query, describe_holder, parse_array, parse_integer, read_txn_request,
-    txn_read_value,
+    Discrepancy, Query, describe_holder, parse_array, parse_integer, request_to_read_keys,
+    value_read_by_txn,
 };
 use crate::history::Operation;
 use crate::runner::WarningKind;
@@ -90,7 +90,7 @@ impl ValuesQuery {
             ReadKind::Lists => {
                 let mut returned_values = BTreeSet::new();
                 for key in self.keys() {
-                    let values = parse_array(txn_read_value(reply, key)?)?
+                    let values = parse_array(value_read_by_txn(reply, key)?)?
                         .iter()
                         .filter_map(parse_integer);
                     returned_values.extend(values.map(|value| (key, value)));
@@ -114,7 +114,7 @@ impl Query for ValuesQuery {
         match self.read_kind {
             ReadKind::Set(_) => json!({ "type": "read" }),
             ReadKind::Key => json!({ "type": "read", "key": self.keys().first() }),
-            ReadKind::Lists => read_txn_request(self.keys().into_iter()),
+            ReadKind::Lists => request_to_read_keys(self.keys().into_iter()),
             ReadKind::Offsets => {
                 let keys: Vec<String> = self.keys().iter().map(i64::to_string).collect();
                 json!({ "type": "list_committed_offsets", "keys": keys })

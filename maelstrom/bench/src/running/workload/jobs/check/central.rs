@@ -45,8 +45,8 @@ impl Policy {
     fn sort_key(self, job: Job) -> f64 {
         match self {
             Policy::FirstComeFirstServed => job.arrival,
-            Policy::ShortestFirst => job.work,
-            Policy::Aging => job.arrival + WORK_WEIGHT * job.work,
+            Policy::ShortestFirst => job.work_secs,
+            Policy::Aging => job.arrival + WORK_WEIGHT * job.work_secs,
         }
     }
 
@@ -115,7 +115,7 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
             };
             waiting.list_mut(is_long).pop();
             running.push(RunningJob { slot, end, is_long });
-            let service_time = job.work * pool.slots[slot].slowness;
+            let service_time = job.work_secs * pool.slots[slot].slowness;
             slowdowns.push((end - job.arrival) / service_time);
         }
     }
@@ -129,7 +129,7 @@ fn choose_slot(job: Job, now: f64, running: &[RunningJob], pool: &Pool) -> Optio
         free_at[running_job.slot] = running_job.end;
     }
     let end_times = free_at.iter().zip(&pool.slots).enumerate();
-    let end_times = end_times.map(|(i, (start, slot))| (i, start + job.work * slot.slowness));
+    let end_times = end_times.map(|(i, (start, slot))| (i, start + job.work_secs * slot.slowness));
     let (slot, end) = end_times.min_by(|(_, a), (_, b)| a.total_cmp(b))?;
     (free_at[slot] <= now).then_some((slot, end))
 }
@@ -180,7 +180,7 @@ mod tests {
     fn job(arrival: f64, work: f64) -> Job {
         Job {
             arrival,
-            work,
+            work_secs: work,
             units: if work > 50.0 { 11 } else { 1 },
         }
     }

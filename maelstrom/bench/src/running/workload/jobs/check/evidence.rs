@@ -9,7 +9,9 @@ use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::trace::{FaultInterval, fault_intervals};
-use crate::workload::findings::{example_at, integer_field, string_field, unanswered_requests};
+use crate::workload::findings::{
+    integer_field, single_operation_example, string_field, unanswered_requests,
+};
 
 /// A job that a client sent.
 #[derive(Clone, Copy, Debug)]
@@ -234,7 +236,7 @@ pub(super) fn report_repeated_jobs(findings: &mut Findings, log: &JobLog<'_>, fa
                 _ => format!("{count} times by {worker}"),
             });
             let descriptions = descriptions.collect::<Vec<_>>().join(" and ");
-            examples.push(example_at(
+            examples.push(single_operation_example(
                 job.invocation,
                 &format!("job {id} was run {descriptions}"),
             ));
@@ -253,7 +255,7 @@ pub(super) fn report_refused_but_executed_jobs(findings: &mut Findings, log: &Jo
     });
     let examples = refused_jobs.map(|job| {
         let text = format!("job {} was refused, but ran anyway", job.id);
-        example_at(job.invocation, &text)
+        single_operation_example(job.invocation, &text)
     });
     CATALOG.report(findings, "refused-but-run", examples.collect());
 }
@@ -264,7 +266,7 @@ pub(super) fn report_missing_final_reports(findings: &mut Findings, history: &Hi
     let examples = unanswered_requests(report_requests).map(|request| {
         let node = string_field(&request.value, "node");
         let text = format!("{node} did not report which jobs it ran");
-        example_at(request, &text)
+        single_operation_example(request, &text)
     });
     CATALOG.report(findings, "no-final-answer", examples.collect());
 }

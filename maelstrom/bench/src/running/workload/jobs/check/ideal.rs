@@ -67,7 +67,11 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
             // Rounding errors grow with `now`, so the threshold grows too.
             let has_ended = active_job.remaining_work <= WORK_EPSILON.max(now * f64::EPSILON);
             if has_ended {
-                let Job { arrival, work, .. } = jobs[active_job.job_index];
+                let Job {
+                    arrival,
+                    work_secs: work,
+                    ..
+                } = jobs[active_job.job_index];
                 let slowness = initial_slowness[active_job.job_index].unwrap_or(1.0);
                 let slowdown = (now - arrival) / (work * slowness);
                 slowdowns.push(slowdown.max(1.0));
@@ -78,8 +82,8 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
         active_jobs.sort_by(|a, b| a.remaining_work.total_cmp(&b.remaining_work));
         while let Some(job) = jobs.get(next_job).filter(|job| job.arrival <= now) {
             let insert_index =
-                active_jobs.partition_point(|other| other.remaining_work <= job.work);
-            let remaining_work = job.work;
+                active_jobs.partition_point(|other| other.remaining_work <= job.work_secs);
+            let remaining_work = job.work_secs;
             active_jobs.insert(
                 insert_index,
                 ActiveJob {
@@ -100,7 +104,7 @@ mod tests {
     fn jobs<const N: usize>(jobs: [(f64, f64); N]) -> [Job; N] {
         jobs.map(|(arrival, work)| Job {
             arrival,
-            work,
+            work_secs: work,
             units: 1,
         })
     }

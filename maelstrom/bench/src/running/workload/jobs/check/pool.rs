@@ -16,7 +16,7 @@ use super::evidence::{Faults, JobLog};
 pub(super) struct Job {
     pub arrival: f64,
     /// The job's running time at full speed, in seconds.
-    pub work: f64,
+    pub work_secs: f64,
     /// The job's size, in the workload's abstract units. The running time is proportional to the size.
     pub units: u64,
 }
@@ -119,14 +119,14 @@ pub(super) fn arrivals(log: &JobLog<'_>, capacities: &BTreeMap<String, Capacity>
     let jobs = log.jobs.values().filter_map(|job| {
         Some(Job {
             arrival: job.invocation.time.as_secs_f64(),
-            work: capacity?.service_time(job.units).as_secs_f64(),
+            work_secs: capacity?.service_time(job.units).as_secs_f64(),
             units: job.units,
         })
     });
     let mut jobs: Vec<Job> = jobs.collect();
     jobs.sort_by(|a, b| {
-        (a.arrival, a.work)
-            .partial_cmp(&(b.arrival, b.work))
+        (a.arrival, a.work_secs)
+            .partial_cmp(&(b.arrival, b.work_secs))
             .expect("times are finite")
     });
     jobs

@@ -9,7 +9,7 @@ use super::{CATALOG, Reply, Tenure, as_millis_f64, tenures};
 use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::workload::findings::example_at;
+use crate::workload::findings::single_operation_example;
 
 /// Reports every term for which the replies name more than one leader.
 pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &[Reply<'_>]) {
@@ -139,7 +139,7 @@ pub(super) fn report_final_disagreement(
             let completion = history.completion(op);
             let error = completion.and_then(|completion| completion.error.as_deref());
             let error = error.map_or("no answer".to_owned(), Value::to_prose);
-            examples.push(example_at(
+            examples.push(single_operation_example(
                 op,
                 &format!("{node} reported no leader: {error}"),
             ));

@@ -5,7 +5,7 @@ use super::CATALOG;
 use super::ledger::{CompletedRead, Ledger, reply_status};
 use crate::check::findings::{Example, Findings};
 use crate::history::{History, Operation};
-use crate::workload::findings::{example_at, string_field, unanswered_requests};
+use crate::workload::findings::{single_operation_example, string_field, unanswered_requests};
 
 /// Reports final reads that differ between nodes, and final reads that were never answered. `ledger` is an index of the
 /// requests and replies in `history`.
@@ -71,7 +71,7 @@ fn report_unanswered_reads(findings: &mut Findings, history: &History) {
             ["node", "order", "product"].map(|name| string_field(value, name));
         // Exactly one of `order` and `product` is nonempty.
         let text = format!("{node} did not answer the final {f} request for {order}{product}");
-        example_at(read, &text)
+        single_operation_example(read, &text)
     });
     CATALOG.report(findings, "no-final-answer", examples.collect());
 }

@@ -15,7 +15,7 @@ use super::ledger::{Attempt, Decision, Ledger, Order, reply_status};
 use crate::check::findings::{Example, Findings};
 use crate::check::object::{Call, Model, Outcome, linearize};
 use crate::history::Operation;
-use crate::workload::findings::{example_at, string_field};
+use crate::workload::findings::{single_operation_example, string_field};
 
 /// The maximum number of configurations (states of the linearizability search) to explore per order or product.
 const MAX_CONFIGURATIONS: usize = 50_000;
@@ -75,7 +75,7 @@ pub(super) fn check_products(findings: &mut Findings, ledger: &Ledger<'_>) {
                 }
             };
             let text = format!("no order of the operations on {product} explains {description}");
-            let example = example_at(replies[stuck_index], &text);
+            let example = single_operation_example(replies[stuck_index], &text);
             examples.entry(anomaly).or_default().push(example);
         }
     }
@@ -282,7 +282,7 @@ pub(super) fn check_orders(findings: &mut Findings, ledger: &Ledger<'_>) {
             let text = format!(
                 "no order of the operations on order {id} explains that {node} reported {status}"
             );
-            examples.push(example_at(reply, &text));
+            examples.push(single_operation_example(reply, &text));
         }
     }
     findings.add(

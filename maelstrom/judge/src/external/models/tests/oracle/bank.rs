@@ -5,7 +5,7 @@
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Case, format_keyed_fields, spans, to_edn};
+use super::{Case, format_keyed_fields, random_spans, to_edn};
 use crate::check::Verdict;
 use crate::external::models::Options;
 use crate::history::Kind;
@@ -26,7 +26,7 @@ const BALANCES: [&[i64]; 7] = [
 /// operations use the same arbitrary key, 20, so there is only one bank.
 pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     // Generate up to 6 operations. A span holds an operation's start time, end time and outcome.
-    let spans = spans(rng, 6);
+    let spans = random_spans(rng, 6);
     let balances: Vec<&[i64]> = spans
         .iter()
         .map(|_| *BALANCES.choose(rng).unwrap())

@@ -4,7 +4,7 @@
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Case, Span, exists_execution, spans, to_edn};
+use super::{Case, Span, exists_execution, random_spans, to_edn};
 use crate::check::Verdict;
 use crate::external::models::Options;
 use crate::history::Kind;
@@ -100,7 +100,7 @@ impl Operation {
 /// operations, reuses an offset, or returns wrong messages. Most histories end with a poll that
 /// reads all logs.
 fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
-    let mut spans = spans(rng, 6);
+    let mut spans = random_spans(rng, 6);
     if rng.random_bool(0.8) {
         spans.push(Span {
             process: 3,

@@ -45,7 +45,7 @@ impl Span {
 
 /// Generates the spans of up to `max_count` operations, in invocation order. Three processes
 /// perform the operations.
-fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
+fn random_spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
     let count = rng.random_range(2..=max_count);
     let (mut spans, mut open_operations) = (Vec::<Span>::new(), [None::<usize>; 3]);
     for time in 0.. {

@@ -11,7 +11,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::settings::INITIAL_VALUE;
 use super::transactions::{self, TxnHistory, canonical_name};
-use super::{Case, Span, eventual, exists_execution, format_keyed_fields, spans, to_edn};
+use super::{Case, Span, eventual, exists_execution, format_keyed_fields, random_spans, to_edn};
 use crate::check::Verdict;
 use crate::external::models::{CasReturns, Keys, Options};
 use crate::history::Kind;
@@ -126,7 +126,7 @@ impl ObjectOracle<'_> {
     /// Generates random operations, with the results that a faulty server would return. The server
     /// may apply the operations out of real-time order, and it loses some updates.
     fn generate(&self, has_unique_values: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
-        let spans = spans(
+        let spans = random_spans(
             rng,
             if self.object_type.ends_with("queue") {
                 4

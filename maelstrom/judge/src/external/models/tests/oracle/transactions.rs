@@ -7,7 +7,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::settings::INITIAL_VALUE;
-use super::{Case, Span, exists_execution, respects, spans, to_edn};
+use super::{Case, Span, exists_execution, random_spans, respects, to_edn};
 use crate::check::Verdict;
 use crate::check::txn::model_names;
 use crate::edn::Value;
@@ -363,7 +363,7 @@ impl TxnHistory {
     /// Generates a random history. Its transactions read from snapshots that may be stale or
     /// incomplete, and a read occasionally returns a wrong value.
     fn generate(is_list: bool, rng: &mut ChaCha8Rng) -> TxnHistory {
-        let spans = spans(rng, 5);
+        let spans = random_spans(rng, 5);
         let (txn_count, key_count) = (spans.len(), rng.random_range(1..=3));
         let mut txns = TxnHistory {
             is_list,
