@@ -55,7 +55,7 @@ pub async fn take_over(cx: &Context) -> Share {
     parse(cx.id(), Some(&stored_json), cx)
 }
 
-/// Replaces this node's share. Later reads by this node never see a state of seq-kv from before this write.
+/// Replaces this node's share. After this write, seq-kv never serves this node an older state.
 ///
 /// # Panics
 ///
@@ -64,7 +64,7 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
     let attempt = async |cx: &Context| cx.seq_kv().compare_and_set(cx.id(), old, new).await;
     match with_retries(cx, attempt).await {
         Ok(()) => {}
-        // An earlier attempt whose reply was lost may have succeeded.
+        // An earlier attempt may have succeeded, even though its reply was lost.
         Err(error) if error.code == ErrorCode::PreconditionFailed => {
             let stored_share = read_share(cx.id(), cx).await;
             assert_eq!(stored_share, new, "only one process writes a node's share");

@@ -129,7 +129,7 @@ impl Group {
         self.wake(now);
     }
 
-    /// Appends a command to the log. The receiver gets its output when the entry is applied.
+    /// Appends a command to the log. The returned channel yields the command's output once it is applied.
     /// Returns `None` if this node is not the leader.
     pub(super) fn propose(
         &mut self,

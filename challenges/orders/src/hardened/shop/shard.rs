@@ -185,7 +185,7 @@ impl Shard {
         Output::Reserved(votes_yes)
     }
 
-    /// Reserves either all of this shard's part of an order or none of it. Returns the shard's vote.
+    /// Reserves this shard's items for an order, either all of them or none. Returns the shard's vote.
     fn reserve(&mut self, form: &Rc<OrderForm>) -> bool {
         if let Some(part) = self.part_state(&form.order) {
             // This is a retry. It gets the same vote, unless the order has been rejected since.
@@ -214,7 +214,7 @@ impl Shard {
         true
     }
 
-    /// Applies the decision on an order to this shard's reservation.
+    /// Settles this shard's reservation, once the order has been accepted or rejected.
     fn settle(&mut self, order: &str, accepted: bool) {
         let form = self.open_orders.get(order).cloned();
         match (self.part_state(order), &form) {
