@@ -15,6 +15,18 @@ pub(super) fn parse_json(text: &str) -> Json {
 }
 
 #[test]
+fn analysis_of_a_history_file_ignores_messages_in_the_current_directory() {
+    let eddy = Eddy::new();
+    let history = r#"{:index 0 :time 0 :process 0 :type :invoke :f :generate :value nil}
+                     {:index 1 :time 1 :process 0 :type :ok :f :generate :value 7}"#;
+    std::fs::write(eddy.path("ids.edn"), history).expect("the history is written");
+    std::fs::write(eddy.path("messages.jsonl"), "not JSON\n\n").expect("the file is written");
+    let output = eddy.run("analyze ids.edn -w unique-ids");
+    output.expect(0, &["VALID"]);
+    assert!(!output.text.contains("messages.jsonl"), "{}", output.text);
+}
+
+#[test]
 fn verdict_is_printed_even_if_the_disk_is_full() {
     let eddy = Eddy::new();
     let command =

@@ -4,7 +4,7 @@ mod input;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
@@ -103,11 +103,16 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .as_deref()
         .map(RunDirectory::at)
         .transpose()?;
-    // If the input is a run directory, use its recorded messages to explain the first anomaly. A plain history file has
-    // no run directory, so the path is empty.
-    let source_dir = directory.unwrap_or(Path::new(""));
-    let (messages, mut problems) =
-        report::explain_first_anomaly(source_dir, &history, None, Some(&mut results));
+    // If the input is a run directory, use its recorded messages to explain the first anomaly.
+    let (messages, mut problems) = match directory {
+        Some(directory) => {
+            report::explain_first_anomaly(directory, &history, None, Some(&mut results))
+        }
+        None => {
+            results.explain(&history, None);
+            (None, Vec::new())
+        }
+    };
     if let Some(report_dir) = &report_dir {
         problems.extend(copy_run_files(input.run.as_ref(), report_dir));
         let (messages, results) = (messages.as_ref(), Some(&mut results));
