@@ -1,9 +1,11 @@
 //! Chooses which of the user's programs to test for each challenge.
 //!
-//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. The letter in such a name
-//! identifies a *part* of the challenge. A *candidate* is a file that Eddy found while searching for programs. A *node*
-//! is a candidate that is known to be a node program. An *unconfirmed* candidate may be a node program, but Eddy does
-//! not run it without the user's confirmation.
+//! Fly.io's challenges are numbered, and some have lettered *parts*: 3b is part b of challenge 3. A challenge or a part
+//! is represented by the `Suite` that tests it.
+//!
+//! A *candidate* is a file that Eddy found while searching for programs. A *node* is a candidate that is known to be a
+//! node program. An *unconfirmed* candidate may be a node program, but Eddy does not run it without the user's
+//! confirmation.
 
 use std::cmp::Reverse;
 

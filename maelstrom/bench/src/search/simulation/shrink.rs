@@ -11,7 +11,7 @@
 //! the search tries [randomly chosen smaller attacks](super::smaller_attack) instead of using delta debugging.
 //!
 //! A smaller run is accepted only if it meets three conditions. First, it must show the same failure. Second, its
-//! failure may depend only on kinds of fault that contributed to the original failure. Third, correct nodes must be
+//! failure must not depend on a kind of fault that played no part in the original failure. Third, correct nodes must be
 //! able to pass it. The search therefore never shortens the recovery period after the faults, or the final reads.
 //!
 //! The search executes each reduction through a [replay function](Replay). If a test builds its run inside a closure,

@@ -16,9 +16,9 @@ use std::rc::Rc;
 use super::{Configuration, Frame, Search, UsedCalls};
 use crate::check::object::Model;
 
-/// The number of steps that cost as much as one configuration. A *step* applies one unanswered call
-/// to a state. The search budget counts configurations, but most steps produce no new
-/// configuration. Steps therefore need a cost of their own.
+/// The search budget counts configurations, and this many steps count as one configuration. A *step*
+/// applies one unanswered call to a state. Most steps produce no new configuration, so they would
+/// otherwise cost nothing.
 const STEPS_PER_CONFIGURATION: usize = 16;
 
 /// A breadth-first exploration of the paths that start at one configuration.
@@ -145,9 +145,10 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Returns the unanswered calls that have an unusual result in either of the two `states`.
-    /// Here, a call's *result* is the list of states that it can lead to. Many calls, such as
-    /// writes, have the same *usual* result in most states. Only calls with an unusual result are
-    /// worth appending to a path, as module `effects` explains.
+    /// Here, a call's *result* is the list of states that it can lead to. A call often has the
+    /// same result in most states, which is its *usual* result. For example, a write of 3 leads to
+    /// the state 3. Only calls with an unusual result are worth appending to a path, as module
+    /// `effects` explains.
     ///
     /// Returns `None` if the candidates cannot be narrowed down. The caller must then try every
     /// call.
