@@ -70,6 +70,6 @@ impl Fault for Slow {
     }
 
     fn name(&self) -> String {
-        format!("slow one, {SLOWNESS_FACTOR} times")
+        format!("slow one node by a factor of {SLOWNESS_FACTOR}")
     }
 }
