@@ -12,7 +12,8 @@ use crate::root_pointer_node;
 /// other. In long test runs, such as `make sim`, a schedule may also contain one crash and one timeout.
 #[test]
 fn transactions_are_strictly_serializable_in_every_schedule() {
-    let scope = Scope::new().in_long_runs(|scope| scope.crashes(1).timeouts(1));
+    let scope =
+        Scope::new().in_long_runs(|scope| scope.crashes(1).timeouts(1).schedules_max(300_000));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::TxnListAppend)
             .client(0, ["txn [[:append 0 1] [:r 1 nil]]", "txn [[:append 1 3]]"])
