@@ -84,6 +84,21 @@ fn node_rejecting_all_reads_is_reported_as_stuck() {
 }
 
 #[test]
+fn stuck_run_is_reported_with_the_reason_why_it_cannot_be_shrunk() {
+    if !can_simulate() {
+        return;
+    }
+    let console_output = run_gossip_test("3b --seed 1 --shrink", "1 n2", 1);
+    for text in [
+        "NOT SHRUNK: ",
+        "such as a stuck cluster",
+        "n2 refused every read",
+    ] {
+        assert!(console_output.contains(text), "{console_output}");
+    }
+}
+
+#[test]
 fn swarm_reports_the_recovery_time_and_the_failovers() {
     if !can_simulate() {
         return;

@@ -114,8 +114,8 @@ fn reason_not_shrunk(interrupts: &Interrupts) -> &'static str {
     if interrupts.arrived() {
         "the search was interrupted."
     } else {
-        "the replay shows no anomaly, crash or violation of total availability. Other failures, such as a low \
-         share of successful operations, depend on the whole run."
+        "only a run with an anomaly, a crash or a violation of total availability can be shrunk. This run failed \
+         for another reason, such as a stuck cluster or a low share of successful operations."
     }
 }
 
