@@ -309,6 +309,15 @@ impl RunPlan<'_> {
         } else {
             format!("for {} s", settings.time_limit.as_secs_f64())
         };
+        let has_adversary = match &self.swarm_sample {
+            Some(sample) => sample.has_adversary(),
+            None => config.adversary().is_some(),
+        };
+        let load = if has_adversary && settings.rate == 0.0 {
+            "only the adversary's requests".to_owned()
+        } else {
+            format!("{} op/s", settings.rate)
+        };
         let default_note = if config.workload.is_none() {
             " (the default workload; -w names another)"
         } else {
@@ -325,11 +334,10 @@ impl RunPlan<'_> {
             ""
         };
         format!(
-            "{}{default_note}, {}, {}, {} op/s {duration}, latency {}, {}{simulation_note}{preemption_note}",
+            "{}{default_note}, {}, {}, {load} {duration}, latency {}, {}{simulation_note}{preemption_note}",
             self.test.workload.name(),
             counted(settings.nodes.len(), "node"),
             counted(settings.concurrency, "client"),
-            settings.rate,
             self.latency,
             self.fault_descriptions().join(", ")
         )
@@ -438,6 +446,19 @@ mod tests {
         assert!(adversary_outages.contains(&Outage::Crash));
         assert!(!adversary_outages.contains(&Outage::Restart));
         assert!(outages("--swarm --nemesis kill").contains(&Outage::Restart));
+    }
+
+    #[test]
+    fn summary_says_when_only_the_adversary_sends_requests() {
+        let test =
+            parse_spec("-w lin-kv --simulate --swarm --nemesis adversary --rate 10").unwrap();
+        let summaries: Vec<String> = (1..=20)
+            .map(|seed| RunPlan::new(&test, Seed(seed)).unwrap().summary())
+            .collect();
+        let count = |text: &str| summaries.iter().filter(|line| line.contains(text)).count();
+        let adversary_only_count = count(", only the adversary's requests for ");
+        assert!((1..20).contains(&adversary_only_count), "{summaries:#?}");
+        assert_eq!(adversary_only_count + count(", 10 op/s for "), 20);
     }
 
     #[test]
