@@ -180,20 +180,24 @@ fn find_flaws<'a>(
     Ok(found_flaws)
 }
 
-/// Shrinks the failed run of each flaw, and adds a row for it. Then adds two rows for the worst cases: the longest time
-/// to shrink a run, and the most operations left in a shrunk run. Only these two rows have a `Target`, a limit that the
-/// result should meet.
+/// For each flaw, shrinks the first run that has an anomaly, and adds a row for it. Then adds two rows for the worst
+/// cases: the longest time to shrink a run, and the most operations left in a shrunk run. Only these two rows have a
+/// `Target`, a limit that the result should meet.
 fn shrink_raft_failures(table: &mut Table, found_flaws: &[FoundFlaw<'_>]) -> Result<()> {
     if found_flaws.is_empty() {
         return Ok(());
     }
     let (mut max_seconds, mut max_operations) = (0.0_f64, 0);
     for flaw in found_flaws {
+        let seed = flaw.node.first_seed_with_anomaly(flaw.seed)?;
         let ShrinkResult {
             seconds,
             operations,
-        } = flaw.node.shrink(flaw.seed)?;
-        let label = format!("{}: shrunk to {operations} operations", flaw.node.name);
+        } = flaw.node.shrink(seed)?;
+        let label = format!(
+            "{}: seed {seed} shrunk to {operations} operations",
+            flaw.node.name
+        );
         table.add_row(&label, "s", &[seconds], Target::None);
         max_seconds = max_seconds.max(seconds);
         max_operations = max_operations.max(operations);

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -18,6 +18,9 @@ use crate::program_path;
 
 /// Eddy's exit code if the program under test fails.
 const NOT_SOLVED_EXIT_CODE: i32 = 1;
+
+/// How many further seeds are searched for an anomaly after a program's first failure.
+const ANOMALY_SEARCH_SEEDS: u64 = 100;
 
 /// A program under test.
 pub struct ProgramUnderTest {
@@ -73,6 +76,25 @@ impl ProgramUnderTest {
         self.search_with(&["--json", &seeds])
     }
 
+    /// Returns the first seed, starting at `first_seed`, whose history has an anomaly. Skips runs in which the cluster
+    /// is only stuck, because Eddy cannot shrink them.
+    pub fn first_seed_with_anomaly(&self, first_seed: u64) -> Result<u64> {
+        let last_seed = first_seed + ANOMALY_SEARCH_SEEDS;
+        let mut next_seed = first_seed;
+        while next_seed <= last_seed
+            && let Some(failure) = self.search_seeds(next_seed..=last_seed)?.failure
+        {
+            if failure.has_anomaly() {
+                return Ok(failure.seed);
+            }
+            next_seed = failure.seed + 1;
+        }
+        bail!(
+            "{} has no anomaly in seeds {first_seed} to {last_seed}",
+            self.name
+        )
+    }
+
     /// Reruns a failing seed, and shrinks the failure.
     pub fn shrink(&self, seed: u64) -> Result<ShrinkResult> {
         let directory = temporary_directory()?;
@@ -119,6 +141,14 @@ impl ProgramUnderTest {
             .current_dir(directory)
             .output()
             .context("starting eddy")
+    }
+}
+
+impl Failure {
+    /// Returns whether a checker found incorrect behavior. The check `stats` only reports that too few requests
+    /// succeeded.
+    fn has_anomaly(&self) -> bool {
+        self.anomalies.iter().any(|name| name != "stats")
     }
 }
 
