@@ -1,6 +1,6 @@
-//! Prints the simulation results that DESIGN.md quotes. They show how the replica count and the batching budget affect
-//! message counts and latencies. The *batching budget* is the longest time that a node may delay a `send` request in
-//! order to batch it with other requests.
+//! Prints the simulation results that DESIGN.md summarizes. They show how the replica count and the batching budget
+//! affect message counts and latencies. The *batching budget* is the longest time that a node may delay a `send`
+//! request in order to batch it with other requests.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Prints the table of metrics that `DESIGN.md` quotes. For each scenario, the table shows how many messages the nodes
+//! Prints the metrics that `DESIGN.md` summarizes. For each scenario, the table shows how many messages the nodes
 //! exchange and which anomalies the clients see.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 

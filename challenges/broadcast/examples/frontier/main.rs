@@ -1,6 +1,6 @@
 //! Measures the broadcast strategies in simulation, and plots the trade-off between message count and latency.
 //!
-//! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` next to DESIGN.md.
+//! `make frontier` prints the metrics that DESIGN.md summarizes, and writes `frontier.svg` next to DESIGN.md.
 
 use std::io::{self, Write, stdout};
 use std::path::Path;
