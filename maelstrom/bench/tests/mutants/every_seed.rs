@@ -76,7 +76,7 @@ fn row_prefix(suite: &MutantSuite, mutant: &Mutant) -> String {
 }
 
 #[test]
-#[ignore = "runs each mutant from 300 seeds: make mutants"]
+#[ignore = "runs each mutant from many seeds: make mutants"]
 fn mutant_is_accepted_only_if_clients_saw_no_anomaly() {
     let seed_count = std::env::var("EDDY_SEEDS");
     let seed_count = seed_count.map_or(DEFAULT_SEED_COUNT, |seed_count| {
