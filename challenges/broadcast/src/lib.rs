@@ -15,6 +15,7 @@ mod strategy;
 
 pub use compat::Strategy;
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use compat::{batches, flood};
 pub use hardened::{Broadcast, Reply, Request, Windows};
 pub use steps::node;

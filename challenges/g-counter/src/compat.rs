@@ -7,6 +7,7 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use crate::Variant;
+use crate::share::Share;
 
 /// A way to implement the counter. This enum has the same strategies as [`Variant`], except for `Variant::Simple`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -37,5 +38,26 @@ impl Strategy {
             Self::Versions => Variant::Versions,
         };
         variant.node(cx)
+    }
+}
+
+impl Share {
+    /// Deprecated name of [`Self::next_version`].
+    #[deprecated(since = "0.2.0", note = "renamed to `next_version`")]
+    pub fn followed_by(self, total: u128) -> Share {
+        self.next_version(total)
+    }
+}
+
+/// The deprecated names that `hardened::share` re-exports.
+pub mod share {
+    use glomers::Context;
+
+    use crate::share::{Share, read_share};
+
+    /// Deprecated name of [`read_share`].
+    #[deprecated(since = "0.2.0", note = "renamed to `read_share`")]
+    pub async fn of(node: &str, cx: &Context) -> Share {
+        read_share(node, cx).await
     }
 }

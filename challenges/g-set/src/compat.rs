@@ -1,5 +1,11 @@
 //! Public items that exist only for backward compatibility. Neither the lesson (`README.md`) nor the binary uses them.
 
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use crate::Strategy;
+use crate::steps::node::Set;
+
 /// A replication strategy in which each node periodically gossips its whole set. `simple.rs` uses the same algorithm.
 pub mod whole {
     use std::collections::BTreeSet;
@@ -42,4 +48,18 @@ pub mod whole {
             }
         }
     }
+}
+
+impl Set {
+    /// Deprecated name of [`Self::snapshot`].
+    #[deprecated(since = "0.2.0", note = "renamed to `snapshot`")]
+    pub fn now(&self) -> Rc<BTreeSet<i64>> {
+        self.snapshot()
+    }
+}
+
+impl Strategy {
+    /// The former name of [`Simple`](Self::Simple).
+    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
+    pub const Whole: Self = Self::Simple;
 }

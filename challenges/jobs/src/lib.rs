@@ -8,6 +8,7 @@
 //! overdue, the balancer asks the worker for the job's status. The balancer reassigns the job only if the job
 //! definitely did not start, or if the worker is unreachable.
 
+mod compat;
 mod hardened;
 pub mod steps;
 

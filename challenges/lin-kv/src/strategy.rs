@@ -31,10 +31,6 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// An alias for [`Simple`](Self::Simple).
-    #[allow(non_upper_case_globals, reason = "it is used like an enum variant")]
-    pub const SmallRaft: Self = Self::Simple;
-
     /// Creates a node that uses this strategy. Only the `Raft` strategy opens the disk.
     pub fn node<D: Disk>(
         self,

@@ -29,10 +29,6 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// An alias of [`Simple`](Self::Simple).
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const Merge: Self = Self::Simple;
-
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {

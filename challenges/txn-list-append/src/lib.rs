@@ -8,20 +8,17 @@
 pub mod hardened;
 pub mod steps;
 
+mod compat;
 #[allow(dead_code, reason = "only a standalone build calls its `main`")]
 mod simple;
 mod strategy;
 
-#[expect(deprecated, reason = "kept for backward compatibility")]
-pub use hardened::OnLog;
+pub use compat::Database;
+pub use compat::hardened::*;
+pub use compat::root::*;
 pub use hardened::lists;
 pub use hardened::lists::{Function, Lists, MicroOp, Transaction};
 pub use hardened::{REQUEST_TIMEOUT, RaftNode, Request};
-pub use simple::Database;
 pub use steps::node;
 pub use steps::node::Reply;
 pub use strategy::Strategy;
-
-/// Deprecated name of [`Database`].
-#[deprecated(since = "0.2.0", note = "renamed to `Database`")]
-pub type OnRoot = Database;

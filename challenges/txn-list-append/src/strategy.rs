@@ -26,10 +26,6 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// An alias of [`Simple`](Self::Simple).
-    #[allow(non_upper_case_globals, reason = "it is used like an enum variant")]
-    pub const Root: Self = Self::Simple;
-
     /// Creates a node that uses this strategy. `open_disk` is called only for the `Raft` strategy.
     pub fn node<D: Disk>(
         self,

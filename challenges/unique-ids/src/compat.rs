@@ -1,5 +1,7 @@
 //! Public items that exist only for backward compatibility. Nothing else in this crate needs them.
 
+use crate::Strategy;
+
 /// Exposes the solution in `simple.rs` under its former name, and implements the `Step` trait for it.
 pub mod node_count {
     use glomers::Context;
@@ -15,4 +17,10 @@ pub mod node_count {
             self.next_id(cx)
         }
     }
+}
+
+impl Strategy {
+    /// The former name of [`Simple`](Self::Simple).
+    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
+    pub const NodeCount: Self = Self::Simple;
 }

@@ -29,10 +29,6 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// The former name of [`Simple`](Self::Simple), kept for backward compatibility.
-    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
-    pub const NodeCount: Self = Self::Simple;
-
     /// Creates a node that follows this strategy.
     ///
     /// # Errors

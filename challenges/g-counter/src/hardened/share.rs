@@ -9,6 +9,8 @@
 use glomers::prelude::*;
 use serde_json::value::{RawValue, to_raw_value};
 
+pub use crate::compat::share::*;
+
 /// The stored share of a node. Shares are ordered by version, so a newer share is greater than an older share.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Share {
@@ -24,12 +26,6 @@ impl Share {
     pub fn next_version(self, total: u128) -> Share {
         let version = self.version + 1;
         Share { version, total }
-    }
-
-    /// Deprecated name of [`Self::next_version`].
-    #[deprecated(since = "0.2.0", note = "renamed to `next_version`")]
-    pub fn followed_by(self, total: u128) -> Share {
-        self.next_version(total)
     }
 }
 
@@ -87,12 +83,6 @@ pub async fn read_share(node: &str, cx: &Context) -> Share {
             .await
             .unwrap_or_else(|error| panic!("the share of {node} cannot be read: {error}"));
     parse(node, stored_json.as_deref(), cx)
-}
-
-/// Deprecated name of [`read_share`].
-#[deprecated(since = "0.2.0", note = "renamed to `read_share`")]
-pub async fn of(node: &str, cx: &Context) -> Share {
-    read_share(node, cx).await
 }
 
 /// Parses the value of `node`'s key as a share. Returns the default share if the key does not exist (`stored_json` is

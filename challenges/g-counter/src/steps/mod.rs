@@ -9,4 +9,5 @@ pub mod own_key;
 
 // The `hardened` module is also available under its former path, `steps::versions`.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as versions;

@@ -7,8 +7,10 @@ pub mod retry;
 
 // The lesson's last step, `rounds`, is the hardened (fully optimized) solution.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as rounds;
 
 // This step sends the whole set in every message. It is kept only for backward compatibility.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::compat::whole;

@@ -45,12 +45,6 @@ impl Set {
     pub fn snapshot(&self) -> Rc<BTreeSet<i64>> {
         Rc::clone(&self.0.borrow())
     }
-
-    /// Deprecated name of [`Self::snapshot`].
-    #[deprecated(since = "0.2.0", note = "renamed to `snapshot`")]
-    pub fn now(&self) -> Rc<BTreeSet<i64>> {
-        self.snapshot()
-    }
 }
 
 /// The requests that a node receives from clients and from other nodes.

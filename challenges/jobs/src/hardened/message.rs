@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::message::*;
+
 /// The ID of a job.
 pub type JobId = Rc<str>;
 
@@ -100,10 +102,6 @@ pub struct StatusQuery {
     /// The sender's load.
     pub report: Report,
 }
-
-/// Deprecated name of [`StatusQuery`].
-#[deprecated(since = "0.2.0", note = "renamed to `StatusQuery`")]
-pub type Ask = StatusQuery;
 
 /// The answer to a [`Run`], a [`StatusQuery`] or a probe. A probe is a request that only checks whether a node is
 /// alive.

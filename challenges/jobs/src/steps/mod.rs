@@ -79,21 +79,9 @@ impl Candidate {
             .map_or(arrival, |&free_at| free_at.max(arrival))
     }
 
-    /// Deprecated name of [`Self::earliest_start`].
-    #[deprecated(since = "0.2.0", note = "renamed to `earliest_start`")]
-    pub fn start(&self, now: Instant) -> Instant {
-        self.earliest_start(now)
-    }
-
     /// Reserves the earliest free slot for a job sent at `now`.
     pub fn reserve_slot(&mut self, now: Instant, units: u64) {
         self.occupy(self.earliest_start(now) + self.service_time(units));
-    }
-
-    /// Deprecated name of [`Self::reserve_slot`].
-    #[deprecated(since = "0.2.0", note = "renamed to `reserve_slot`")]
-    pub fn book(&mut self, now: Instant, units: u64) {
-        self.reserve_slot(now, units)
     }
 
     /// Marks the earliest free slot as busy until `end`.
@@ -138,12 +126,6 @@ impl Situation<'_> {
             .iter()
             .min_by_key(|worker| (key(worker), rng.random::<u32>()));
         Choice::Run(worker.expect("there is at least one worker").position)
-    }
-
-    /// Deprecated name of [`Self::choose_min_by_key`].
-    #[deprecated(since = "0.2.0", note = "renamed to `choose_min_by_key`")]
-    pub fn least<K: Ord>(&self, rng: &mut Random<'_>, key: impl Fn(&Candidate) -> K) -> Choice {
-        self.choose_min_by_key(rng, key)
     }
 }
 

@@ -6,6 +6,8 @@ use std::rc::Rc;
 
 use glomers::prelude::*;
 
+pub use crate::compat::logs::*;
+
 /// The name of a log.
 pub type Key = Rc<str>;
 
@@ -14,10 +16,6 @@ pub type Offsets = BTreeMap<Key, u64>;
 
 /// The result of a poll: for each key, a list of `(offset, message)` pairs.
 pub type MessagesByKey = BTreeMap<Key, Vec<(u64, Value)>>;
-
-/// Deprecated name of [`MessagesByKey`].
-#[deprecated(since = "0.2.0", note = "renamed to `MessagesByKey`")]
-pub type Found = MessagesByKey;
 
 /// A node's logs, indexed by key. A message's offset is its position in its log.
 #[derive(Default)]

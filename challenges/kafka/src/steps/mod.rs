@@ -10,4 +10,5 @@ pub mod read_write;
 
 // The `hardened` module used to be `steps::in_sync`. This alias keeps the old path working.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as in_sync;

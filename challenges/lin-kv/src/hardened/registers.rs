@@ -73,12 +73,6 @@ impl Registers {
         labels.collect()
     }
 
-    /// A deprecated alias for [`Self::labels`].
-    #[deprecated(since = "0.2.0", note = "renamed to `labels`")]
-    pub fn words(&self) -> Vec<String> {
-        self.labels()
-    }
-
     /// Returns the value of a key.
     pub fn read(&self, key: &ExactJson) -> Result<ExactJson, Refusal> {
         let value = self.0.get(key.as_str()).cloned();

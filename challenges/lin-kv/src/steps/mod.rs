@@ -8,7 +8,9 @@ pub mod watched;
 
 // These two re-exports keep old module paths working.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as replicated;
 
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::compat::small_raft;

@@ -8,6 +8,8 @@ use serde::de::DeserializeOwned;
 
 use crate::hardened::registers::{Change, Registers};
 
+pub use crate::compat::node::*;
+
 /// The replication protocol of one lesson step. The protocol decides which node executes an operation, and when that
 /// node may reply.
 #[allow(
@@ -52,24 +54,12 @@ impl Operation {
         }
     }
 
-    /// Deprecated name of [`Self::apply_to`].
-    #[deprecated(since = "0.2.0", note = "renamed to `apply_to`")]
-    pub fn on(&self, registers: &mut Registers) -> Result<ExactJson> {
-        self.apply_to(registers)
-    }
-
     /// Returns a short label, such as `x=1`, for use in diagrams.
     pub fn label(&self) -> String {
         match self {
             Self::Read(key) => format!("{key}?"),
             Self::Change(change) => Registers::describe(change),
         }
-    }
-
-    /// Deprecated name of [`Self::label`].
-    #[deprecated(since = "0.2.0", note = "renamed to `label`")]
-    pub fn word(&self) -> String {
-        self.label()
     }
 }
 
@@ -143,17 +133,6 @@ pub fn call_peer<A: DeserializeOwned>(
     cx: &Context,
 ) -> Call<A> {
     cx.call_within(timeout, node, &OutgoingRequest::<(), _>::Peer(message))
-}
-
-/// Deprecated name of [`call_peer`].
-#[deprecated(since = "0.2.0", note = "renamed to `call_peer`")]
-pub fn ask<A: DeserializeOwned>(
-    node: &str,
-    message: &impl Serialize,
-    timeout: Duration,
-    cx: &Context,
-) -> Call<A> {
-    call_peer(node, message, timeout, cx)
 }
 
 /// Sends a request to another node, and retries until it is acknowledged.

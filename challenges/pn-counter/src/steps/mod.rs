@@ -8,7 +8,9 @@ pub mod totals;
 
 // These two re-exports are kept for backward compatibility.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as rounds;
 
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::compat::merge;

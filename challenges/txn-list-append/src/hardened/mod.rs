@@ -11,6 +11,8 @@ use raft::{Disk, Message, Options, Replica};
 use crate::hardened::lists::{Lists, Transaction};
 use crate::steps::node::Reply;
 
+pub use crate::compat::hardened::*;
+
 /// The default timeout of a transaction. It is a little shorter than the five seconds that Maelstrom's clients wait.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_500);
 
@@ -29,10 +31,6 @@ pub enum Request {
 
 /// A node that keeps a replica of all lists, and uses Raft to keep the replicas consistent.
 pub struct RaftNode(Replica<Lists>);
-
-/// Deprecated name of [`RaftNode`].
-#[deprecated(since = "0.2.0", note = "renamed to `RaftNode`")]
-pub type OnLog = RaftNode;
 
 impl RaftNode {
     /// Creates the node from the contents of its disk.

@@ -7,10 +7,9 @@ pub mod whole;
 
 // `replicated` and `root` are old module paths, which are kept for backward compatibility.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as replicated;
 
 #[doc(hidden)]
-pub mod root {
-    #[expect(deprecated, reason = "a released name")]
-    pub use crate::OnRoot;
-}
+#[deprecated(since = "0.2.0")]
+pub use crate::compat::root;

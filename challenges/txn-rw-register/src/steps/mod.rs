@@ -10,4 +10,5 @@ pub mod writes;
 
 // The former path of the `hardened` module, kept for backward compatibility.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as rounds;

@@ -8,7 +8,9 @@ pub mod timestamp;
 
 // The two re-exports below keep old import paths working.
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::hardened as incarnation;
 
 #[doc(hidden)]
+#[deprecated(since = "0.2.0")]
 pub use crate::compat::node_count;
