@@ -193,12 +193,3 @@ impl Node for AnyNode {
         unreachable!("the runtime takes the node out of its wrapper")
     }
 }
-
-/// Has no effect, and can be removed.
-#[deprecated = "this macro has no effect; remove the call"]
-#[macro_export]
-macro_rules! compile_once {
-    ($node:ty) => {
-        const _: fn($node) -> $crate::AnyNode = $crate::AnyNode::new;
-    };
-}

@@ -198,6 +198,7 @@
 mod answer;
 mod backlog;
 mod call;
+mod compat;
 mod context;
 mod deliver;
 mod error;
