@@ -10,6 +10,7 @@ use std::path::Path;
 
 use expect_test::expect_file;
 
+use crate::suites::suites;
 use sources::{MAELSTROM, SIMULATED, SuiteResult};
 
 fn root() -> &'static Path {
@@ -39,10 +40,14 @@ fn regenerated(document: &str) -> String {
         let (_, after) = rest.split_once(END).unwrap();
         let generated = match name {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
-            "headline" => tables::headline(),
+            "test-broadcast" => format!(
+                "```console\n$ make test-broadcast\n...\n{}```\n",
+                sources::test_broadcast_output()
+            ),
+            "failure" => format!("```console\n{}```\n", sources::first_failure_in_lesson()),
             "reference" => tables::reference(),
-            "simulated" => tables::of_suites(SIMULATED),
-            "maelstrom" => tables::of_suites(MAELSTROM),
+            "simulated" => tables::simulated(),
+            "maelstrom" => tables::maelstrom(),
             _ => panic!("{document} asks for the unknown text {name}"),
         };
         expected += &format!("{START}{name} -->\n\n{generated}\n{END}{after}");
@@ -81,6 +86,29 @@ fn simulated_results_of_a_challenge_are_only_in_the_reference() {
     for (suite, _) in SuiteResult::all_in(SIMULATED) {
         assert_eq!(suite.challenge, None, "run scripts/measure-suites");
     }
+}
+
+#[test]
+fn no_stored_result_is_from_an_overloaded_machine() {
+    for (suite, result) in SuiteResult::all_in(MAELSTROM) {
+        assert!(!result.is_overloaded(), "{}", suite.name);
+    }
+}
+
+#[test]
+fn readme_output_has_every_broadcast_suite() {
+    let output = sources::test_broadcast_output();
+    let shown: Vec<&str> = output
+        .lines()
+        .filter(|line| line.starts_with("broadcast-"))
+        .filter_map(|line| line.split_whitespace().next())
+        .collect();
+    let expected: Vec<String> = suites()
+        .into_iter()
+        .map(|suite| suite.name)
+        .filter(|name| name.starts_with("broadcast-"))
+        .collect();
+    assert_eq!(shown, expected, "run scripts/measure-readme");
 }
 
 #[test]

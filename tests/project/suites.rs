@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::links::documents;
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 pub struct Suite {
     pub name: String,
     pub challenge: Option<String>,

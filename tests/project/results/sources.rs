@@ -23,6 +23,20 @@ fn read<T: DeserializeOwned>(file: &str) -> T {
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{file}: {error}"))
 }
 
+/// Returns the table that a simulated `make test-broadcast` prints, as `scripts/measure-readme` stored it.
+pub fn test_broadcast_output() -> String {
+    fs::read_to_string(root().join("docs/results/test-broadcast.txt")).unwrap()
+}
+
+/// Returns the first console block of the broadcast lesson. The lessons' tests check it against its run.
+pub fn first_failure_in_lesson() -> String {
+    let lesson = fs::read_to_string(root().join("challenges/broadcast/README.md")).unwrap();
+    let (_, rest) = lesson.split_once("```console\n").unwrap();
+    let (block, _) = rest.split_once("```").unwrap();
+    assert!(block.contains("RUN=flood\n"), "{block}");
+    block.to_owned()
+}
+
 /// One element of the output of `eddy suite --json`.
 #[derive(Deserialize)]
 pub struct SuiteResult {
@@ -71,12 +85,11 @@ impl SuiteResult {
         self.args == ONE_FILE
     }
 
-    /// Returns the words that mark a row whose metrics the machine's load has distorted, or else nothing.
-    pub fn load_mark(&self) -> &'static str {
-        match &self.caveat {
-            Some(caveat) if caveat.contains("overloaded") => " (overloaded machine)",
-            _ => "",
-        }
+    /// Returns whether the machine's load has distorted the metrics.
+    pub fn is_overloaded(&self) -> bool {
+        self.caveat
+            .as_ref()
+            .is_some_and(|caveat| caveat.contains("overloaded"))
     }
 
     pub fn metric(&self, name: &str) -> f64 {

@@ -1,6 +1,6 @@
 //! Formats results as Markdown.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use super::root;
@@ -43,74 +43,91 @@ fn one_file_path(challenge: &str) -> String {
     format!("challenges/{challenge}/src/simple.rs")
 }
 
-fn hardened_label(suite: &Suite) -> String {
-    match &suite.args {
-        Some(args) => format!("hardened, `{args}`"),
-        None => "hardened".to_owned(),
+/// A solution and the results of one test. Suites with the same options are the same test, such as 5b and 5c.
+struct Row<T> {
+    suites: Vec<Suite>,
+    is_one_file: bool,
+    result: T,
+}
+
+impl<T> Row<T> {
+    /// Returns one row for each solution and test, with the result of the test's first suite.
+    fn merge(results: impl IntoIterator<Item = (Suite, bool, T)>) -> Vec<Row<T>> {
+        let mut rows: Vec<Row<T>> = Vec::new();
+        for (suite, is_one_file, result) in results {
+            // A suite's `args` go only to the hardened solution.
+            let same_test = rows.iter_mut().find(|row| {
+                row.is_one_file == is_one_file
+                    && row.suite().options == suite.options
+                    && (is_one_file || row.suite().args == suite.args)
+            });
+            match same_test {
+                Some(row) => row.suites.push(suite),
+                None => rows.push(Row {
+                    suites: vec![suite],
+                    is_one_file,
+                    result,
+                }),
+            }
+        }
+        rows
+    }
+
+    fn suite(&self) -> &Suite {
+        &self.suites[0]
+    }
+
+    fn names(&self) -> String {
+        let names: Vec<String> = self
+            .suites
+            .iter()
+            .map(|suite| format!("`{}`", suite.name))
+            .collect();
+        names.join(", ")
+    }
+
+    fn solution(&self) -> String {
+        match &self.suite().args {
+            _ if self.is_one_file => "one file".to_owned(),
+            Some(args) => format!("hardened, `{args}`"),
+            None => "hardened".to_owned(),
+        }
+    }
+
+    fn has_partitions(&self) -> bool {
+        self.suite().options.contains("--nemesis partition")
     }
 }
 
-/// Returns the README's table of the challenges for which Fly.io limits messages and latency, as measured on Maelstrom,
-/// and the durations of the commands that print it.
-pub fn headline() -> String {
-    let header = [
-        "challenge",
-        "solution",
-        "msgs/op",
-        "median latency",
-        "max latency",
-    ];
-    let results = SuiteResult::all_in(MAELSTROM);
-    let mut rows = Vec::new();
-    let mut durations = BTreeMap::new();
-    for suite in suites() {
-        let (Some(number), Some(limit)) = (&suite.challenge, suite.fly.get("msgs_per_op")) else {
-            continue;
-        };
-        rows.push([
-            format!("{} {number}", suite.bin),
-            "Fly.io's limit".to_owned(),
-            limit.to_string(),
-            format!("{} ms", suite.fly["median"]),
-            format!("{} ms", suite.fly["max"]),
-        ]);
-        for (_, result) in results.iter().filter(|(it, _)| it.name == suite.name) {
-            let mut command = format!("make test-{}", suite.bin);
-            let solution = if result.is_one_file() {
-                command += &format!(" ARGS='{}'", ONE_FILE.join(" "));
-                format!(
-                    "[one file]({}), `{}`",
-                    one_file_path(&suite.bin),
-                    ONE_FILE.join(" ")
-                )
-            } else {
-                hardened_label(&suite)
-            };
-            durations.extend(result.group_seconds.map(|seconds| (command, seconds)));
-            rows.push([
-                String::new(),
-                solution + result.load_mark(),
-                format!("**{:.2}**", result.metric("msgs/op")),
-                format!("{:.0} ms", result.metric("median ms")),
-                format!("{:.0} ms", result.metric("max ms")),
-            ]);
+impl Row<SuiteResult> {
+    fn all_in(names: &[&str]) -> Vec<Self> {
+        let results = SuiteResult::all_in(names).into_iter();
+        Row::merge(results.map(|(suite, result)| (suite, result.is_one_file(), result)))
+    }
+
+    fn msgs_per_op(&self) -> String {
+        format!("{:.2}", self.result.metric("msgs/op"))
+    }
+
+    /// Returns the median, the 99th percentile and the maximum.
+    fn latencies(&self) -> [String; 3] {
+        ["median ms", "99th ms", "max ms"].map(|name| format!("{:.1}", self.result.metric(name)))
+    }
+
+    /// Returns the targets that the run had to meet and whether it did, or nothing if it had none.
+    fn outcome(&self, enforced: &BTreeMap<String, f64>) -> String {
+        match targets(enforced) {
+            text if text.is_empty() => text,
+            text if self.result.met => format!("met: {text}"),
+            text => format!("**missed**: {text}"),
         }
     }
-    let mut text = table(header, rows);
-    if !durations.is_empty() {
-        text.push('\n');
-    }
-    for (command, seconds) in durations {
-        let (minutes, seconds) = (seconds / 60, seconds % 60);
-        text += &format!("`{command}` takes {minutes} min {seconds} s on Maelstrom.\n");
-    }
-    text
 }
 
 /// Returns the table of `maelstrom/reference.json`.
 pub fn reference() -> String {
     let header = [
-        "challenge",
+        "suite",
         "solution",
         "seeds",
         "msgs/op",
@@ -118,65 +135,124 @@ pub fn reference() -> String {
         "max ms",
         "Fly.io's limit",
     ];
-    let mut rows = Vec::new();
+    let mut results = Vec::new();
     for suite in suites() {
-        let solutions = [
-            ("one file".to_owned(), Reference::one_file(&suite)),
-            (hardened_label(&suite), Reference::hardened(&suite)),
-        ];
-        for (solution, reference) in solutions {
-            let (Some(number), Some(reference)) = (&suite.challenge, reference) else {
-                continue;
-            };
-            rows.push([
-                format!("{number} {}", suite.bin),
-                solution,
-                reference.seeds().to_string(),
-                format!("{:.2}", reference.msgs_per_op()),
-                format!("{:.0}", reference.median_ms()),
-                format!("{:.0}", reference.max_ms()),
-                targets(&suite.fly),
-            ]);
+        if let Some(reference) = Reference::one_file(&suite) {
+            results.push((suite.clone(), true, reference));
+        }
+        if let Some(reference) = Reference::hardened(&suite) {
+            results.push((suite, false, reference));
         }
     }
-    table(header, rows)
+    let cells = |row: &Row<Reference>| {
+        [
+            row.names(),
+            row.solution(),
+            row.result.seeds().to_string(),
+            format!("{:.2}", row.result.msgs_per_op()),
+            format!("{:.0}", row.result.median_ms()),
+            format!("{:.0}", row.result.max_ms()),
+            targets(&row.suite().fly),
+        ]
+    };
+    table(header, Row::merge(results).iter().map(cells).collect())
 }
 
-/// Returns the table of the results in each `docs/results/NAME.json`.
-pub fn of_suites(names: &[&str]) -> String {
-    let header = [
+/// Returns the header of a table of single runs.
+fn run_header(target: &str) -> [&str; 7] {
+    [
         "suite",
+        "solution",
         "msgs/op",
         "median ms",
         "p99 ms",
         "max ms",
-        "Fly.io's limit",
-        "our goal",
-        "met",
-        "measured",
-    ];
-    let row = |(suite, result): (Suite, SuiteResult)| {
-        let (name, goals) = if result.is_one_file() {
-            (format!("`{}`, one file", suite.name), String::new())
+        target,
+    ]
+}
+
+/// Returns the table of the simulated runs of Maelstrom's other workloads.
+pub fn simulated() -> String {
+    let cells = |row: &Row<SuiteResult>| {
+        let [median, p99, max] = row.latencies();
+        let goal = if row.is_one_file {
+            String::new()
         } else {
-            (format!("`{}`", suite.name), targets(&suite.ours))
+            row.outcome(&row.suite().ours)
         };
+        let msgs_per_op = row.msgs_per_op();
         [
-            name + result.load_mark(),
-            format!("{:.2}", result.metric("msgs/op")),
-            format!("{:.1}", result.metric("median ms")),
-            format!("{:.1}", result.metric("99th ms")),
-            format!("{:.1}", result.metric("max ms")),
-            targets(&suite.fly),
-            goals,
-            if result.met { "yes" } else { "no" }.to_owned(),
-            result.date,
+            row.names(),
+            row.solution(),
+            msgs_per_op,
+            median,
+            p99,
+            max,
+            goal,
         ]
     };
-    table(
-        header,
-        SuiteResult::all_in(names).into_iter().map(row).collect(),
+    let rows = Row::all_in(SIMULATED);
+    table(run_header("our goal"), rows.iter().map(cells).collect())
+}
+
+/// Returns the table of the runs on Maelstrom, followed by their dates and durations.
+///
+/// Maelstrom's partitions differ in every run, so two runs with partitions cannot be compared. Such a test shows only
+/// the cost of the hardened solution.
+pub fn maelstrom() -> String {
+    let all_rows = Row::all_in(MAELSTROM);
+    let (unlisted, listed): (Vec<_>, Vec<_>) = all_rows
+        .iter()
+        .partition(|row| row.is_one_file && row.has_partitions());
+    let cells = |row: &Row<SuiteResult>| {
+        let [median, p99, max] = if row.has_partitions() {
+            ["–"; 3].map(str::to_owned)
+        } else {
+            row.latencies()
+        };
+        let (msgs_per_op, limit) = (row.msgs_per_op(), row.outcome(&row.suite().fly));
+        [
+            row.names(),
+            row.solution(),
+            msgs_per_op,
+            median,
+            p99,
+            max,
+            limit,
+        ]
+    };
+    let table = table(
+        run_header("Fly.io's limit"),
+        listed.into_iter().map(cells).collect(),
+    );
+    let unlisted: Vec<String> = unlisted.into_iter().map(Row::names).collect();
+    format!(
+        "{table}\nThe one-file solutions are also valid in {}.\n\n{}{}",
+        unlisted.join(", "),
+        dates(&all_rows),
+        durations(&all_rows),
     )
+}
+
+fn dates(rows: &[Row<SuiteResult>]) -> String {
+    let dates: BTreeSet<&str> = rows.iter().map(|row| &*row.result.date).collect();
+    let dates: Vec<&str> = dates.into_iter().collect();
+    format!("The runs are from {}.\n", dates.join(" and "))
+}
+
+/// Returns a sentence for each command whose duration was stored.
+fn durations(rows: &[Row<SuiteResult>]) -> String {
+    let sentence = |row: &Row<SuiteResult>| {
+        let total = row.result.group_seconds?;
+        let mut command = format!("make test-{}", row.suite().bin);
+        if row.is_one_file {
+            command += &format!(" ARGS='{}'", ONE_FILE.join(" "));
+        }
+        let (minutes, seconds) = (total / 60, total % 60);
+        Some(format!("`{command}` takes {minutes} min {seconds} s.\n"))
+    };
+    let sentences: BTreeSet<String> = rows.iter().filter_map(sentence).collect();
+    sentences.into_iter().collect()
 }
 
 /// Returns the README's cell for a challenge's one-file solution, or `None` if it has none.
