@@ -12,7 +12,6 @@ use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-use crate::Error;
 use crate::backlog::Backlog;
 use crate::call::{Call, Calls, OpenCall};
 use crate::failure::Failure;
@@ -23,6 +22,7 @@ use crate::outbox::{Field, Outbox};
 use crate::service::{Kv, Tso};
 use crate::show::Shown;
 use crate::wire::Init;
+use crate::{Error, Result};
 
 /// The name of a node, a client or a service, such as `n1`, `c2` or `lin-kv`.
 pub type NodeId = Rc<str>;
@@ -123,6 +123,23 @@ impl Context {
     /// Returns the sender of the request being handled. Outside of a handler that is this node.
     pub fn sender(&self) -> &str {
         &self.sender
+    }
+
+    /// Refuses the request being handled unless a node of the cluster sent it. Call it before acting on a
+    /// message of your own protocol, so that a client cannot, for example, start an election.
+    ///
+    /// # Errors
+    ///
+    /// Error 10 (not supported) if the sender is not one of [`nodes`](Self::nodes).
+    pub fn refuse_clients(&self) -> Result<()> {
+        if !self.is_node(self.sender()) {
+            return Err(Error::not_supported("only nodes may send this request"));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn is_node(&self, name: &str) -> bool {
+        self.nodes().iter().any(|node| **node == *name)
     }
 
     /// Sends a message without waiting for a reply. The network may lose it.

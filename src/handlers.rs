@@ -23,7 +23,7 @@ use crate::backlog::Backlog;
 use crate::context::NodeId;
 use crate::guard::Guarded;
 use crate::wire::{self, Message};
-use crate::{Context, Error, Node, Result};
+use crate::{Context, Error, Node, Result, nesting};
 
 /// A node of any type.
 pub(crate) trait RawNode {
@@ -52,6 +52,9 @@ impl<N: Node> RawNode for N {
         else {
             return false;
         };
+        if check_if_from_client(line, 2, &src, cx).is_err() {
+            return false;
+        }
         start(self, body.request, &src, body.msg_id, cx, handlers);
         true
     }
@@ -62,8 +65,14 @@ impl<N: Node> RawNode for N {
         cx: &Context,
         handlers: &mut Handlers,
     ) {
-        let RawRequest { src, msg_id, .. } = *request;
-        match wire::request(request.kind, request.body) {
+        let RawRequest {
+            src,
+            msg_id,
+            kind,
+            body,
+        } = *request;
+        let checked = check_if_from_client(body.get(), 1, src, cx);
+        match checked.and_then(|()| wire::request(kind, body)) {
             Ok(request) => start(self, request, src, msg_id, cx, handlers),
             Err(error) => refuse(cx, src, msg_id, &error),
         }
@@ -81,6 +90,14 @@ impl<N: Node> RawNode for N {
             }
         });
     }
+}
+
+/// Checks that a client's values can be passed on. Messages of nodes are exempt, because they wrap such values.
+fn check_if_from_client(json: &str, outer_levels: usize, src: &str, cx: &Context) -> Result<()> {
+    if nesting::is_plain(json) || cx.is_node(src) {
+        return Ok(());
+    }
+    nesting::check_fields(json, outer_levels)
 }
 
 /// Starts the handler of a request, and replies at once if the handler is ready.

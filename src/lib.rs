@@ -41,6 +41,7 @@
 //! | | |
 //! |---|---|
 //! | [`id`], [`peers`], [`nodes`], [`sender`] | who is who |
+//! | [`refuse_clients`] | keeps clients out of the protocol between nodes |
 //! | [`send`] | sends a message once; the network may lose it |
 //! | [`deliver`] | repeats a request in the background until it is acknowledged |
 //! | [`call`], [`retry`] | waits for the reply; repeats what failed for the moment |
@@ -160,6 +161,8 @@
 //! - Every call ends: with a reply, an error, a timeout, or by being dropped. Nothing of it remains.
 //! - No input stops a node. An unknown type is answered with error 10, a malformed body with 12, a panic
 //!   in a handler with 13. A line that is not a message is logged and skipped. Lines may have any length.
+//! - A client's values can be passed on inside other messages. A request gets error 12 if one of its fields has
+//!   more than 100 levels of arrays and objects, or contains the one string that `serde_json` reserves.
 //! - At the end of input, accepted requests are finished within five seconds.
 //! - Queues that keep growing are reported on stderr.
 //!
@@ -170,15 +173,16 @@
 //! 1. `node.rs`, the trait; `context.rs`, what a node can do; `error.rs`.
 //! 2. `serve.rs`, the main loop; `server.rs`, what it does with each line; `handlers.rs`, how it runs a
 //!    handler; `answer.rs`, the replies; `guard.rs` and `failure.rs`, panics and fatal errors.
-//! 3. `wire/`, parsing of input; `outbox.rs`, the output buffer; `link.rs` and `stdio.rs`, where both
-//!    come from.
+//! 3. `wire/`, parsing of input; `nesting.rs`, the limits on a client's values; `outbox.rs`, the output
+//!    buffer; `link.rs` and `stdio.rs`, where input and output come from.
 //! 4. `call.rs`, requests to other nodes; `retry.rs` and `deliver.rs`; `service/`, the clients of Maelstrom's services.
-//! 5. `show.rs`, the state of a node that is watched; `backlog.rs`, `hash.rs` and `nesting.rs`, small tools.
+//! 5. `show.rs`, the state of a node that is watched; `backlog.rs` and `hash.rs`, small tools.
 //!
 //! [`id`]: Context::id
 //! [`peers`]: Context::peers
 //! [`nodes`]: Context::nodes
 //! [`sender`]: Context::sender
+//! [`refuse_clients`]: Context::refuse_clients
 //! [`send`]: Context::send
 //! [`deliver`]: Context::deliver
 //! [`call`]: Context::call

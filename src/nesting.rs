@@ -1,6 +1,15 @@
-//! A limit on how deeply a client's value may be nested.
+//! The check that a client's values can be passed on to other nodes.
+//!
+//! A node wraps a client's value in its own messages, such as a batch or a log entry. If other nodes cannot
+//! parse such a message, its sender retries it forever, and everything behind it waits. The runtime therefore
+//! refuses two kinds of values that `serde_json` parses in a request, but not in every message that wraps them:
+//!
+//! - Values that are nested almost as deeply as the parser allows.
+//! - Values with the key [`RESERVED`].
 
-use serde_json::Value;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use serde_json::{Deserializer, Value};
 
 use crate::{Error, Result};
 
@@ -8,18 +17,69 @@ use crate::{Error, Result};
 /// that carry the value.
 const MAX_LEVELS: usize = 100;
 
-/// Checks that a client's value can be passed on to other nodes.
+/// If this is the first key of an object, `serde_json` replaces the object with the JSON text in that field, or
+/// fails. A key can become the first when a node serializes the object again. Any string can become a key.
+const RESERVED: &str = "$serde_json::private::RawValue";
+
+/// Returns whether JSON text is too short and plain to fail [`check_fields`]. Nearly every request is.
+pub(crate) fn is_plain(json: &str) -> bool {
+    json.len() <= 2 * MAX_LEVELS && !json.contains('$') && !json.contains('\\')
+}
+
+/// Checks the values in valid JSON text. They lie within `outer_levels` objects: one in a body, two in a message.
 ///
-/// A node cannot parse a message that is nested more than 127 levels deep. A value just below that limit
-/// is accepted in a request, but breaks every larger message that wraps it, such as a batch.
+/// The check reads the text, because a node's own types may keep values that a [`Value`] cannot hold.
+pub(crate) fn check_fields(json: &str, outer_levels: usize) -> Result<()> {
+    let mut levels = 0;
+    let mut rest = json;
+    while let Some(start) = rest.find(['"', '[', '{', ']', '}']) {
+        let token = first_token(&rest[start..]);
+        rest = &rest[start + token.len()..];
+        match token {
+            "[" | "{" if levels == outer_levels + MAX_LEVELS => return Err(too_deep()),
+            "[" | "{" => levels += 1,
+            "]" | "}" => levels -= 1,
+            string if is_reserved(string) => {
+                let text = format!("the string {RESERVED} is reserved by the JSON parser");
+                return Err(Error::malformed_request(text));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Returns the bracket, or the string with its quotes, at the start of `json`.
+fn first_token(json: &str) -> &str {
+    if !json.starts_with('"') {
+        return &json[..1];
+    }
+    let string = <&RawValue>::deserialize(&mut Deserializer::from_str(json));
+    string.expect("the text is valid JSON").get()
+}
+
+/// Returns whether a quoted string spells [`RESERVED`], with or without escapes.
+fn is_reserved(quoted: &str) -> bool {
+    quoted.len() > RESERVED.len()
+        && serde_json::from_str::<String>(quoted).is_ok_and(|string| string == RESERVED)
+}
+
+fn too_deep() -> Error {
+    let text = format!("a value may have at most {MAX_LEVELS} levels of arrays and objects");
+    Error::malformed_request(text)
+}
+
+/// Checks that a value is shallow enough to be passed on to other nodes.
+///
+/// The runtime applies this limit to every field of a client's request. A node needs this function only for
+/// values that it builds itself, such as one that grows with each request.
 ///
 /// # Errors
 ///
 /// Error 12 (malformed request) if the value has more than 100 levels of arrays and objects.
 pub fn check_nesting(value: &Value) -> Result<()> {
     if exceeds(value, MAX_LEVELS) {
-        let text = format!("a value may have at most {MAX_LEVELS} levels of arrays and objects");
-        return Err(Error::malformed_request(text));
+        return Err(too_deep());
     }
     Ok(())
 }

@@ -26,8 +26,8 @@ pub trait Node: 'static {
     /// parsed, which costs an echo a sixth of its throughput.
     ///
     /// The runtime answers an unknown type with error 10, and a known type with a malformed body with
-    /// error 12; the handler sees neither. Numbers beyond 64 bits become floats where the field allows
-    /// it.
+    /// error 12; the handler sees neither. A client's request also gets error 12 if a field has more than 100
+    /// levels of arrays and objects. Numbers beyond 64 bits become floats where the field allows it.
     type Request: DeserializeOwned;
 
     /// The replies: an enum with `#[serde(tag = "type", rename_all = "snake_case")]`, or an `Option` of

@@ -183,6 +183,7 @@ pub enum Command {
     Untyped { dest: String },
     Show { state: Value },
     Stray,
+    Secret,
     Number { number: u8 },
     Nested(Nested),
     Broken,
@@ -280,6 +281,10 @@ impl Node for ScriptedNode {
                     panic!("requested panic");
                 });
                 return Ok(None);
+            }
+            Command::Secret => {
+                cx.refuse_clients()?;
+                Reply::EchoOk { echo: Value::Null }
             }
             Command::Number { number } => Reply::NumberOk { number },
             Command::Nested(Nested::Double { number }) => Reply::NumberOk { number: 2 * number },

@@ -219,21 +219,68 @@ fn long_malformed_line_is_logged_truncated() {
     });
 }
 
-/// Two depths: beyond the parser's limit in the body, and far beyond it.
+/// Returns the reply to an echo of the JSON `value` from `src`.
+async fn echo_from(rig: &mut Rig, src: &str, value: &str) -> String {
+    let body = format!(r#"{{"type":"echo","echo":{value},"msg_id":5}}"#);
+    let line = format!(r#"{{"src":"{src}","dest":"n1","body":{body}}}"#);
+    answer_to(rig, line).await.remove(0)
+}
+
 #[test]
-fn deeply_nested_body_is_refused() {
+fn clients_may_nest_100_levels_and_nodes_as_many_as_the_parser_allows() {
     in_virtual_time(async || {
         let mut rig = Rig::started(|_| ScriptedNode).await;
-        for depth in [200, 100_000] {
-            let deep = "[".repeat(depth) + &"]".repeat(depth);
-            let body = format!(r#"{{"type":"echo","echo":{deep},"msg_id":5}}"#);
-            let line = format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#);
-            let output = answer_to(&mut rig, line).await;
-            assert!(
-                output[0].starts_with(r#"c1 {"type":"error","code":12"#),
-                "{output:?}"
-            );
-            assert!(output[0].contains("recursion limit"), "{output:?}");
+        for (src, levels, expected) in [
+            ("c1", 100, "echo_ok"),
+            (
+                "c1",
+                101,
+                r#""code":12,"text":"a value may have at most 100"#,
+            ),
+            ("c1", 100_000, "at most 100 levels"),
+            ("n2", 125, "echo_ok"),
+            ("n2", 200, "recursion limit"),
+            ("n2", 100_000, "recursion limit"),
+        ] {
+            let deep = "[".repeat(levels) + &"]".repeat(levels);
+            let reply = echo_from(&mut rig, src, &deep).await;
+            assert!(reply.contains(expected), "{src}, {levels}: {reply}");
+        }
+    });
+}
+
+#[test]
+fn brackets_in_strings_and_in_siblings_are_not_levels() {
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| ScriptedNode).await;
+        let siblings = json!(vec![json!({"a": []}); 200]);
+        for value in [json!(r#"\"[{"#.repeat(200)), siblings] {
+            let reply = echo_from(&mut rig, "c1", &value.to_string()).await;
+            assert!(reply.contains("echo_ok"), "{reply}");
+        }
+    });
+}
+
+#[test]
+fn key_that_the_parser_reserves_is_refused_in_any_spelling() {
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| ScriptedNode).await;
+        for dollar in ["$", r"\u0024"] {
+            let value = format!(r#"{{"a":1,"{dollar}serde_json::private::RawValue":2}}"#);
+            let reply = echo_from(&mut rig, "c1", &value).await;
+            assert!(reply.contains("reserved by the JSON parser"), "{reply}");
+        }
+    });
+}
+
+#[test]
+fn refuse_clients_admits_only_nodes() {
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| ScriptedNode).await;
+        for (src, expected) in [("n2", "echo_ok"), ("c1", r#""code":10"#)] {
+            rig.send(src, json!({"type": "secret", "msg_id": 5}));
+            let output = rig.output().await;
+            assert!(output[0].contains(expected), "{output:?}");
         }
     });
 }
