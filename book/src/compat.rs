@@ -1,6 +1,9 @@
 //! The deprecated names of this crate's items.
 
-use crate::{AnomalyExplanation, Conversation, Metric, RunRequest, RunResponse, respond};
+use crate::{
+    AnomalyExplanation, Conversation, EventBatch, Metric, NodeOutput, RunRequest, RunResponse,
+    respond,
+};
 
 /// Deprecated name of [`RunRequest`].
 #[deprecated(since = "0.2.0", note = "renamed to `RunRequest`")]
@@ -17,6 +20,14 @@ pub type Story = AnomalyExplanation;
 /// Deprecated name of [`Metric`].
 #[deprecated(since = "0.2.0", note = "renamed to `Metric`")]
 pub type Figure = Metric;
+
+/// Deprecated name of [`EventBatch`].
+#[deprecated(since = "0.2.0", note = "renamed to `EventBatch`")]
+pub type Happening = EventBatch;
+
+/// Deprecated name of [`NodeOutput`].
+#[deprecated(since = "0.2.0", note = "renamed to `NodeOutput`")]
+pub type Acted = NodeOutput;
 
 /// Deprecated name of [`respond`].
 ///

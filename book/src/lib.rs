@@ -37,9 +37,7 @@ pub mod pictures;
 mod request;
 mod response;
 
-// Earlier releases exported these names, so they remain as deprecated aliases.
-#[expect(deprecated, reason = "released names")]
-pub use compat::{Answer, Figure, Question, Story, answer};
+pub use compat::*;
 pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
 pub use request::RunRequest;
 pub use response::{AnomalyExplanation, Event, Metric, RunResponse, respond};

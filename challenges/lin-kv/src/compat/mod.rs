@@ -2,11 +2,26 @@
 
 pub mod small_raft;
 
-use glomers::Result;
+use glomers::{Context, Node, Result};
 use raft::ExactJson;
 
-use crate::node::Operation;
+use crate::node::{Operation, StepNode};
+use crate::steps::watched::Watched;
 use crate::{Registers, Strategy};
+
+/// `Watched` is a node by itself, but may be wrapped like a step.
+impl Node for StepNode<Watched> {
+    type Request = <Watched as Node>::Request;
+    type Reply = <Watched as Node>::Reply;
+
+    async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Self::Reply> {
+        self.0.handle(request, cx).await
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.0.background(cx).await;
+    }
+}
 
 impl Strategy {
     /// The former name of [`Simple`](Self::Simple).
