@@ -78,6 +78,8 @@ mod analysis;
 
 mod search;
 
+mod compat;
+
 pub use support::seed;
 use support::{clock, decisions, panics};
 #[doc(hidden)]

@@ -48,6 +48,7 @@
 
 pub mod chart;
 pub mod check;
+mod compat;
 pub mod edn;
 mod external;
 pub mod history;

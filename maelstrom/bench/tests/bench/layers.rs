@@ -79,7 +79,10 @@ fn no_group_imports_from_a_higher_one() {
 fn every_module_belongs_to_a_group() {
     for path in list_directory(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
         let name = path.file_name().unwrap().to_str().unwrap();
-        let is_known = GROUPS.contains(&name) || name == "lib.rs" || name.starts_with('.');
+        // The deprecated names in `compat.rs` belong to items of every group.
+        let is_known = GROUPS.contains(&name)
+            || ["lib.rs", "compat.rs"].contains(&name)
+            || name.starts_with('.');
         assert!(is_known, "{name} is in no group");
     }
 }

@@ -6,8 +6,7 @@ use crate::edn::Value;
 use crate::history::History;
 
 pub use super::references::cite_without_process;
-#[expect(deprecated, reason = "a released name")]
-pub use super::references::place;
+pub use crate::compat::references::*;
 
 /// The maximum number of examples in the text of a finding.
 const EXAMPLES_MAX: usize = 4;

@@ -6,6 +6,8 @@
 
 use crate::history::Operation;
 
+pub use crate::compat::references::*;
+
 /// Formats a reference to an operation and its process, such as
 /// `process 3 at 1.667 s (operation 199)`.
 pub fn cite(operation: &Operation) -> String {
@@ -24,12 +26,6 @@ pub fn cite_without_process(operation: &Operation) -> String {
         operation.index,
         operation.time.as_secs_f64()
     )
-}
-
-/// Deprecated name of [`cite_without_process`].
-#[deprecated(since = "0.2.0", note = "renamed to `cite_without_process`")]
-pub fn place(operation: &Operation) -> String {
-    cite_without_process(operation)
 }
 
 /// A part (token) of a sentence. Concatenating the text of all parts reproduces the sentence.

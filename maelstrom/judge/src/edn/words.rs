@@ -37,12 +37,6 @@ impl Value {
             }
         }
     }
-
-    /// Deprecated name of [`Self::to_prose`].
-    #[deprecated(since = "0.2.0", note = "renamed to `to_prose`")]
-    pub fn words(&self) -> String {
-        self.to_prose()
-    }
 }
 
 #[cfg(test)]

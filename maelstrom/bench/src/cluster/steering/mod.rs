@@ -27,13 +27,7 @@ use crate::service;
 pub use schedule::{Schedule, ScheduledCommand};
 pub use source::{InteractiveSteering, IssuedCommand, Response, Steering};
 
-/// Deprecated name of [`IssuedCommand`].
-#[deprecated(since = "0.2.0", note = "renamed to `IssuedCommand`")]
-pub type Given = IssuedCommand;
-
-/// Deprecated name of [`InteractiveSteering`].
-#[deprecated(since = "0.2.0", note = "renamed to `InteractiveSteering`")]
-pub type Person = InteractiveSteering;
+pub use crate::compat::steering::*;
 
 /// A command that acts on a running cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -159,12 +159,6 @@ impl Schedule {
         })
     }
 
-    /// Deprecated name of [`Self::require_rates_up_to`].
-    #[deprecated(since = "0.2.0", note = "renamed to `require_rates_up_to`")]
-    pub fn with_rates_up_to(self, max: f64) -> Result<Schedule, String> {
-        self.require_rates_up_to(max)
-    }
-
     /// Returns the number of remaining commands.
     pub fn len(&self) -> usize {
         self.commands.len()

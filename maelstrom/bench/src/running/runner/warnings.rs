@@ -410,12 +410,6 @@ impl WarningKind {
         )
     }
 
-    /// Deprecated name of [`Self::is_fatal_in_maelstrom`].
-    #[deprecated(since = "0.2.0", note = "renamed to `is_fatal_in_maelstrom`")]
-    pub fn is_fatal_upstream(self) -> bool {
-        self.is_fatal_in_maelstrom()
-    }
-
     /// Returns whether this kind is a violation of Maelstrom's protocol. `ReplyToGoneClient` is fatal in Maelstrom, but
     /// the protocol allows a reply to a client that has timed out.
     pub fn is_violation(self) -> bool {

@@ -51,12 +51,6 @@ impl Settings {
         Settings::new(workload, Vec::new())
     }
 
-    /// Deprecated name of [`Self::with_unknown_nodes`].
-    #[deprecated(since = "0.2.0", note = "renamed to `with_unknown_nodes`")]
-    pub fn of_history(workload: &dyn Workload) -> Settings {
-        Self::with_unknown_nodes(workload)
-    }
-
     /// Returns an error if there are fewer client threads than nodes. `reason` says why the workload needs a thread for
     /// every node. The error message gives that reason, and recommends `suggested_threads` threads per node.
     pub(super) fn require_thread_per_node(

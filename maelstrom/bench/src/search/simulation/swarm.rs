@@ -188,12 +188,6 @@ impl Swarm {
         }
     }
 
-    /// Deprecated name of [`Self::sample`].
-    #[deprecated(since = "0.2.0", note = "renamed to `sample`")]
-    pub fn draw(&self, seed: Seed) -> Configuration {
-        self.sample(seed)
-    }
-
     /// Adds the adversary to a configuration, and removes the fault kinds that the adversary replaces.
     fn with_adversary(&self, mut config: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
         let mut sizes = [&ADVERSARY_CLUSTER_SIZES[..], &[config.nodes]].concat();

@@ -117,12 +117,6 @@ impl ErrorType {
         matches!(self, EmptyTransactionGraph | LostWrite | Unreached | Unseen)
     }
 
-    /// Deprecated name of [`Self::may_be_transient`].
-    #[deprecated(since = "0.2.0", note = "renamed to `may_be_transient`")]
-    pub fn may_pass(self) -> bool {
-        self.may_be_transient()
-    }
-
     /// Returns whether this error type makes a run invalid. The only harmless type is
     /// `IntSendSkip`, because messages from different clients are allowed to interleave.
     pub fn invalidates(self) -> bool {

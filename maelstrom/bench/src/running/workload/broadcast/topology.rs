@@ -67,12 +67,6 @@ impl Topology {
             .map(|(index, node)| (node.clone(), neighbor_names(index)))
             .collect()
     }
-
-    /// Deprecated name of [`Self::neighbors`].
-    #[deprecated(since = "0.2.0", note = "renamed to `neighbors`")]
-    pub fn neighbours(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
-        self.neighbors(nodes)
-    }
 }
 
 impl FromStr for Topology {

@@ -196,12 +196,6 @@ impl Scope {
             None => self,
         }
     }
-
-    /// Deprecated name of [`Self::in_long_runs`].
-    #[deprecated(since = "0.2.0", note = "renamed to `in_long_runs`")]
-    pub fn or_in_sim(self, enlarge: impl FnOnce(Scope) -> Scope) -> Scope {
-        self.in_long_runs(enlarge)
-    }
 }
 
 impl Explored {

@@ -282,10 +282,4 @@ impl JobsAnalysis {
     pub fn utilization(&self) -> &BTreeMap<String, f64> {
         &self.utilization
     }
-
-    /// Deprecated name of [`Self::utilization`].
-    #[deprecated(since = "0.2.0", note = "renamed to `utilization`")]
-    pub fn used(&self) -> &BTreeMap<String, f64> {
-        self.utilization()
-    }
 }
