@@ -2,6 +2,7 @@
 #     docker build -t eddy -f Containerfile .
 # The other has this repository's simulated tests, for scripts/shards/kubernetes.yaml:
 #     docker build -t glomers-seeds -f Containerfile --target seeds .
+# Build with BuildKit or Podman, which skip unused stages. Docker's legacy builder runs `seeds` for the default image too.
 FROM docker.io/library/rust:1-slim-trixie AS source
 WORKDIR /glomers
 COPY . .

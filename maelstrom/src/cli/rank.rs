@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use eddy_bench::host::Command;
 use eddy_bench::stderr::eprint_line;
@@ -18,7 +18,7 @@ use crate::exit::EXIT_CRASH;
 use crate::harness::{HarnessChoice, Task};
 use crate::results::{Bench, Reference, SuiteResult};
 use crate::spec::{Seeds, TestSpec};
-use crate::suite::{Suite, directory_of_eddy};
+use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy};
 use crate::views::describe_conditions;
 use crate::views::json::write_file;
 use crate::views::ranking::Ranking;
@@ -164,11 +164,16 @@ fn build_tasks(
         .collect::<Result<Vec<Task>>>()?;
     if options.measure {
         let directory = options.bin_dir.clone().map_or_else(directory_of_eddy, Ok)?;
-        for step in steps {
-            let task = build_task(&directory.join(&suite.bin), &step.args, step.name.clone());
-            tasks.push(
-                task.context("--measure needs our programs: name their directory with --bin-dir")?,
+        let program = directory.join(&suite.bin);
+        if !program.is_file() {
+            bail!(
+                "--measure needs our programs, but there is no node at {}: name their directory with --bin-dir. \
+                 {BUNDLED_PROGRAMS_ADVICE}",
+                program.display()
             );
+        }
+        for step in steps {
+            tasks.push(build_task(&program, &step.args, step.name.clone())?);
         }
     }
     options.harness.apply(tasks)

@@ -25,7 +25,7 @@ use crate::history::read_text;
 use crate::programs::expand_home;
 use crate::results::{Bench, SuiteResult};
 use crate::spec::TestConfig;
-use crate::suite::{Suite, directory_of_eddy, selects_step};
+use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy, selects_step};
 use crate::views::{json, junit, suites};
 
 const EXAMPLES: &str = "\
@@ -285,8 +285,7 @@ fn check_programs_exist(options: &SuiteOptions, tasks: &[Task]) -> Result<()> {
     if let Some(missing_program) = programs.find(|program| !program.is_file()) {
         bail!(
             "there is no node at {}: name your program with --bin, or the directory of the programs with \
-             --bin-dir. A release archive has our programs beside eddy, and `make build` puts them into \
-             target/release",
+             --bin-dir. {BUNDLED_PROGRAMS_ADVICE}",
             missing_program.display()
         );
     }

@@ -171,7 +171,9 @@ fn default_maelstrom(
         return prefer_eddy("--seeds asks for it");
     }
     let Some(maelstrom) = Maelstrom::find()? else {
-        return prefer_eddy("Maelstrom is not installed (`make maelstrom` installs it)");
+        return prefer_eddy(
+            "Maelstrom is not installed here (set MAELSTROM, or run `make maelstrom` in a clone)",
+        );
     };
     // Do not default to Maelstrom just because it is on the PATH. The user may have installed it for another project,
     // and Maelstrom takes minutes where Eddy takes seconds.

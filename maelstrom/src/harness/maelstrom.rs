@@ -10,7 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use eddy_bench::host::{Interrupted, Interrupts};
+use eddy_bench::host::{Interrupted, Interrupts, spawn};
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{MAELSTROM_STORE, MaelstromFailure, RunDirectory, create_in_store};
 use rustix::process::{Pid, Signal, kill_process};
@@ -127,12 +127,13 @@ impl Maelstrom {
     /// Ctrl-C to both processes, but after any other signal Maelstrom would keep running.
     fn run_to_completion(&self, mut command: Command) -> Result<Output> {
         let interrupts = Interrupts::watch()?;
-        let child = command
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .with_context(|| format!("cannot run {}", self.launcher.display()))?;
+        let child = spawn(
+            command
+                .stdin(Stdio::null())
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped()),
+        )
+        .with_context(|| format!("cannot run {}", self.launcher.display()))?;
         let pid = Pid::from_child(&child);
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || sender.send(child.wait_with_output()));

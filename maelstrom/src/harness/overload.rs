@@ -32,12 +32,41 @@ const MEAN_WAIT_MAX: Duration = Duration::from_millis(20);
 /// more), because a single request involves several waits, which add up.
 const STALL_THRESHOLD: Duration = Duration::from_millis(250);
 
-/// Returns whether the machine has the capacity to run another cluster in real time. The check takes at least 200 ms.
-pub(super) fn has_capacity() -> bool {
-    (0..SAMPLES_PER_CHECK)
-        .map(|_| measure_scheduling_delay())
-        .sum::<Duration>()
-        <= MEAN_WAIT_MAX * SAMPLES_PER_CHECK
+/// The longest time by which an idle machine delays a timer. To save power, macOS delays the timers of a background
+/// process, such as a CI job, by up to 100 ms. Linux's default of 50 µs is negligible.
+const TIMER_SLACK_MAX: Duration = if cfg!(target_os = "macos") {
+    Duration::from_millis(100)
+} else {
+    Duration::ZERO
+};
+
+/// Tells a busy machine from one whose timers are merely late.
+pub(super) struct LoadGauge {
+    /// The part of each sample that is not a wait for a core.
+    timer_slack: Duration,
+}
+
+impl LoadGauge {
+    /// Measures how late timers are. Call this before any cluster runs. On macOS, it takes at least 200 ms.
+    pub(super) fn calibrate() -> Self {
+        let timer_slack = if TIMER_SLACK_MAX.is_zero() {
+            Duration::ZERO
+        } else {
+            measure_mean_delay().min(TIMER_SLACK_MAX)
+        };
+        Self { timer_slack }
+    }
+
+    /// Returns whether the machine has the capacity to run another cluster in real time. The check takes at least
+    /// 200 ms.
+    pub(super) fn has_capacity(&self) -> bool {
+        measure_mean_delay() <= self.timer_slack + MEAN_WAIT_MAX
+    }
+}
+
+fn measure_mean_delay() -> Duration {
+    let samples = (0..SAMPLES_PER_CHECK).map(|_| measure_scheduling_delay());
+    samples.sum::<Duration>() / SAMPLES_PER_CHECK
 }
 
 /// Calls `work` and returns its result, along with a flag that is true if the machine stalled during the call.

@@ -89,6 +89,8 @@ impl HarnessChoice {
             u64::MAX => progress::counter("runs", self.preferences.is_quiet),
             total => progress::bar(total, "runs", self.preferences.is_quiet),
         };
+        let has_real_time_swarm = series.iter().any(|series| series.job.is_real_time_swarm());
+        let load_gauge = has_real_time_swarm.then(overload::LoadGauge::calibrate);
         let (sender, receiver) = mpsc::channel();
         let mut scheduler = Scheduler {
             harness: self,
@@ -111,7 +113,9 @@ impl HarnessChoice {
                     // low enough.
                     while job.is_real_time_swarm()
                         && !scheduler.running.is_empty()
-                        && !overload::has_capacity()
+                        && load_gauge
+                            .as_ref()
+                            .is_some_and(|gauge| !gauge.has_capacity())
                     {
                         scheduler.wait_for_capacity(needed_cores);
                     }

@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_bench::host::scratch_directory;
+use eddy_bench::host::{scratch_directory, spawn};
 use eddy_bench::seed::{ChaCha8Rng, Seed};
 use eddy_bench::service::{self, Service, ServiceOptions};
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -120,15 +120,16 @@ impl Node {
     /// Starts the program as the only node of a cluster, and waits until the node has answered `init`.
     fn start(program: &Path, init_timeout: Duration) -> Result<Node> {
         let directory = scratch_directory()?;
-        let mut process = Command::new(std::path::absolute(program)?)
-            .current_dir(directory.path())
-            .env("EDDY_DATA_DIR", directory.path())
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .process_group(0)
-            .spawn()
-            .context("cannot run")?;
+        let mut process = spawn(
+            Command::new(std::path::absolute(program)?)
+                .current_dir(directory.path())
+                .env("EDDY_DATA_DIR", directory.path())
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .stderr(Stdio::null())
+                .process_group(0),
+        )
+        .context("cannot run")?;
         let stdout = BufReader::new(process.stdout.take().expect("stdout is piped"));
         let (sender, messages) = mpsc::sync_channel(0);
         thread::spawn(move || {

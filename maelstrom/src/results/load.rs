@@ -3,8 +3,9 @@
 use std::fmt;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 
+use eddy_bench::host::spawn;
 use eddy_bench::text::counted;
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +26,13 @@ impl MachineLoad {
     pub fn current() -> Option<MachineLoad> {
         let text = fs::read_to_string("/proc/loadavg").ok().or_else(|| {
             // macOS prints `{ 1.53 1.41 1.38 }`.
-            let sysctl_output = Command::new("sysctl").args(["-n", "vm.loadavg"]).output();
+            let sysctl_output = spawn(
+                Command::new("sysctl")
+                    .args(["-n", "vm.loadavg"])
+                    .stdout(Stdio::piped())
+                    .stderr(Stdio::null()),
+            )
+            .and_then(Child::wait_with_output);
             String::from_utf8(sysctl_output.ok()?.stdout).ok()
         })?;
         Some(MachineLoad {

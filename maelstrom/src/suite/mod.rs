@@ -24,7 +24,9 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
 use eddy_bench::metrics::Metric;
-pub use programs::{SIMPLE_STRATEGY_ARGS, directory_of_eddy, selects_step};
+pub use programs::{
+    BUNDLED_PROGRAMS_ADVICE, SIMPLE_STRATEGY_ARGS, directory_of_eddy, selects_step,
+};
 pub use swarm::{Requirements, Strategy};
 
 /// The built-in suites.

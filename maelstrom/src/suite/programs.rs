@@ -16,6 +16,11 @@ const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 /// The arguments that make a bundled program run the simple solution, which fits in one file.
 pub const SIMPLE_STRATEGY_ARGS: [&str; 2] = ["--strategy", "simple"];
 
+/// Where to get the bundled programs. The advice is not to install them, because their names, such as `echo`, would
+/// shadow other programs on the `PATH`.
+pub const BUNDLED_PROGRAMS_ADVICE: &str = "Our programs do not come with `cargo install` or the container. In a clone of \
+     Glomers, `make build` puts them into target/release, and a release archive has them beside eddy";
+
 /// Returns whether a node argument is an option that selects a lesson step.
 pub fn selects_step(arg: &str) -> bool {
     let name = arg.split_once('=').map_or(arg, |(name, _)| name);

@@ -13,6 +13,7 @@ use serde_json::{Value as Json, json};
 use crate::Workbench;
 use crate::live::{PageData, serve_cluster_page};
 use crate::spec::TestConfig;
+use crate::suite::directory_of_eddy;
 
 const PROGRAM: &str = "glomers-book";
 
@@ -46,7 +47,7 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         let names = catalog.iter().filter_map(|entry| entry["name"].as_str());
         let names: Vec<&str> = names.collect();
         bail!(
-            "there is no challenge {name:?}: there are raft, {}. To run your own program, use --bin",
+            "there is no challenge {name:?}: there are {}. To run your own program, use --bin",
             names.join(", ")
         );
     };
@@ -78,17 +79,18 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
 
 /// Returns the path of `glomers-book`, which must be in the same directory as Eddy.
 fn find_book_program() -> Result<PathBuf> {
-    let eddy = std::env::current_exe()?;
-    let program = eddy.with_file_name(PROGRAM);
-    if program.is_file() {
-        Ok(program)
-    } else {
+    let directory = directory_of_eddy()?;
+    let program = directory.join(PROGRAM);
+    if !program.is_file() {
         bail!(
-            "the challenges are in the program {PROGRAM}, which should be in {}. The archives of a release contain it; \
-             in a checkout, build it with: cargo build --release -p eddy -p {PROGRAM}",
-            program.parent().unwrap_or(Path::new(".")).display()
-        )
+            "the challenges are in the program {PROGRAM}, which is not beside eddy in {}. If you installed eddy with \
+             Cargo, run this in a clone of Glomers:\n  cargo install --locked --path book --bin {PROGRAM}\n\
+             If you run target/release/eddy, build it instead:\n  cargo build --release -p eddy -p {PROGRAM}\n\
+             To run your own program, use --bin.",
+            directory.display()
+        );
     }
+    Ok(program)
 }
 
 /// A running `glomers-book` process.

@@ -12,8 +12,9 @@ use eddy_bench::text::list;
 const INSTALL_PATH: &str = "maelstrom/upstream/maelstrom/maelstrom";
 
 /// The advice to print if Maelstrom is not installed.
-pub const INSTALL_ADVICE: &str = "Install it with `make maelstrom`, name its launcher or its maelstrom.jar with MAELSTROM=FILE, \
-     or use Eddy instead with BENCH=eddy or --bench eddy";
+pub const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, and name its launcher or its \
+     maelstrom.jar with MAELSTROM=FILE. For commands in the root of a clone of Glomers, `make maelstrom` is enough. \
+     Or use Eddy instead with BENCH=eddy or --bench eddy";
 
 /// The environment variable that disables the check for required tools. It is meant for launchers that bring their own
 /// tools, such as a script that runs Maelstrom in a container.

@@ -26,7 +26,7 @@ pub use file_name::file_names;
 pub(crate) use output::crash_cause_from_log;
 #[cfg(unix)]
 pub use process::{
-    Command, Interrupts, ProcessHost, Waker, is_executable, on_path, raise_file_limit,
+    Command, Interrupts, ProcessHost, Waker, is_executable, on_path, raise_file_limit, spawn,
 };
 #[cfg(unix)]
 pub use scratch::scratch_directory;

@@ -13,6 +13,7 @@ mod unix {
     use std::path::Path;
 
     use rustix::fs::{FlockOperation, flock};
+    use rustix::io::Errno;
 
     /// Locks a file. The lock is released when the file is closed. Does nothing if the file system does not support
     /// locks, which is the case for some network file systems.
@@ -20,9 +21,9 @@ mod unix {
         let _ = flock(file, FlockOperation::NonBlockingLockExclusive);
     }
 
-    /// Returns whether another process has locked a file.
+    /// Returns whether another process has locked a file. Returns false if the file cannot be locked at all.
     pub(crate) fn is_locked(file: &File) -> bool {
-        flock(file, FlockOperation::NonBlockingLockShared).is_err()
+        flock(file, FlockOperation::NonBlockingLockShared) == Err(Errno::WOULDBLOCK)
     }
 
     /// Creates a symbolic link at `link` that points to `target`.
@@ -46,5 +47,25 @@ mod stubs {
 
     pub fn link(_: &Path, _: &Path) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::fs::File;
+
+    use rustix::fs::{Mode, OFlags};
+
+    use super::*;
+
+    #[test]
+    fn failure_to_lock_is_not_mistaken_for_a_lock() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        // `flock` fails on a descriptor that only names a path.
+        let unlockable = rustix::fs::open(file.path(), OFlags::PATH, Mode::empty()).unwrap();
+        assert!(!is_locked(&File::from(unlockable)));
+
+        lock(file.as_file());
+        assert!(is_locked(&file.reopen().unwrap()));
     }
 }

@@ -53,17 +53,18 @@ impl Process {
         reaper: Option<&Reaper>,
     ) -> Result<Process> {
         let spawn_program = |program: &Path, script: Option<&Path>| {
-            node_command(program, data_dir, reports_state)
-                .envs(reaper.map(|reaper| (RUN_ID_VAR, reaper.run_id())))
-                .args(script)
-                .args(&command.arguments)
-                .stdin(Stdio::piped())
-                .stdout(Stdio::piped())
-                .stderr(Stdio::piped())
-                // Give the node its own process group, so that its child processes can be killed with it. This also
-                // keeps a Ctrl-C in the terminal from reaching the node.
-                .process_group(0)
-                .spawn()
+            super::spawn(
+                node_command(program, data_dir, reports_state)
+                    .envs(reaper.map(|reaper| (RUN_ID_VAR, reaper.run_id())))
+                    .args(script)
+                    .args(&command.arguments)
+                    .stdin(Stdio::piped())
+                    .stdout(Stdio::piped())
+                    .stderr(Stdio::piped())
+                    // Give the node its own process group, so that its child processes can be killed with it. This also
+                    // keeps a Ctrl-C in the terminal from reaching the node.
+                    .process_group(0),
+            )
         };
         let program = command.program.as_path();
         let (child, runs_in_shell) = match spawn_program(program, None) {

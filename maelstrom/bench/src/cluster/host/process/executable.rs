@@ -4,7 +4,7 @@ use std::env::consts::{ARCH, OS};
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 /// The platform that a binary was built for. The values use the same names as [`std::env::consts`].
 #[derive(Debug, PartialEq, Eq)]
@@ -55,9 +55,13 @@ pub(in crate::cluster::host) fn go_arch() -> &'static str {
 fn native_arch() -> Option<&'static str> {
     if OS == "macos" {
         // This sysctl key exists only on Apple silicon.
-        let sysctl = Command::new("/usr/sbin/sysctl")
-            .args(["-n", "hw.optional.arm64"])
-            .output();
+        let sysctl = super::spawn(
+            Command::new("/usr/sbin/sysctl")
+                .args(["-n", "hw.optional.arm64"])
+                .stdout(Stdio::piped())
+                .stderr(Stdio::null()),
+        )
+        .and_then(Child::wait_with_output);
         return (sysctl.ok()?.stdout.trim_ascii() == b"1").then_some("aarch64");
     }
     // Older kernels lack this file.

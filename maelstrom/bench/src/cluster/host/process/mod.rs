@@ -1,8 +1,8 @@
 //! Runs nodes as real processes in real time.
 //!
-//! One thread serves all nodes. The pipes are non-blocking, and `poll` waits with sub-millisecond resolution until a
-//! pipe is ready or the next event is due. As a result, a node cannot delay other nodes, even if it is paused or stops
-//! reading its input.
+//! One thread serves all nodes. The pipes are non-blocking, and `poll` waits until a pipe is ready or the next event is
+//! due. As a result, a node cannot delay other nodes, even if it is paused or stops reading its input. On Linux, the
+//! wait has sub-millisecond resolution. On macOS, it is rounded up to whole milliseconds.
 
 mod child;
 mod command;
@@ -10,6 +10,7 @@ mod executable;
 mod memory;
 mod reaper;
 mod signals;
+mod spawn;
 mod waker;
 
 use std::collections::VecDeque;
@@ -34,6 +35,7 @@ pub use command::{Command, is_executable, on_path};
 pub(super) use command::{SHELL_HINT, node_command};
 pub(super) use executable::go_arch;
 pub use signals::Interrupts;
+pub use spawn::spawn;
 pub use waker::Waker;
 
 /// The interval between checks for exited processes.

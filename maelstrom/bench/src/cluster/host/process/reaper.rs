@@ -7,7 +7,8 @@
 //!
 //! A node's child process can leave the node's group by calling `setsid`. A daemon even leaves the node's process tree.
 //! Such processes keep their environment variables, so the script also kills every process whose [`RUN_ID_VAR`]
-//! variable holds this run's ID.
+//! variable holds this run's ID. macOS hides the environment of restricted programs, such as those in `/bin`, so the
+//! script cannot find a daemon that runs one of them.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -67,15 +68,16 @@ impl Reaper {
     pub(super) fn start() -> Option<Reaper> {
         let [high, low] = [Seed::from_entropy().0, Seed::from_entropy().0];
         let run_id = format!("{}-{high:08x}{low:08x}", std::process::id());
-        let mut child = Command::new(super::command::SHELL)
-            .args(["-c", SCRIPT, "eddy-guard", RUN_ID_VAR, &run_id])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .current_dir("/")
-            .process_group(0)
-            .spawn()
-            .ok()?;
+        let mut child = super::spawn(
+            Command::new(super::command::SHELL)
+                .args(["-c", SCRIPT, "eddy-guard", RUN_ID_VAR, &run_id])
+                .stdin(Stdio::piped())
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .current_dir("/")
+                .process_group(0),
+        )
+        .ok()?;
         let script_stdin = child.stdin.take();
         Some(Reaper {
             child,

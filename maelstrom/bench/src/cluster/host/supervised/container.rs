@@ -30,17 +30,32 @@ fn instructions_for(arch: &str, repo_url: &str, repo_dir: Option<&Path>) -> Stri
             ("", format!("-f Containerfile '{repo_url}.git#v{version}'"))
         }
     };
-    // Eddy must turn off address space randomization. Docker's default seccomp profile forbids that, so the alias
-    // disables seccomp. The container has the same user and working directory as the host, so Eddy's reports and replay
-    // commands also work on the host.
     format!(
         "Simulation needs Linux with ptrace, which a container provides. Build Eddy's image once{location_hint}:\n  \
          docker build --platform linux/{arch} -t eddy {build_args}\n\
-         This alias then runs eddy in the container, on the current directory:\n  \
-         alias eddy='docker run --rm -it --platform linux/{arch} --security-opt seccomp=unconfined \
-         --user \"$(id -u):$(id -g)\" -v \"$PWD:$PWD\" -w \"$PWD\" eddy'\n\
+         This shell function then runs eddy in the container, on the current directory:\n  \
+         {}\n\
          The node must be a Python script or a Linux program. In Go, build it with:\n  \
-         GOOS=linux GOARCH={arch} go build"
+         GOOS=linux GOARCH={arch} go build",
+        shell_function(arch).replace('\n', "\n  ")
+    )
+}
+
+/// Returns a function for bash and zsh that runs Eddy in its container.
+///
+/// Eddy must turn off address space randomization. Docker's default seccomp profile forbids that, so the function
+/// disables seccomp. The container has the same user and working directory as the host, so Eddy's reports and replay
+/// commands also work on the host. It gets a terminal only if no stream is redirected, because with a terminal Docker
+/// merges stderr into stdout, ends lines with CRLF, and refuses piped input.
+fn shell_function(arch: &str) -> String {
+    format!(
+        r#"eddy() {{
+  local tty=false
+  [ -t 0 ] && [ -t 1 ] && [ -t 2 ] && tty=true
+  docker run --rm -i --tty=$tty --platform linux/{arch} --security-opt seccomp=unconfined \
+    $(env | sed -nE 's/^(EDDY_[A-Z_]+|NO_COLOR)=.*/--env=\1/p') \
+    --user "$(id -u):$(id -g)" -v "$PWD:$PWD" -w "$PWD" eddy "$@"
+}}"#
     )
 }
 
@@ -57,13 +72,17 @@ mod tests {
     fn run_in_shell(instructions: &str) -> String {
         let commands: Vec<&str> = instructions
             .lines()
-            .filter(|line| line.starts_with("  ") && line.contains("docker"))
+            .filter(|line| line.starts_with("  ") && !line.contains("go build"))
             .collect();
         let script = format!(
-            "docker() {{ printf '[%s]' \"$@\"; }}\nPWD='/my node'\n{}\neddy test 3c",
+            "docker() {{ printf '[%s]' \"$@\"; }}\nPWD='/my node'\n{}\neddy test 3c --label 'Ann Lee'",
             commands.join("\n")
         );
-        let output = Command::new("sh").args(["-c", &script]).output().unwrap();
+        let output = Command::new("bash")
+            .args(["-c", &script])
+            .env("EDDY_SHARD", "3/16")
+            .output()
+            .unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -74,8 +93,9 @@ mod tests {
         let calls = run_in_shell(&instructions_for("arm64", PLACEHOLDER_URL, Some(repo_dir)));
         for arguments in [
             "[build][--platform][linux/arm64][-t][eddy][-f][/Ann's code/glomers/Containerfile][/Ann's code/glomers]",
-            "[run][--rm][-it][--platform][linux/arm64][--security-opt][seccomp=unconfined]",
-            "[-v][/my node:/my node][-w][/my node][eddy][test][3c]",
+            "[run][--rm][-i][--tty=false][--platform][linux/arm64][--security-opt][seccomp=unconfined]",
+            "[--env=EDDY_SHARD]",
+            "[-v][/my node:/my node][-w][/my node][eddy][test][3c][--label][Ann Lee]",
         ] {
             assert!(calls.contains(arguments), "{calls}");
         }
@@ -93,11 +113,9 @@ mod tests {
     }
 
     #[test]
-    fn alias_matches_the_documentation() {
-        let text = instructions_for("arm64", PLACEHOLDER_URL, None);
-        let alias = text.lines().find(|line| line.contains("alias eddy="));
+    fn shell_function_matches_the_documentation() {
         let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/simulation.md");
         let manual = std::fs::read_to_string(manual).unwrap();
-        assert!(manual.contains(alias.unwrap().trim()));
+        assert!(manual.contains(&shell_function("arm64")));
     }
 }
