@@ -20,7 +20,17 @@ jobs:
       - run: scripts/book --url "$BASE_URL"
         env: { BASE_URL: "${{ steps.pages.outputs.base_url }}" }
       - name: The clusters are those of the native program, and the pages work in a browser
-        run: BOOK_MODULE=$PWD/target/wasm32-wasip1/book/glomers-book.wasm cargo test --locked -p glomers-book -p book-site
+        # A test skips itself if a tool is missing. Only the smoke tests in other browsers than Chrome may do that here.
+        run: |
+          : >"$GLOMERS_SKIPS_FILE"
+          cargo test --locked -p glomers-book -p book-site
+          cargo test --locked -p glomers-book -p book-site --test module --test browser -- --ignored
+          if grep -v 'the smoke test in' "$GLOMERS_SKIPS_FILE"; then exit 1; fi
+        env:
+          BOOK_MODULE: ${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm
+          # The runner's chromium has no AppArmor profile, so its sandbox cannot start.
+          EDDY_BROWSER: /usr/bin/google-chrome
+          GLOMERS_SKIPS_FILE: ${{ runner.temp }}/skips
       - uses: actions/upload-pages-artifact@v5
         with: { path: target/book }
       - id: deploy

@@ -4,6 +4,7 @@ name: release
 on:
   push: { tags: ["v*"] }
   workflow_dispatch:
+permissions: { contents: read }
 jobs:
   archive:
     strategy:

@@ -4,6 +4,7 @@ name: weekly
 on:
   schedule: [{ cron: "0 3 * * 0" }]
   workflow_dispatch:
+permissions: { contents: read }
 jobs:
   shard:
     strategy:

@@ -1,5 +1,6 @@
 name: test
 on: [push, pull_request]
+permissions: { contents: read }
 jobs:
   test:
     # `make ci` and `make doc` deny warnings, and every new compiler has new ones.
@@ -9,7 +10,7 @@ jobs:
       matrix:
         os: [ubuntu-latest, macos-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 60
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
@@ -33,6 +34,20 @@ jobs:
       - run: make examples
       - run: make doc
       - run: scripts/test-outside
+  api:
+    # A version of cargo-semver-checks reads only some versions of rustdoc's format, so update the two together.
+    env: { RUSTUP_TOOLCHAIN: "1.95.0" }
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        # The releases are earlier commits.
+        with: { fetch-depth: 0 }
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: Swatinem/rust-cache@v2
+        with: { cache-targets: false }
+      - run: cargo install --locked cargo-semver-checks@0.48.0
+      - run: make api
   minimum-rust:
     runs-on: ubuntu-latest
     timeout-minutes: 30

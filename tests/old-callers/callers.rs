@@ -1,0 +1,10 @@
+//! A small caller of every library crate, for each release.
+//!
+//! Each module compiles against its release, and must compile unchanged against this one. If it does not, fix the
+//! library. The modules spell out parameter, field and return types, which `make api` does not compare.
+
+#![allow(dead_code, reason = "most callers only have to compile")]
+#![allow(deprecated, reason = "the callers use the names of their time")]
+
+mod v0_1;
+mod v0_2;
