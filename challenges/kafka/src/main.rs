@@ -15,21 +15,29 @@ struct Options {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "in-sync")]
     strategy: Variant,
     /// Number of nodes that must store a message before it is acknowledged. Used by --strategy in-sync.
-    #[arg(long, allow_negative_numbers = true, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u32).range(1..))]
-    replicas: u32,
+    /// [default: half of the nodes, rounded up, and at least 3]
+    #[arg(long, allow_negative_numbers = true, value_name = "COUNT", value_parser = value_parser!(u32).range(1..))]
+    replicas: Option<u32>,
     /// Maximum time that a `send` request is delayed for batching. Used by --strategy in-sync.
     #[arg(long, allow_negative_numbers = true, value_name = "MILLISECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=500))]
     budget_ms: u64,
 }
 
+impl Options {
+    fn settings(&self, node_count: usize) -> Settings {
+        let mut settings = Settings::for_cluster(node_count);
+        if let Some(replicas) = self.replicas {
+            settings.replicas = replicas as usize;
+        }
+        settings.budget = Duration::from_millis(self.budget_ms);
+        settings
+    }
+}
+
 fn main() -> ExitCode {
     let options = Options::parse();
-    let settings = Settings {
-        replicas: options.replicas as usize,
-        budget: Duration::from_millis(options.budget_ms),
-    };
     match options.strategy {
-        Variant::InSync => run(move |cx| Kafka::new(cx, settings)),
+        Variant::InSync => run(|cx| Kafka::new(cx, options.settings(cx.nodes().len()))),
         variant => run(move |cx| variant.node(cx)),
     }
 }

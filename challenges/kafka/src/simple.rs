@@ -17,7 +17,7 @@
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
-use glomers::{check_nesting, stable_hash};
+use glomers::stable_hash;
 
 /// The time between batches. A longer round would make polls staler and save little traffic: in the
 /// official test (challenge 5c), forwarded `send` requests already far outnumber the batches.
@@ -108,6 +108,7 @@ impl Node for Kafka {
                 offsets: self.list_committed(keys),
             },
             Request::Replicate(batch) => {
+                cx.refuse_clients()?;
                 self.apply(batch);
                 Reply::ReplicateOk
             }
@@ -125,8 +126,6 @@ impl Node for Kafka {
 impl Kafka {
     /// Appends a message at the leader of its key, and returns its offset.
     async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
-        // Reject a `msg` that is nested too deeply, because peers could not parse it in a batch.
-        check_nesting(&msg)?;
         let leader = leader_of(&key, cx);
         if leader == cx.id() {
             return Ok(self.append(key, msg));

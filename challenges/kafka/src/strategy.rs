@@ -42,7 +42,7 @@ impl Variant {
             Self::Leader => AnyNode::new(StepNode::new(Leader)),
             Self::Copies => AnyNode::new(StepNode::new(Copies::default())),
             Self::Simple => AnyNode::new(simple::Kafka::default()),
-            Self::InSync => AnyNode::new(Kafka::new(cx, Settings::default())),
+            Self::InSync => AnyNode::new(Kafka::new(cx, Settings::for_cluster(cx.nodes().len()))),
         }
     }
 }

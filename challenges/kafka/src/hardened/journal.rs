@@ -1,5 +1,4 @@
-//! The journal of a shard. A *shard* is a group of keys that share one leader. The shard's *journal* holds the messages
-//! for all of those keys, in a single sequence.
+//! The journal of a shard.
 //!
 //! Each replica of a journal is a prefix of the leader's journal. A follower can therefore acknowledge the messages of
 //! all keys with a single number, the length of its replica.
@@ -23,8 +22,7 @@ pub struct Entry {
     pub key: Rc<str>,
     /// The client's message.
     pub msg: Value,
-    /// The node that received the request from the client, together with its incarnation number. The incarnation number
-    /// increases with each restart.
+    /// The member that received the request from the client.
     pub origin: Member,
     /// The sequence number of the request. Each origin keeps a separate sequence for each shard, starting at 1.
     pub number: u64,

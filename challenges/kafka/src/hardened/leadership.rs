@@ -1,4 +1,4 @@
-//! Leadership records: which node leads a shard (a group of keys), and which nodes are in sync with that leader.
+//! Leadership records: which node leads a shard, and which nodes are in sync with that leader.
 //!
 //! All nodes must agree on these records, so the records are stored in lin-kv. A node changes a record with a
 //! compare-and-set, which expects the version that the node last saw. If two nodes attempt a change concurrently, only
@@ -11,8 +11,7 @@ use glomers::prelude::*;
 
 use crate::hardened::placement;
 
-/// A member of the cluster, that is, one *incarnation* of a node. An incarnation begins when the node starts, and ends
-/// when the node is killed.
+/// A member of the cluster, that is, one incarnation of a node.
 ///
 /// Nodes lose their memory when they are killed. Stored data therefore belongs to an incarnation, not to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -36,8 +35,7 @@ impl From<Member> for (usize, u64) {
     }
 }
 
-/// The leadership record of a shard. Each in-sync member stores every committed entry of the shard's *journal* (its
-/// replicated log).
+/// The leadership record of a shard. Each in-sync member stores every committed entry of the shard's journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leadership {
     /// Incremented on every change to the record.

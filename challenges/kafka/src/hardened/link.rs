@@ -18,19 +18,19 @@ pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 /// How long a link may be idle before it sends a heartbeat, which requests an acknowledgement.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The peer is suspected of having failed once a message has been unacknowledged for this duration plus two round
-/// trips. This node holds back client requests that depend on a suspected peer.
+/// The peer is suspected once a message has been unacknowledged for this duration plus two round trips.
+/// This node holds back client requests that depend on a suspected peer.
 const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 
-/// The peer is considered dead once it has acknowledged nothing for this duration plus two round trips.
-pub const DEAD_AFTER: Duration = Duration::from_secs(1);
+/// The peer is unreachable once it has acknowledged nothing for this duration plus two round trips.
+pub const UNREACHABLE_AFTER: Duration = Duration::from_secs(1);
 
 /// The maximum amount by which a round-trip sample may exceed the current average. Larger samples are capped.
 ///
 /// The cap matters when a partition or a pause delays an acknowledgement. One sample can raise the average by at most
-/// 1/8 of the cap. Failover waits for `DEAD_AFTER` plus two average round trips, so that sample postpones the next
-/// failover by at most 2/8 of the cap. With a lower cap, the average would adapt more slowly to a network that really
-/// is slow.
+/// 1/8 of the cap. Failover waits for `UNREACHABLE_AFTER` plus two average round trips, so that sample postpones the
+/// next failover by at most 2/8 of the cap. With a lower cap, the average would adapt more slowly to a network that
+/// really is slow.
 const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 
 /// The maximum number of unacknowledged messages whose send times are tracked.
@@ -53,7 +53,7 @@ pub struct Link {
     /// it tells the peer, so this node relays the offsets. They are piggybacked on the next message that requests an
     /// acknowledgement.
     pub offset_keys_to_relay: BTreeSet<Rc<str>>,
-    /// The shards (groups of keys) for which the peer may have outdated information about the leader and the replicas.
+    /// The shards for which the peer may have outdated information about the leader and the replicas.
     pub leaderships_to_send: BTreeSet<usize>,
     /// The number of the latest outgoing message that requested an acknowledgement.
     latest_number: u64,
@@ -230,7 +230,7 @@ impl Link {
     }
 
     /// Returns whether an acknowledgement is overdue.
-    pub fn is_suspect(&self, now: Instant) -> bool {
+    pub fn is_suspected(&self, now: Instant) -> bool {
         let oldest_unacked = self.unacked_messages.front();
         oldest_unacked
             .is_some_and(|(_, sent_at)| now - *sent_at > SUSPECT_AFTER + 2 * self.round_trip)
@@ -242,10 +242,10 @@ impl Link {
         self.acked_at
     }
 
-    /// If the peer is considered dead, returns the time at which it timed out.
-    pub fn dead_since(&self, now: Instant) -> Option<Instant> {
-        let dead_at = self.acked_at + DEAD_AFTER + 2 * self.round_trip;
-        (dead_at < now).then_some(dead_at)
+    /// If the peer is unreachable, returns the time at which it timed out.
+    pub fn unreachable_since(&self, now: Instant) -> Option<Instant> {
+        let unreachable_at = self.acked_at + UNREACHABLE_AFTER + 2 * self.round_trip;
+        (unreachable_at < now).then_some(unreachable_at)
     }
 
     /// Returns the moving average of the round-trip time.

@@ -1,18 +1,39 @@
-//! The hardened (fault-tolerant) solution. Keys are grouped into *shards*. Each shard has a leader and a set of
-//! *in-sync replicas*. A client's message is committed only after all of these replicas have stored it. Maelstrom's
-//! lin-kv service stores the current leader and replicas of each shard.
+//! The hardened (fault-tolerant) solution. A client's message is committed only after all in-sync replicas of its
+//! shard have stored it. Maelstrom's lin-kv service stores the current leader and replicas of each shard.
 //!
-//! A node's logic is in its *broker*, a state machine without I/O. The `Kafka` type in this file connects the broker to
-//! timers, the network and lin-kv.
-//!
-//! The diagram shows the path of a client's `send` request. Brokers communicate by sending each other *batches*. A
-//! *journal* is the replicated log of a shard.
+//! The diagram shows the path of a client's `send` request:
 //!
 //! ```text
 //! client ── send ──▶ any broker ── batch ──▶ leader (appends to the journal) ── batches ──▶ all brokers
 //! ```
 //!
-//! The modules, in reading order:
+//! # Terms
+//!
+//! All modules use these terms.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | broker | A node's logic: a state machine without I/O. [`Kafka`] connects it to timers, the network and lin-kv. |
+//! | batch | A message between two brokers. It carries everything that is pending for its receiver. |
+//! | shard | A group of keys that have the same leader. |
+//! | journal | The replicated sequence of a shard's messages, for all of its keys. |
+//! | incarnation | One run of a node's process. Incarnations are numbered from 1, and 0 means "not known yet". |
+//! | member | A node in one incarnation. A restart loses all data, so it makes a node a different member. |
+//! | in-sync replica | A member that must store each entry before it is committed. Only such a member can become leader. |
+//! | leadership record | The value in lin-kv that names a shard's leader and its in-sync replicas. |
+//! | version, epoch | The number of changes to a leadership record, and the number of changes of its leader. |
+//! | proposal | A compare-and-set on a leadership record. |
+//!
+//! A broker judges each member by its acknowledgements:
+//!
+//! | term | meaning | consequence |
+//! |---|---|---|
+//! | suspected | An acknowledgement is 300 ms overdue. | Requests that need the member are held back. |
+//! | unreachable | It has acknowledged nothing for a second. | It is replaced, but it may still have its data. |
+//! | restarted | Its node has a later incarnation. | It is replaced, and its data is lost. |
+//! | alive | It is neither unreachable nor restarted. | It may lead, stay in sync, or join. |
+//!
+//! # Reading order
 //!
 //! 1. `leadership` and `placement`: the leader and the in-sync replicas of each shard, and their initial assignment;
 //! 2. `journal` and `requests`: the entries of a shard, and the `send` requests that are waiting for an offset;
@@ -37,7 +58,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use glomers::check_nesting;
 use glomers::prelude::*;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -60,7 +80,7 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 const STARTUP_DELAY: Duration = Duration::from_millis(100);
 
 /// How long a node waits before it retries a failed registration. On every start, a node registers in lin-kv to get a
-/// new *incarnation* number, which distinguishes the new process from earlier ones.
+/// new incarnation number.
 const REGISTRATION_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A request from a client or from another broker.
@@ -122,7 +142,7 @@ pub struct Kafka {
     timer_signal: Notify,
     /// The time at which the timer task will wake up, or `None` while the task is not sleeping.
     timer_deadline: Cell<Option<Instant>>,
-    /// Notified when the broker has a *proposal* to submit to lin-kv. A proposal changes a shard's leader or replicas.
+    /// Notified when the broker has a proposal to submit to lin-kv.
     proposal_signal: Notify,
 }
 
@@ -150,7 +170,6 @@ impl Kafka {
     }
 
     async fn send(&self, key: Rc<str>, msg: Value, cx: &Context) -> Result<Reply> {
-        check_nesting(&msg)?;
         if !has_only_exact_numbers(&msg) {
             let text = "integers of more than 64 bits cannot be stored exactly";
             return Err(Error::malformed_request(text));

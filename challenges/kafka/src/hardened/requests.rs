@@ -1,7 +1,6 @@
-//! Tracks the `send` requests that this node has received from clients but not yet answered. Requests are tracked per
-//! *shard*. A shard is a group of keys that have the same leader.
+//! Tracks the `send` requests that this node has received from clients but not yet answered, for one shard.
 //!
-//! A request is *held* until the shard's leader is reachable. The request then gets a sequence number and is *in
+//! A request is *held* while a member that it needs is suspected. The request then gets a sequence number and is *in
 //! flight*, which means that the leader may have stored it. A held request can be withdrawn, in which case it
 //! definitely has no effect. A request in flight cannot be withdrawn, and is retried until it is committed.
 

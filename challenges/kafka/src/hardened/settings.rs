@@ -5,9 +5,11 @@ use std::time::Duration;
 /// The replication factor and the batching delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The desired number of in-sync replicas, which must be at least 1. An *in-sync replica* is a node that must store
-    /// each message before the message is acknowledged. The other nodes receive the message later, so that they can
-    /// serve polls too.
+    /// The desired number of in-sync replicas, which must be at least 1. They store each message before it is
+    /// acknowledged. The other nodes receive the message later, so that they can serve polls too.
+    ///
+    /// A shard can fail over only while one of its in-sync replicas is left. [`Settings::for_cluster`] chooses a number
+    /// that no minority of the nodes reaches.
     ///
     /// If `replicas` is 1, only the leader stores a message before the acknowledgement. Killing the leader can then
     /// lose the message.
@@ -18,6 +20,7 @@ pub struct Settings {
 }
 
 impl Default for Settings {
+    /// Returns the settings for up to six nodes: three replicas, and a budget of 5 ms.
     fn default() -> Self {
         Self {
             replicas: 3,
@@ -27,6 +30,16 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// Returns the default settings for a cluster of `node_count` nodes. Beyond six nodes, there is one replica more
+    /// than the largest minority, so that every shard fails over when any minority is cut off.
+    pub fn for_cluster(node_count: usize) -> Self {
+        let default = Self::default();
+        Self {
+            replicas: default.replicas.max(node_count.div_ceil(2)),
+            ..default
+        }
+    }
+
     /// Returns these settings with `replicas` capped at the number of nodes.
     pub(crate) fn for_nodes(self, nodes: usize) -> Self {
         Self {
@@ -38,9 +51,9 @@ impl Settings {
     /// Returns the minimum number of in-sync replicas, including the leader. Failures can leave fewer than `replicas`
     /// nodes in sync, and the leader stops committing messages if their number falls below this minimum.
     ///
-    /// The minimum is 2, so that a message survives the failure of one node. Unlike a majority quorum, it does not grow
-    /// with the cluster. As an exception, the minimum is 1 if `replicas` is 1.
-    pub(crate) fn quorum(&self) -> usize {
+    /// The minimum is 2, so that a message survives the failure of one node. It does not grow with the cluster.
+    /// As an exception, the minimum is 1 if `replicas` is 1.
+    pub(crate) fn min_in_sync(&self) -> usize {
         self.replicas.min(2)
     }
 }

@@ -1,8 +1,4 @@
-//! Defines `Batch`, the only type of message that brokers (nodes) send to each other.
-//!
-//! Keys are grouped into *shards*, and the entries of a shard form its *journal*. A shard's *leadership record* names
-//! its leader and in-sync replicas. Each change to the record increments its *version*, and each change of leader also
-//! starts a new *epoch*.
+//! Defines `Batch`, the only type of message that brokers send to each other.
 //!
 //! A message may be lost, duplicated or reordered. To tolerate this, entries and requests are numbered, and
 //! acknowledgements are cumulative. A broker keeps only the highest committed consumer offset for each key, so those

@@ -4,8 +4,6 @@
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
-#[path = "../../../raft/tests/support/controlled_node.rs"]
-mod controlled_node;
 mod every_order;
 mod faults;
 mod official;
@@ -29,7 +27,7 @@ use kafka::{Kafka, Settings};
 
 /// Returns a cluster with default settings.
 fn cluster(seed: Seed, node_count: usize) -> Simulation {
-    cluster_with(Settings::default(), seed, node_count)
+    cluster_with(Settings::for_cluster(node_count), seed, node_count)
 }
 
 fn cluster_with(settings: Settings, seed: Seed, node_count: usize) -> Simulation {

@@ -3,11 +3,7 @@
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, ms, secs};
 use eddy_bench::workload;
-use glomers::Context;
-use kafka::Variant;
-use serde_json::json;
 
-use crate::controlled_node::ControlledNode;
 use crate::outages::{Bounds, assert_recovers};
 
 #[test]
@@ -18,7 +14,7 @@ fn cluster_recovers_from_outages_within_time_bounds() {
         recovery: secs(3),
         failover: secs(4),
     };
-    for node_count in [3, 5] {
+    for node_count in [3, 5, 7] {
         let cluster = |seed| crate::cluster(seed, node_count);
         assert_recovers(&bounds, cluster, || Load::of(workload::Kafka));
     }
@@ -32,26 +28,4 @@ fn send_succeeds_even_if_round_trips_exceed_the_rpc_timeout() {
         .run(crate::load(2, 5.0).time_limit(secs(40)));
     run.assert_safe();
     assert!(crate::Outcomes::of("send", &run).ok > 5);
-}
-
-#[test]
-fn deeply_nested_message_is_rejected() {
-    for variant in [Variant::Simple, Variant::InSync] {
-        let make_node = move |cx: &Context| variant.node(cx);
-        let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
-        // A message may have up to 100 levels of nested arrays. Error code 12 means "malformed request".
-        for (depth, expected_code) in [(100, None), (101, Some(12)), (125, Some(12))] {
-            let msg = (0..depth).fold(json!(0), |inner, _| json!([inner]));
-            node.send(
-                "c1",
-                json!({"type": "send", "msg_id": 1, "key": "a", "msg": msg}),
-            );
-            let reply = node.next_body().expect("the node replies");
-            assert_eq!(
-                reply["code"].as_u64(),
-                expected_code,
-                "{variant:?}, {depth} levels"
-            );
-        }
-    }
 }

@@ -33,8 +33,8 @@ impl Broker {
         now: Instant,
     ) -> (Ticket, oneshot::Receiver<u64>) {
         let shard_index = self.shard_of(&key);
-        // Keys are grouped into shards, and each shard has a leader. The request first waits in its shard's queue. The
-        // broker passes the queued requests to the leader only if a quick commit is likely.
+        // The request first waits in its shard's queue. The broker passes the queued requests to the leader only if
+        // a quick commit is likely.
         let (ticket_id, offset_receiver) = self.shards[shard_index].requests.hold(key, msg);
         self.release_held_requests(shard_index, now);
         (

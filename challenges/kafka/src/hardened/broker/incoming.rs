@@ -1,9 +1,4 @@
-//! Handles messages from other brokers.
-//!
-//! Keys are grouped into *shards*, and each shard has a replicated log called its *journal*. A shard's *leadership
-//! record* names its leader and in-sync replicas, and each change of leader starts a new *epoch*. An *incarnation* is
-//! one lifetime of a node's process, from its start until it crashes. Incarnations are numbered from 1, and 0 means
-//! that the number is not known yet.
+//! Handles batches from other brokers.
 
 use std::rc::Rc;
 use std::time::Duration;

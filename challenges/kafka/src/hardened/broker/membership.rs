@@ -1,12 +1,5 @@
-//! Manages the membership of each shard (a group of keys). A shard's *leadership record* names its leader and its
-//! in-sync replicas, and is stored in Maelstrom's `lin-kv` service. This module detects failed nodes, proposes new
-//! records, and applies the records that `lin-kv` accepts.
-//!
-//! A *member* is one incarnation of a node, so a node that restarts becomes a different member. A member is *silent* if
-//! it has stopped replying but is not known to have restarted. A silent member may be dead, or just cut off by a
-//! partition.
-//!
-//! Here, a *quorum* is not a majority. It is the minimum number of in-sync replicas that a commit needs, normally two.
+//! Changes each shard's leader and in-sync replicas. This module decides which members to replace, proposes new
+//! leadership records, and applies the records that lin-kv accepts.
 
 use std::time::Duration;
 
@@ -14,19 +7,19 @@ use tokio::time::Instant;
 
 use super::Broker;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
-use crate::hardened::link::DEAD_AFTER;
+use crate::hardened::link::UNREACHABLE_AFTER;
 use crate::hardened::placement;
 use crate::hardened::shard::{PendingProposal, Role};
 
-/// When a leader dies, its in-sync followers take turns trying to replace it. This is the delay between turns.
+/// The in-sync followers that are alive take turns trying to replace their leader. This is the delay between turns.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 
-/// If a node can reach only a minority of the cluster, it waits this long before it replaces silent members. In a
-/// partition, the majority side therefore takes over the shards first, and can keep serving its clients. A longer delay
-/// would prolong the outage if most nodes really are dead.
+/// If a node can reach only a minority of the cluster, it waits this long before it replaces unreachable members.
+/// In a partition, the majority side therefore takes over the shards first, and can keep serving its clients. A longer
+/// delay would prolong the outage if most nodes really have crashed.
 const MINORITY_DELAY: Duration = Duration::from_secs(4);
 
-/// The interval at which a node fetches the current record from lin-kv while the leader appears to be dead.
+/// The interval at which a node fetches the current record from lin-kv while the leader is not alive.
 const RECORD_PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long to wait before retrying a proposal after an error from lin-kv.
@@ -107,8 +100,8 @@ impl Broker {
 
 /// These methods decide when to propose a new leadership record.
 impl Broker {
-    /// Proposes a new record if the shard needs one. A follower proposes to replace a failed leader. A leader proposes
-    /// to remove dead members, or to add members that have caught up.
+    /// Proposes a new record if the shard needs one. A follower proposes to replace a leader that is not alive. A
+    /// leader proposes to remove followers that are not alive, or to add members that have caught up.
     pub(super) fn check_membership(&mut self, shard_index: usize, now: Instant) {
         let shard = &mut self.shards[shard_index];
         let Some(current_record) = shard.leadership.clone() else {
@@ -139,8 +132,8 @@ impl Broker {
         }
     }
 
-    /// Runs on the leader. Returns a new record that drops dead members and adds members that have caught up. Returns
-    /// `None` if there is nothing to propose.
+    /// Runs on the leader. Returns a new record that keeps the members that are alive, and adds members that have
+    /// caught up. Returns `None` if there is nothing to propose.
     ///
     /// A node joins the in-sync replicas in two steps. First, the leader starts to require the node's acknowledgement
     /// for every commit. Second, the leader waits until the node has all entries that existed before the first step,
@@ -176,7 +169,7 @@ impl Broker {
             }
         }
         let should_propose =
-            in_sync != current_record.in_sync && in_sync.len() >= self.settings.quorum();
+            in_sync != current_record.in_sync && in_sync.len() >= self.settings.min_in_sync();
         should_propose.then(|| current_record.with_in_sync(in_sync))
     }
 
@@ -198,7 +191,7 @@ impl Broker {
 
     /// Runs on a follower. Returns the record to propose, or `None` if there is nothing to propose.
     ///
-    /// If the leader has failed and it is this node's turn to take over, the record makes this node the leader. Only an
+    /// If the leader is not alive and it is this node's turn to take over, the record makes this node the leader. Only an
     /// in-sync replica can take over. Any other follower calls `probe_current_record` instead.
     fn takeover_record(
         &mut self,
@@ -214,57 +207,51 @@ impl Broker {
         let leader_failed_at = if has_leader_restarted {
             self.links[leader.node].first_heard_at()
         } else {
-            self.links[leader.node].dead_since(now)?
+            self.links[leader.node].unreachable_since(now)?
         };
         if !current_record.is_in_sync(self.me) {
             return self.probe_current_record(shard_index, current_record, leader_failed_at, now);
         }
-        let successors = current_record
-            .in_sync
-            .iter()
-            .filter(|member| **member != leader);
-        let rank = successors.clone().position(|member| *member == self.me)?;
+        let mut in_sync = current_record.in_sync.clone();
+        in_sync.retain(|member| *member != leader && self.is_alive(*member, now));
+        // Only members that are alive get a turn, so that failover takes no longer if many fail together.
+        let rank = in_sync.iter().position(|member| *member == self.me)?;
         let is_due = now >= leader_failed_at + TAKEOVER_STAGGER * rank as u32;
         if !is_due || !self.has_ruled_out_isolation(current_record, now) {
             return None;
         }
-        let live_successors = successors
-            .copied()
-            .filter(|member| self.is_alive(*member, now));
-        let mut in_sync: Vec<_> = live_successors.collect();
-        if in_sync.len() < self.settings.quorum() {
-            // Too few members are alive to form a quorum. Keep the silent members in the in-sync set, because they hold
-            // the only other replicas of the data. The silent members miss no commits for now, because nothing can
-            // commit until more nodes join.
-            let silent_members = current_record
+        if in_sync.len() < self.settings.min_in_sync() {
+            // Too few members are alive. Keep the unreachable members in the in-sync set, because they hold the only
+            // other replicas of the data. They miss no commits for now, because nothing can commit until more nodes
+            // join.
+            let unreachable_members = current_record
                 .in_sync
                 .iter()
                 .filter(|member| self.may_have_data(member));
-            let silent_members: Vec<_> = silent_members
+            let unreachable_members: Vec<_> = unreachable_members
                 .filter(|member| !in_sync.contains(member))
                 .copied()
                 .collect();
-            in_sync.extend(silent_members);
+            in_sync.extend(unreachable_members);
         }
-        // Take over only if the old leader has restarted and lost its data, or if enough nodes respond to form a
-        // quorum.
-        let is_responsive = |node: &usize| {
+        // Take over only if the old leader has restarted and lost its data, or if enough nodes could be in sync.
+        let could_be_in_sync = |node: &usize| {
             let link = &self.links[*node];
-            *node != self.me.node && link.acked_at() > leader_failed_at && !link.is_suspect(now)
+            *node != self.me.node && link.acked_at() > leader_failed_at && !link.is_suspected(now)
         };
-        let responsive_count = (0..self.shards.len()).filter(is_responsive).count();
-        (has_leader_restarted || 1 + responsive_count >= self.settings.quorum())
+        let follower_count = (0..self.shards.len()).filter(could_be_in_sync).count();
+        (has_leader_restarted || 1 + follower_count >= self.settings.min_in_sync())
             .then(|| current_record.with_new_leader(self.me, in_sync))
     }
 
     /// Runs on a follower whose record does not list it as an in-sync replica. The record may be outdated, because the
-    /// leader may have added this node and then died before announcing the change.
+    /// leader may have added this node and then crashed before announcing the change.
     ///
     /// Returns the unchanged record once per `RECORD_PROBE_INTERVAL`, and otherwise `None`. Proposing the unchanged
     /// record is a no-op that fetches the latest record from lin-kv.
     ///
-    /// Also sends the record to the in-sync replicas, which are the only nodes that can replace the dead leader. If
-    /// that leader died right after taking over, they might not have received the record yet.
+    /// Also sends the record to the in-sync replicas, which are the only nodes that can replace the leader. If
+    /// that leader crashed right after taking over, they might not have received the record yet.
     fn probe_current_record(
         &mut self,
         shard_index: usize,
@@ -292,41 +279,42 @@ impl Broker {
     }
 }
 
-/// These methods detect failed members.
+/// These methods decide which members are alive.
 impl Broker {
-    /// Returns whether this node can be confident that it is not isolated, and may therefore treat the silent members
-    /// as dead.
+    /// Returns whether this node can be confident that it is not isolated, and may therefore replace unreachable
+    /// members.
     ///
-    /// When a node is isolated, all of its peers go silent at about the same time. To rule out isolation, this node
+    /// When a node is isolated, all of its peers stop replying at about the same time. To rule out isolation, this node
     /// requires a recent reply from each member that still counts as alive. A reply is recent if it arrived well after
-    /// the silent members stopped replying. If only a minority of the cluster has replied recently, this node also
+    /// the unreachable members stopped replying. If only a minority of the cluster has replied recently, this node also
     /// waits for `MINORITY_DELAY`, so that the other side of a partition can act first.
     fn has_ruled_out_isolation(&self, current_record: &Leadership, now: Instant) -> bool {
         let other_members = current_record
             .in_sync
             .iter()
             .filter(|member| member.node != self.me.node);
-        let (live_members, dead_members): (Vec<&Member>, Vec<&Member>) =
+        let (alive_members, members_to_replace): (Vec<&Member>, Vec<&Member>) =
             other_members.partition(|member| self.is_alive(**member, now));
         let acked_at = |member: &Member| self.links[member.node].acked_at();
-        let silent_members = dead_members
+        let unreachable_members = members_to_replace
             .into_iter()
             .filter(|member| self.may_have_data(member));
-        let Some(silent_since) = silent_members.map(acked_at).max() else {
+        let Some(last_acked_at) = unreachable_members.map(acked_at).max() else {
             return true;
         };
         let has_replied_recently = |node: usize| {
-            node == self.me.node || self.links[node].acked_at() > silent_since + DEAD_AFTER / 2
+            node == self.me.node
+                || self.links[node].acked_at() > last_acked_at + UNREACHABLE_AFTER / 2
         };
         let node_count = self.links.len();
         let reaches_majority = (0..node_count)
             .filter(|node| has_replied_recently(*node))
             .count()
             > node_count / 2;
-        live_members
+        alive_members
             .into_iter()
             .all(|member| has_replied_recently(member.node))
-            && (reaches_majority || now >= silent_since + MINORITY_DELAY)
+            && (reaches_majority || now >= last_acked_at + MINORITY_DELAY)
     }
 
     /// Returns whether a member may still have its data. A member loses its data when its node restarts.
@@ -344,6 +332,6 @@ impl Broker {
         // Incarnations start at 1. A link's incarnation is 0 until the peer's first message arrives.
         let is_same_incarnation = link.incarnation == member.incarnation
             || (link.incarnation == 0 && member.incarnation == 1);
-        is_same_incarnation && link.dead_since(now).is_none()
+        is_same_incarnation && link.unreachable_since(now).is_none()
     }
 }

@@ -1,8 +1,4 @@
-//! The *broker*, which is the state machine of one node.
-//!
-//! Keys are grouped into *shards*. Each shard has a *journal*, which is the replicated log of the shard's messages.
-//! Each shard also has a *leadership record* in lin-kv, Maelstrom's linearizable key-value store. That record names the
-//! shard's leader and its in-sync replicas. A *proposal* is a request to change the record.
+//! The broker, which is the state machine of one node.
 //!
 //! A broker does no I/O and never waits. Its caller, [`Kafka`](crate::Kafka), passes in each event and the current
 //! time, and then collects the resulting messages and proposals. The code is divided as follows:
@@ -164,23 +160,23 @@ impl Broker {
         }
     }
 
-    /// Returns whether this node's requests are likely to be committed soon. If this node is a follower, that requires
-    /// a responsive leader. If this node is the leader, a quorum must be in sync. In addition, every replica that has
-    /// to store the requests must be responsive.
+    /// Returns whether this node's requests are likely to be committed soon. If this node is a follower, the leader
+    /// must be alive and not suspected. If this node is the leader, the same applies to every replica that has to
+    /// store the requests, and enough replicas must be in sync.
     fn can_commit_soon(&self, shard_index: usize, now: Instant) -> bool {
         let shard = &self.shards[shard_index];
-        let is_responsive = |member: Member| {
+        let is_unsuspected = |member: Member| {
             member == self.me
-                || self.is_alive(member, now) && !self.links[member.node].is_suspect(now)
+                || self.is_alive(member, now) && !self.links[member.node].is_suspected(now)
         };
         match (&shard.leadership, &shard.role) {
             (None, _) => false,
             (Some(leadership), Role::Leader(_)) => {
-                leadership.in_sync.len() >= self.settings.quorum()
-                    && shard.required_members().all(is_responsive)
+                leadership.in_sync.len() >= self.settings.min_in_sync()
+                    && shard.required_members().all(is_unsuspected)
             }
             (Some(leadership), Role::Follower(_)) => {
-                leadership.leader != self.me && is_responsive(leadership.leader)
+                leadership.leader != self.me && is_unsuspected(leadership.leader)
             }
         }
     }
@@ -213,10 +209,10 @@ impl Broker {
     /// On the leader, commits each entry that is stored on all required replicas. The required replicas are the in-sync
     /// replicas and any replicas that are joining the in-sync set.
     fn commit_replicated(&mut self, shard_index: usize, now: Instant) {
-        let (quorum, links) = (self.settings.quorum(), &self.links);
+        let (min_in_sync, links) = (self.settings.min_in_sync(), &self.links);
         let incarnation_of = |node: usize| links[node].incarnation;
         let committed_entries =
-            self.shards[shard_index].commit_replicated(self.me, quorum, incarnation_of);
+            self.shards[shard_index].commit_replicated(self.me, min_in_sync, incarnation_of);
         if committed_entries.is_empty() {
             return;
         }

@@ -1,5 +1,4 @@
-//! Builds and schedules messages to other brokers. Each message is a *batch* of all the pending data for one broker. A
-//! batch can include data from several shards (groups of keys).
+//! Builds and schedules batches to other brokers.
 
 use std::time::Duration;
 
@@ -32,7 +31,7 @@ impl Broker {
             received: link.highest_received,
             ..Batch::default()
         };
-        // A leadership record lists a shard's leader and replicas. Send the records that may be out of date on `node`.
+        // Send the leadership records that may be out of date on `node`.
         for shard_index in std::mem::take(&mut link.leaderships_to_send) {
             let record = self.shards[shard_index].leadership.clone();
             batch

@@ -43,8 +43,6 @@ impl Broker {
     /// Returns the state to display, for at most `MAX_DISPLAYED_KEYS` keys. `nodes` lists the IDs of all nodes.
     pub fn display_state(&self, nodes: &[NodeId]) -> DisplayState {
         let mut logs: BTreeMap<Rc<str>, DisplayLog> = BTreeMap::new();
-        // A shard is a group of keys that have the same leader. The shard's journal holds the messages of all these
-        // keys.
         for shard in &self.shards {
             let empty_log = self.empty_log(shard.leadership.as_ref(), nodes);
             let journal = &shard.journal;
@@ -85,8 +83,8 @@ impl Broker {
         let Some(leadership) = leadership else {
             return DisplayLog::default();
         };
-        // A member is one incarnation of a node. If this node has restarted, `in_sync` may still list its earlier
-        // incarnation. Omit that incarnation, because its data was lost in the restart.
+        // If this node has restarted, `in_sync` may still list its earlier incarnation. Omit that incarnation,
+        // because its data was lost in the restart.
         let in_sync = leadership
             .in_sync
             .iter()

@@ -1,9 +1,4 @@
-//! The follower role. A *shard* is a group of keys, and its *journal* is the replicated log of all entries for those
-//! keys. The shard's leader sends the journal to its followers in *batches* (`AppendEntries` messages), which the
-//! followers acknowledge.
-//!
-//! Some of the replicas are designated as *in sync*. An entry is committed once all in-sync replicas have it, and only
-//! an in-sync replica may become the next leader. Each change of leader starts a new *epoch*.
+//! The follower role: appends the leader's entries and acknowledges them.
 
 use super::{Role, Shard, is_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};

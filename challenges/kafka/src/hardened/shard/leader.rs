@@ -1,11 +1,4 @@
 //! The leader role: tracks each follower's progress and commits entries.
-//!
-//! A *shard* is a group of keys, and its *journal* is its replicated log of entries. Each shard has a versioned
-//! *leadership record* in lin-kv, which names the leader and the *in-sync* replicas. An entry can be committed only
-//! when all in-sync replicas have it. Each change of leader starts a new *epoch*.
-//!
-//! A node's *incarnation* is a number that increases on every restart. A *member* is a node together with its
-//! incarnation, so a restarted node is a different member. A *batch* is a message from one node to another.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -170,17 +163,17 @@ impl Shard {
     }
 
     /// On the leader, commits and returns the entries that every required member has stored. Commits nothing if fewer
-    /// than `quorum` replicas are in sync. `incarnation_of` returns the current incarnation of each node.
+    /// than `min_in_sync` replicas are in sync. `incarnation_of` returns the current incarnation of each node.
     pub fn commit_replicated(
         &mut self,
         me: Member,
-        quorum: usize,
+        min_in_sync: usize,
         incarnation_of: impl Fn(usize) -> u64,
     ) -> Vec<CommittedEntry> {
         let (Role::Leader(leader), Some(current_record)) = (&self.role, &self.leadership) else {
             return Vec::new();
         };
-        if current_record.in_sync.len() < quorum {
+        if current_record.in_sync.len() < min_in_sync {
             return Vec::new();
         }
         let replicated_len = |member: Member| match leader.progress.get(member.node) {

@@ -1,13 +1,8 @@
-//! One node's state for one shard. A shard is a group of keys that share a leader. The state consists of the shard's
-//! journal (its log of entries), the unanswered client requests, and the node's role.
+//! One node's state for one shard: the journal, the unanswered client requests, and the node's role.
 //!
-//! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). The leader
-//! waits for a subset of the replicas, called the *in-sync* replicas. An entry is committed once all of them have it.
-//! Each in-sync replica therefore has every committed entry, and can become the leader without catching up first.
-//! Unlike in Raft, nodes neither vote nor compare their logs.
-//!
-//! A shard's *leadership record* names its leader and in-sync replicas. The record is stored in Maelstrom's lin-kv
-//! service, and nodes change it with compare-and-set. Each change of leader starts a new *epoch*.
+//! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). An entry
+//! is committed once all in-sync replicas have it. Each in-sync replica therefore has every committed entry, and can
+//! become the leader without catching up first. Unlike in Raft, nodes neither vote nor compare their logs.
 
 mod follower;
 mod leader;

@@ -1,7 +1,5 @@
 //! Assertions about the simulated cluster. The safety invariants are checked after every millisecond, and convergence
 //! is checked after the faults have ended.
-//!
-//! A *shard* is a group of keys. Each broker stores a shard's entries in a replicated log, called a *journal*.
 
 use std::collections::BTreeMap;
 

@@ -1,10 +1,6 @@
 //! Simulates a cluster of brokers, together with the network and the lin-kv service. Time advances in steps of one
 //! millisecond.
 //!
-//! A *shard* is a group of keys. Each shard has a *journal* (a replicated log of entries). It also has a *leadership
-//! record*, which is stored in lin-kv and names the shard's leader and in-sync replicas. Brokers send each other
-//! *batches*, which carry journal entries.
-//!
 //! In a *join*, a node becomes an in-sync replica. The leader *announces* a join by setting the `joining` flag in its
 //! batches. A batch is *overtaken* if the leader sends it before an announcement, but the announcement arrives first.
 

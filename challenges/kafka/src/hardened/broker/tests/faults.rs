@@ -124,7 +124,7 @@ impl SimulatedCluster {
         }
     }
 
-    /// Returns whether every shard (group of keys) has a running in-sync replica other than `node`. DESIGN.md
+    /// Returns whether every shard has a running in-sync replica other than `node`. DESIGN.md
     /// guarantees that no data is lost as long as such a replica survives.
     fn is_safe_to_kill(&self, node: usize) -> bool {
         let has_survivor = |leadership: &Leadership| {

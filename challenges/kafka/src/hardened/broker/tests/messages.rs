@@ -1,11 +1,7 @@
 //! Tests that a broker ignores stale messages, and that it sends urgent messages immediately.
 //!
-//! A message between brokers is called a *batch*. Each batch carries its sender's *incarnation* number, which increases
-//! on every restart. For example, `empty_batch(2)` creates a batch from incarnation 2.
-//!
-//! The tests use a three-node cluster. Keys are grouped into *shards*, and the tests use only shard 0. The shard's
-//! *leadership record* names its leader, which is initially `n0`. Each change of leader starts a new *epoch*, and the
-//! first epoch is 0.
+//! The tests use shard 0 of a three-node cluster, whose leader in epoch 0 is `n0`. `empty_batch(2)` creates a batch
+//! from incarnation 2.
 
 use tokio::time::Instant;
 

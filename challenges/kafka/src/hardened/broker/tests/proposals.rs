@@ -1,7 +1,5 @@
-//! Tests how a broker handles the outcomes of its proposals.
-//!
-//! Each shard (a group of keys) has a *leadership record* in lin-kv. The record names the shard's leader and in-sync
-//! replicas. A *proposal* is a compare-and-set on that record: `from` is the expected record, and `to` is the new one.
+//! Tests how a broker handles the outcomes of its proposals. `from` is the record that a proposal expects, and `to` is
+//! the new one.
 
 use std::time::Duration;
 
@@ -32,7 +30,7 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
 /// Creates the broker for `n2` in a three-node cluster. Shard 0 is led by `n0` and replicated to `n1`, so `n2` is not
 /// an in-sync replica.
 ///
-/// If the leader stays silent, `n2` reads the current leadership record by making a no-op proposal, in which `to`
+/// If the leader is unreachable, `n2` reads the current leadership record by making a no-op proposal, in which `to`
 /// equals `from`.
 fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {

@@ -1,8 +1,6 @@
 //! Tests that a cluster recovers from faults by itself, even if clients send no more requests.
 //!
-//! A *batch* is a message from one broker to another. `empty_batch(n)` creates a batch from a broker in its `n`th
-//! *incarnation* (the incarnation number grows with every restart). A shard's *leadership record* names its leader and
-//! its in-sync replicas.
+//! `empty_batch(n)` creates a batch from a broker in its `n`th incarnation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -90,8 +88,8 @@ fn leadership_record_is_sent_to_in_sync_replica_when_leader_restarts() {
 }
 
 /// After a partition of 30 s, `n2` sends a single acknowledgement. This long delay must not inflate `n0`'s estimate of
-/// the round-trip time, because the failure timeout depends on that estimate. If `n2` falls silent again, `n0` must
-/// consider it dead within 1.3 s.
+/// the round-trip time, because the failure timeout depends on that estimate. If `n2` stops replying again, it must
+/// be unreachable within 1.3 s.
 #[test]
 fn long_partition_does_not_delay_the_next_failover() {
     // `received` is the highest message number that `n2` acknowledges. Test an acknowledgement of all messages, and an
@@ -108,7 +106,7 @@ fn long_partition_does_not_delay_the_next_failover() {
         );
         let deadline = n0.now + Duration::from_millis(1300);
         assert!(
-            n0.broker.links[2].dead_since(deadline).is_some(),
+            n0.broker.links[2].unreachable_since(deadline).is_some(),
             "{received}"
         );
     }

@@ -1,8 +1,5 @@
-//! A test fixture with one real broker. Each test plays the part of the broker's peers. A *batch* is a message between
-//! two brokers.
-//!
-//! Keys are grouped into *shards*. The tests use shard 0, whose initial leader is `n0`. A shard's *leadership record*
-//! names its leader and its in-sync replicas. A node's *incarnation* is a number that increases on every restart.
+//! A test fixture with one real broker. Each test plays the part of the broker's peers. The tests use shard 0, whose
+//! initial leader is `n0`.
 
 use std::time::Duration;
 
@@ -65,19 +62,19 @@ impl SingleBroker {
     }
 
     /// Advances time until the broker proposes a new leadership record for shard 0, and returns that record. Returns
-    /// `None` if the broker proposes none within `duration_ms`. Meanwhile, only `responsive_nodes` acknowledge the
+    /// `None` if the broker proposes none within `duration_ms`. Meanwhile, only `replying_nodes` acknowledge the
     /// broker's messages.
     pub fn run_until_proposal(
         &mut self,
         duration_ms: u64,
-        responsive_nodes: &[usize],
+        replying_nodes: &[usize],
     ) -> Option<Leadership> {
         let end = self.now + Duration::from_millis(duration_ms);
         while self.now < end {
             self.now += TICK;
             self.broker.handle_timers(self.now);
             self.broker.take_due_batches(self.now);
-            for &node in responsive_nodes {
+            for &node in replying_nodes {
                 // Acknowledgements are cumulative, so `u64::MAX` acknowledges all of the broker's messages.
                 let received = u64::MAX;
                 self.receive(

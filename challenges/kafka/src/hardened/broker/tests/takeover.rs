@@ -1,12 +1,9 @@
-//! These tests check when a broker proposes a new leadership record, and what it proposes. The record names the leader
-//! and the in-sync replicas. Initially, `n0` is the leader, and `n0`, `n1` and `n2` are in sync.
+//! These tests check when a broker proposes a new leadership record, and what it proposes. Initially, `n0` is the
+//! leader, and `n0`, `n1` and `n2` are in sync.
 //!
-//! Two examples show how to read the tests. `SingleBroker::start(1, 3)` starts only the broker `n1` of a three-node
+//! Three examples show how to read the tests. `SingleBroker::start(1, 3)` starts only the broker `n1` of a three-node
 //! cluster. `run_until_proposal(1000, &[2])` runs that broker for up to 1000 ms, during which only `n2` replies to it.
-//! Nodes that do not reply are *silent*.
-//!
-//! A record identifies a node by its index and its *incarnation*, a number that starts at 1 and increases on every
-//! restart. `first_incarnation_of(1)` therefore means `n1` before any restart.
+//! `first_incarnation_of(1)` is `n1` before any restart.
 
 use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 
@@ -22,7 +19,7 @@ fn healthy_cluster_makes_no_proposals() {
 }
 
 #[test]
-fn first_follower_takes_over_from_a_silent_leader() {
+fn first_follower_takes_over_from_an_unreachable_leader() {
     let mut n1 = SingleBroker::start(1, 3);
     let expected = n1.leadership().with_new_leader(
         first_incarnation_of(1),
@@ -57,18 +54,27 @@ fn takeovers_after_leader_restart_are_staggered() {
     assert_eq!(proposed_leader(&mut n2, 60), Some(first_incarnation_of(2)));
 }
 
-/// `n1` takes over while `n0` and `n2` are silent. `n3` replies, but is not in sync. The two silent nodes must
+/// `n2` would be second in turn, but `n1` fails together with the leader.
+#[test]
+fn unreachable_follower_does_not_delay_the_next_one() {
+    let record = SingleBroker::start(2, 5)
+        .run_until_proposal(1100, &[3, 4])
+        .expect("n2 takes over as soon as the leader is unreachable");
+    assert_eq!(record.leader, first_incarnation_of(2));
+}
+
+/// `n1` takes over while `n0` and `n2` are unreachable. `n3` replies, but is not in sync. `n0` and `n2` must
 /// therefore stay in the in-sync set. Otherwise `n1` would hold the only replica of the committed entries.
 #[test]
-fn takeover_keeps_silent_replicas_if_too_few_others_remain() {
+fn takeover_keeps_unreachable_replicas_if_too_few_others_remain() {
     let record = SingleBroker::start(1, 4)
         .run_until_proposal(5000, &[3])
         .expect("n1 takes over, because n3 replies and can become its follower");
     assert_eq!(record.in_sync, [1, 0, 2].map(first_incarnation_of));
 }
 
-/// In a five-node cluster, `n0` reaches only `n1`, so the two form a minority. `n0` waits 4 s before it removes silent
-/// replicas from the in-sync set. This gives the other three nodes time to take over. Without the wait, the minority
+/// In a five-node cluster, `n0` reaches only `n1`, so the two form a minority. `n0` waits 4 s before it removes the
+/// unreachable replica. This gives the other three nodes time to take over. Without the wait, the minority
 /// would keep the leadership, and the majority could not accept `send` requests.
 #[test]
 fn minority_waits_for_the_majority_to_act_first() {
@@ -76,20 +82,20 @@ fn minority_waits_for_the_majority_to_act_first() {
     assert_eq!(n0.run_until_proposal(3500, &[1]), None);
     let record = n0
         .run_until_proposal(1000, &[1])
-        .expect("n0 stops waiting for the silent majority");
+        .expect("n0 stops waiting for the unreachable majority");
     assert_eq!(record.in_sync, [0, 1].map(first_incarnation_of));
 }
 
 #[test]
-fn leader_removes_a_silent_follower() {
+fn leader_removes_an_unreachable_follower() {
     let record = SingleBroker::start(0, 3)
         .run_until_proposal(2000, &[2])
-        .expect("n0 proposes to remove the silent n1");
+        .expect("n0 proposes to remove the unreachable n1");
     assert_eq!(record.in_sync, [0, 2].map(first_incarnation_of));
 }
 
-/// The leader loses contact with `n1`, and 450 ms later with `n2`. For a moment, `n1` therefore appears dead while `n2`
-/// still appears alive. In fact the leader itself is isolated, so it must not remove `n1`.
+/// The leader loses contact with `n1`, and 450 ms later with `n2`. For a moment, `n1` is therefore unreachable while
+/// `n2` still counts as alive. In fact the leader itself is isolated, so it must not remove `n1`.
 #[test]
 fn isolated_leader_does_not_remove_followers() {
     let mut n0 = SingleBroker::start(0, 3);
