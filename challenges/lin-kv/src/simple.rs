@@ -58,6 +58,8 @@ pub struct Server {
     next_index: BTreeMap<NodeId, Index>,
     /// On a leader: the highest index that each follower has acknowledged. It never moves back.
     match_index: BTreeMap<NodeId, Index>,
+    /// On a leader: how often `next_index` has moved back for each follower.
+    retries: BTreeMap<NodeId, u64>,
     /// The clients that await a result, keyed by log index. A new term does not clear this map.
     clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
 }
@@ -127,6 +129,8 @@ pub struct AppendEntries {
     prev_log_term: Term,
     entries: Vec<Entry>,
     leader_commit: Index,
+    /// The leader's count of retries for this follower. The reply repeats it.
+    retries: u64,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -135,6 +139,7 @@ pub struct AppendEntriesReply {
     success: bool,
     /// An index up to which the follower's log is known to match the leader's.
     match_index: Index,
+    retries: u64,
 }
 
 impl Server {
@@ -185,6 +190,7 @@ impl Server {
             term: self.current_term,
             success,
             match_index,
+            retries: rpc.retries,
         };
         cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
     }
@@ -195,7 +201,9 @@ impl Server {
         for (index, entry) in (prev_log_index + 1..).zip(entries) {
             if self.log.get(index).map(|own| own.term) != Some(entry.term) {
                 self.log.truncate(index);
-                self.clients.split_off(&index);
+                // Other entries will take these indexes, and their results must not reach the old
+                // clients. Dropping a client's channel tells it that the outcome is unknown.
+                drop(self.clients.split_off(&index));
                 self.log.push(entry);
             }
         }
@@ -283,6 +291,7 @@ impl Server {
         for follower in cx.peers() {
             self.next_index.insert(follower.clone(), self.log.len());
             self.match_index.insert(follower.clone(), 0);
+            self.retries.insert(follower.clone(), 0);
         }
         self.replicate(cx);
     }
@@ -317,6 +326,7 @@ impl Server {
             prev_log_term: self.log[next_index - 1].term,
             entries: self.log[next_index..].to_vec(),
             leader_commit: self.commit_index,
+            retries: self.retries[follower],
         });
         cx.send(follower, &request);
         self.next_index.insert(follower.into(), self.log.len());
@@ -334,7 +344,9 @@ impl Server {
             let match_index = self.match_index[follower].max(reply.match_index);
             self.match_index.insert(follower.into(), match_index);
             self.advance_commit_index(cx);
-        } else {
+        } else if reply.retries == self.retries[follower] {
+            // One gap makes the follower reject every request in flight. Retry only for the first.
+            self.retries.insert(follower.into(), reply.retries + 1);
             let next_index = self.next_index[follower].min(reply.match_index + 1);
             self.next_index.insert(follower.into(), next_index);
             self.send_append_entries(follower, cx);
@@ -423,6 +435,12 @@ impl Node for Raft {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        if !matches!(
+            request,
+            Request::Read { .. } | Request::Write { .. } | Request::Cas { .. }
+        ) {
+            cx.refuse_clients()?;
+        }
         let server = || self.server.borrow_mut();
         match request {
             Request::Read { key } => return self.submit(Operation::Read { key }, cx).await,

@@ -91,6 +91,7 @@ impl Node for LinKv {
                 Reply::CasOk {}
             }
             Request::Raft(message) => {
+                cx.refuse_clients()?;
                 self.0.receive(cx.sender(), message);
                 return Ok(None);
             }

@@ -4,12 +4,14 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm};
+use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms};
 use glomers::Context;
 use lin_kv::Strategy;
 use lin_kv::steps::watched::Watched;
+use serde_json::{Value, json};
 
 use crate::attack::{Traffic, assert_survives};
+use crate::support::controlled_node::ControlledNode;
 
 /// The time allowed for recovery after a fault. It leaves room for several split votes before an election succeeds.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
@@ -41,6 +43,46 @@ fn stays_linearizable_and_recovers_under_the_adversary() {
 #[test]
 fn stays_linearizable_and_recovers_under_random_faults() {
     swarm().for_each(5, |config| run_until_recovered(config).assert_safe());
+}
+
+/// Makes n1 reject every `append_entries` that the leader has sent so far. Returns the number of entries that the
+/// leader sends in response. Those are lost.
+fn entries_sent_after_rejections(leader: &mut ControlledNode) -> usize {
+    let take_requests = |leader: &mut ControlledNode| -> Vec<Value> {
+        let bodies = std::iter::from_fn(|| leader.next_body());
+        bodies.filter(|it| it["type"] == "append_entries").collect()
+    };
+    for request in take_requests(leader) {
+        let rejection = json!({
+            "type": "append_entries_reply",
+            "term": request["term"],
+            "success": false,
+            "match_index": 0,
+            "retries": request["retries"],
+        });
+        leader.send("n1", rejection);
+    }
+    let responses = take_requests(leader);
+    let entries = responses.iter().filter_map(|it| it["entries"].as_array());
+    entries.map(Vec::len).sum()
+}
+
+#[test]
+fn backlog_is_resent_once_for_many_rejections_and_again_if_lost() {
+    let mut leader =
+        ControlledNode::start("n0", &["n0", "n1"], Watched::new).expect("the node starts");
+    leader.run_for(ms(1000));
+    let term = leader.next_body().expect("n0 asks for a vote")["term"].take();
+    let vote = json!({"type": "request_vote_reply", "term": term, "vote_granted": true});
+    leader.send("n1", vote);
+    for value in 0..20 {
+        let write = json!({"type": "write", "key": 0, "value": value, "msg_id": value});
+        leader.send("c1", write);
+    }
+    assert_eq!(entries_sent_after_rejections(&mut leader), 20);
+    // The next heartbeat shows that the backlog was lost.
+    leader.run_for(ms(200));
+    assert_eq!(entries_sent_after_rejections(&mut leader), 20);
 }
 
 #[test]
