@@ -12,6 +12,7 @@ mod compat;
 mod hardened;
 pub mod steps;
 
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use glomers::prelude::*;
@@ -23,6 +24,13 @@ use self::steps::Kind as PolicyKind;
 
 pub use hardened::message;
 pub use steps as policy;
+
+/// The slots that a worker may have. Every load report lists all of them. Eddy has the same limit.
+const SLOTS: RangeInclusive<u64> = 1..=10_000;
+
+/// The sizes that a job may have. A job cannot be preempted, so a job without a limit could take a slot for good. The
+/// workload's largest jobs have 100 units.
+const UNITS: RangeInclusive<u64> = 0..=1_000_000;
 
 /// A request from the test harness, a client or another node.
 #[derive(Deserialize)]
@@ -105,15 +113,12 @@ impl Node for Jobs {
         };
         let (from, outcome) = match request {
             Request::Capacity(capacity) => {
-                if capacity.slots == 0 {
-                    return Err(Error::malformed_request(
-                        "slots must be at least 1, but is 0",
-                    ));
-                }
+                check_range("slots", capacity.slots as u64, SLOTS)?;
                 balancer.set_capacity(capacity);
                 return Ok(Some(Reply::CapacityOk {}));
             }
             Request::Job { job, units } => {
+                check_range("units", units, UNITS)?;
                 let completion = balancer.submit(&job, units);
                 polling::probe_peers(balancer);
                 let worker = completion.await;
@@ -151,4 +156,17 @@ impl Node for Jobs {
     async fn background(&self, _: &Context) {
         delivery::run(&self.balancer).await;
     }
+}
+
+/// Returns error 12 (malformed request) if the value of a field is out of its range.
+fn check_range(field: &str, value: u64, range: RangeInclusive<u64>) -> Result<()> {
+    let expected = if value < *range.start() {
+        format!("at least {}", range.start())
+    } else if value > *range.end() {
+        format!("at most {}", range.end())
+    } else {
+        return Ok(());
+    };
+    let text = format!("{field} must be {expected}, but is {value}");
+    Err(Error::malformed_request(text))
 }
