@@ -23,6 +23,10 @@ const LEAF_COUNT: u64 = 64;
 /// How many times a node tries to commit a batch before it replies with error 30 (`txn-conflict`).
 const MAX_ATTEMPTS: u32 = 100;
 
+/// How often a transaction may read one list. Each read returns the whole list, so without a limit,
+/// one request could ask for more than fits in memory.
+const MAX_READS_PER_KEY: usize = 100;
+
 /// The longest pause after a commit. Below this limit, a slower commit causes a longer pause.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
@@ -67,12 +71,17 @@ struct ReadOk {
     value: Leaf,
 }
 
+/// A transaction, and the channel on which its client waits for the reply.
+struct Pending {
+    txn: Transaction,
+    client: oneshot::Sender<Result<Reply>>,
+}
+
 /// A node that commits its clients' transactions in batches.
 #[derive(Default)]
 pub struct Database {
-    /// The transactions of the next batch. `clients` holds a reply channel for each transaction.
-    batch: RefCell<Vec<Transaction>>,
-    clients: RefCell<Vec<oneshot::Sender<Result<Reply>>>>,
+    /// The transactions of the next batch.
+    batch: RefCell<Vec<Pending>>,
     new_work: Notify,
 }
 
@@ -81,9 +90,9 @@ impl Node for Database {
     type Reply = Reply;
 
     async fn handle(&self, Request::Txn { txn }: Request, _: &Context) -> Result<Reply> {
+        check_reads(&txn)?;
         let (client, reply) = oneshot::channel();
-        self.batch.borrow_mut().push(txn);
-        self.clients.borrow_mut().push(client);
+        self.batch.borrow_mut().push(Pending { txn, client });
         self.new_work.notify_one();
         reply.await.expect("every batch answers its clients")
     }
@@ -94,13 +103,16 @@ impl Node for Database {
             while self.batch.borrow().is_empty() {
                 self.new_work.notified().await;
             }
-            let (mut batch, clients) = (self.batch.take(), self.clients.take());
+            let mut batch = self.batch.take();
             let start = Instant::now();
             let outcome = commit(&mut batch, &mut cache, cx).await;
-            for (txn, client) in batch.into_iter().zip(clients) {
+            for Pending { txn, client } in batch {
                 let _ = client.send(outcome.clone().map(|()| Reply::TxnOk { txn }));
             }
-            // Pause, or this node would win every race for the root, because its cache is warm.
+            // The node that committed last has the new leaves in its cache, and the others must fetch
+            // them. Without a pause, it would win every race for the root and starve the others. On
+            // average, the pause lets each peer make one commit that takes as long as this one. It
+            // is random, so that nodes do not keep starting at the same moment.
             let factor = cx.peers().len() as f64 * cx.rng().random_range(0.0..2.0);
             let pause = start.elapsed().mul_f64(factor);
             cx.sleep(pause.min(MAX_PAUSE)).await;
@@ -108,9 +120,24 @@ impl Node for Database {
     }
 }
 
+/// Refuses a transaction that reads one list too often.
+fn check_reads(txn: &Transaction) -> Result<()> {
+    let mut reads = BTreeMap::<String, usize>::new();
+    for MicroOp(function, key, _) in txn {
+        if let Function::Read = function {
+            *reads.entry(key.to_string()).or_default() += 1;
+        }
+    }
+    if reads.values().any(|count| *count > MAX_READS_PER_KEY) {
+        let text = format!("a transaction may read a key at most {MAX_READS_PER_KEY} times");
+        return Err(Error::malformed_request(text));
+    }
+    Ok(())
+}
+
 /// Commits a batch, and fills in the results of its reads. Retries after a conflict, which has no
 /// effect. Does not retry after a timeout, because the compare-and-set may have succeeded.
-async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
+async fn commit(batch: &mut [Pending], cache: &mut Cache, cx: &Context) -> Result<()> {
     for _ in 0..MAX_ATTEMPTS {
         match try_commit(batch, cache, cx).await {
             Err(error) if error.code == ErrorCode::PreconditionFailed => {}
@@ -122,7 +149,7 @@ async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> R
 
 /// Makes one attempt to commit a batch. The batch takes effect when the compare-and-set succeeds. A
 /// read-only batch needs no compare-and-set, and takes effect when the root is read.
-async fn try_commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
+async fn try_commit(batch: &mut [Pending], cache: &mut Cache, cx: &Context) -> Result<()> {
     let store = cx.lin_kv();
     let root: Root = store.read("root").await?.unwrap_or_default();
     cache.retain(|name, _| root.values().any(|current| current == name));
@@ -151,14 +178,14 @@ async fn try_commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) 
 
 /// Brings the leaves that a batch needs into the cache. All requests are sent before any is awaited.
 async fn fetch_leaves(
-    batch: &[Transaction],
+    batch: &[Pending],
     root: &Root,
     cache: &mut Cache,
     cx: &Context,
 ) -> Result<()> {
     let missing: BTreeSet<&String> = batch
         .iter()
-        .flatten()
+        .flat_map(|pending| &pending.txn)
         .filter_map(|MicroOp(_, key, _)| root.get(&leaf_number(key)))
         .filter(|name| !cache.contains_key(*name))
         .collect();
@@ -171,10 +198,10 @@ async fn fetch_leaves(
 }
 
 /// Executes the transactions in order. Returns the changed leaves, keyed by leaf number.
-fn execute(batch: &mut [Transaction], root: &Root, cache: &Cache) -> BTreeMap<u64, Leaf> {
+fn execute(batch: &mut [Pending], root: &Root, cache: &Cache) -> BTreeMap<u64, Leaf> {
     let mut changed = BTreeMap::new();
     let empty = Leaf::new();
-    for MicroOp(function, key, value) in batch.iter_mut().flatten() {
+    for MicroOp(function, key, value) in batch.iter_mut().flat_map(|pending| &mut pending.txn) {
         let number = leaf_number(key);
         let stored = root.get(&number).map_or(&empty, |name| &cache[name]);
         match function {

@@ -2,8 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use glomers::{Error, Result};
 use raft::{ExactJson, StateMachine};
 use serde::{Deserialize, Serialize};
+
+/// How often a transaction may read one list. Each read returns the whole list, so without a limit, one log entry could
+/// exhaust the memory of every replica, again after each restart. The workload's transactions have up to four reads.
+const MAX_READS_PER_KEY: usize = 100;
 
 /// A sequence of reads and appends that take effect atomically.
 pub type Transaction = Vec<MicroOp>;
@@ -26,6 +31,21 @@ pub enum Function {
 /// Returns whether a transaction only reads.
 pub(crate) fn is_read_only(txn: &[MicroOp]) -> bool {
     txn.iter().all(|MicroOp(f, ..)| *f == Function::R)
+}
+
+/// Returns error 12 (malformed request) if a transaction reads one list too often.
+pub(crate) fn check_reads(txn: &[MicroOp]) -> Result<()> {
+    let mut reads = BTreeMap::<&str, usize>::new();
+    for MicroOp(f, key, _) in txn {
+        if *f == Function::R {
+            *reads.entry(key.as_str()).or_default() += 1;
+        }
+    }
+    if reads.values().any(|count| *count > MAX_READS_PER_KEY) {
+        let text = format!("a transaction may read a key at most {MAX_READS_PER_KEY} times");
+        return Err(Error::malformed_request(text));
+    }
+    Ok(())
 }
 
 /// All lists, by key. Keys are stored as JSON text, so the number `1` and the string `"1"` are different keys.

@@ -48,6 +48,9 @@ impl Node for RaftNode {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        if let Request::Txn { txn } = &request {
+            lists::check_reads(txn)?;
+        }
         let txn = match request {
             // A read-only transaction needs no log entry. `read` waits until this replica is up to date.
             Request::Txn { txn } if lists::is_read_only(&txn) => {
@@ -55,6 +58,7 @@ impl Node for RaftNode {
             }
             Request::Txn { txn } => self.0.execute(txn).await?,
             Request::Raft(message) => {
+                cx.refuse_clients()?;
                 self.0.receive(cx.sender(), message);
                 return Ok(None);
             }
