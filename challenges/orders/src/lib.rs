@@ -126,6 +126,21 @@ pub enum Request {
     Bully(bully::Message),
 }
 
+impl Request {
+    /// Returns whether a client may send this request.
+    fn is_for_clients(&self) -> bool {
+        matches!(
+            self,
+            Self::Restock { .. }
+                | Self::Order { .. }
+                | Self::Pay { .. }
+                | Self::Status { .. }
+                | Self::Stock { .. }
+                | Self::Statistics { .. }
+        )
+    }
+}
+
 /// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -289,6 +304,9 @@ impl Node for Orders {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        if !request.is_for_clients() {
+            cx.refuse_clients()?;
+        }
         match &self.0 {
             Shop::OneNode(node) => handle_common_request(node, request, cx).await,
             Shop::PrimaryBackup(node) => match request {

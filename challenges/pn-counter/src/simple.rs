@@ -5,6 +5,10 @@
 //! writer and a *version* number, and merging keeps the higher version. Merging is commutative,
 //! associative and idempotent, so the replicas converge in any delivery order.
 //!
+//! The textbook PN-Counter is a pair of G-Counters, one for increments and one for decrements. Both
+//! only grow, so the greater value is the later one. A signed total can also shrink, so here the
+//! version tells which is later. The two designs converge to the same sum.
+//!
 //! The counter tolerates partitions and lost, duplicated or reordered messages. A restart never
 //! overwrites a total, because each *incarnation* (one run of a node) has its own total. However, a
 //! crash loses the additions that no other node has received. The state grows with every restart.
@@ -56,7 +60,7 @@ impl Node for Counter {
     type Request = Request;
     type Reply = Option<Reply>;
 
-    async fn handle(&self, request: Request, _: &Context) -> Result<Option<Reply>> {
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         Ok(match request {
             Request::Add { delta } => {
                 self.add(delta);
@@ -64,6 +68,7 @@ impl Node for Counter {
             }
             Request::Read => Some(Reply::ReadOk { value: self.sum() }),
             Request::Gossip(gossip) => {
+                cx.refuse_clients()?;
                 self.merge(gossip);
                 None
             }

@@ -88,6 +88,7 @@ impl Node for Registers {
                 Reply::TxnOk { txn }
             }
             Request::Replicate { writes } => {
+                cx.refuse_clients()?;
                 self.apply(writes);
                 Reply::ReplicateOk
             }
