@@ -154,7 +154,8 @@ impl Step {
     }
 
     /// Creates the node factory for a new run.
-    pub(crate) fn node_factory(&self) -> MakeNode {
+    #[doc(hidden)]
+    pub fn node_factory(&self) -> MakeNode {
         (self.create_node_factory)()
     }
 }

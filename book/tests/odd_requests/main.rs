@@ -1,0 +1,267 @@
+//! Tests that no request halts a solution. The tests cover the one-file and the hardened solution of every challenge.
+//!
+//! Each test sends unusual requests to a cluster, which may accept or refuse them. Afterward, every node must still
+//! serve ordinary requests, and a write at any node must still reach all nodes.
+
+mod cluster;
+mod odd;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use book::catalog::{Challenge, Step, all};
+use eddy_bench::simulation::{ms, secs};
+use eddy_bench::workload::Source;
+use serde_json::{Value, json};
+use tokio::runtime::Builder;
+use tokio::time::sleep;
+
+use self::cluster::{Cluster, NODES};
+
+/// The time for an election, or for a write to reach all nodes. The slowest is g-counter, whose cache lasts 4 s.
+const SETTLE_TIME: Duration = secs(5);
+
+#[test]
+fn odd_value_in_any_field_halts_no_solution() {
+    let mut failures = Vec::new();
+    for solution in solutions() {
+        for spec in solution.challenge.workload.requests() {
+            for pointer in odd::pointers(&spec.request) {
+                let failure = solution.failure_after(async |cluster| {
+                    let ordinary = spec.request.pointer(&pointer).expect("the value exists");
+                    for (number, value) in odd::values(ordinary).iter().enumerate() {
+                        // A repeated ID would make the solution ignore the request.
+                        let request = with_new_ids(&solution.challenge, &spec.request, number);
+                        send_to_all(cluster, &odd::replace(&request, &pointer, value)).await;
+                    }
+                    send_to_all(cluster, &odd::remove(&spec.request, &pointer)).await;
+                });
+                let cause = format!("odd values at {pointer} of {}", spec.request);
+                failures.extend(failure.map(|failure| format!("{failure}, after {cause}")));
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn client_that_imitates_a_node_halts_no_solution() {
+    let mut failures = Vec::new();
+    for solution in solutions() {
+        let mut bodies = Vec::new();
+        in_virtual_time(async {
+            let cluster = Cluster::start(solution.step.node_factory());
+            let ordinary_run = async {
+                solution.set_up(&cluster).await;
+                let outcome = solution.check_service(&cluster, 3).await;
+                outcome.expect("a new cluster serves requests");
+            };
+            bodies = cluster.record(ordinary_run).await;
+        });
+        // One message of each shape is enough.
+        let mut shapes = BTreeMap::new();
+        for mut body in bodies {
+            body.as_object_mut().expect("an object").remove("msg_id");
+            shapes.insert((body["type"].to_string(), odd::pointers(&body)), body);
+        }
+        failures.extend(solution.failure_after(async |cluster| {
+            for ((_, pointers), body) in &shapes {
+                let is_number =
+                    |pointer: &&String| body.pointer(pointer).is_some_and(Value::is_u64);
+                for pointer in pointers.iter().filter(is_number) {
+                    for number in odd::NUMBERS {
+                        for node in NODES {
+                            cluster.send(node, &odd::replace(body, pointer, number));
+                        }
+                    }
+                }
+            }
+        }));
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// Each read returns a whole list, so the reply to appends and reads in turn grows with the square of the request.
+#[test]
+fn transaction_that_reads_one_list_too_often_is_refused() {
+    let mut solutions = solutions();
+    solutions.retain(|solution| solution.challenge.name == "txn-list-append");
+    assert_eq!(solutions.len(), 2);
+    for solution in solutions {
+        let failure = solution.failure_after(async |cluster| {
+            let pair = [json!(["append", 1, 0]), json!(["r", 1, null])];
+            for (reads, expected) in [(100, "txn_ok"), (101, "at most 100 times")] {
+                let txn: Vec<_> = pair.iter().cycle().take(2 * reads).collect();
+                let request = json!({"type": "txn", "txn": txn}).to_string();
+                let reply = cluster.call(NODES[0], &request).await;
+                assert!(reply.expect("a reply").contains(expected), "{reads} reads");
+            }
+        });
+        assert_eq!(failure, None);
+    }
+}
+
+struct Solution {
+    challenge: Challenge,
+    step: Step,
+    /// Whether this is the hardened solution. Only that one has to survive a restart.
+    is_hardened: bool,
+}
+
+/// Returns the one-file solutions and the hardened solutions.
+fn solutions() -> Vec<Solution> {
+    let mut solutions = Vec::new();
+    // The lesson on Raft has the same solution as lin-kv.
+    for challenge in all().iter().filter(|challenge| challenge.name != "raft") {
+        for (index, step) in challenge.steps.iter().enumerate() {
+            let is_hardened = index + 1 == challenge.steps.len();
+            if is_hardened || step.name == "simple" {
+                solutions.push(Solution {
+                    challenge: challenge.clone(),
+                    step: step.clone(),
+                    is_hardened,
+                });
+            }
+        }
+    }
+    solutions
+}
+
+impl Solution {
+    /// Runs `scenario` on a new cluster. Returns what no longer works afterward, if anything.
+    fn failure_after(&self, scenario: impl AsyncFnOnce(&Cluster)) -> Option<String> {
+        let outcome = in_virtual_time(async {
+            let cluster = Cluster::start(self.step.node_factory());
+            self.set_up(&cluster).await;
+            scenario(&cluster).await;
+            // The scenario may have set a configuration that is valid but useless, such as a very slow worker.
+            self.set_up(&cluster).await;
+            self.check_service(&cluster, 1).await?;
+            if self.is_hardened {
+                // A restarted node has to parse everything again, from its disk or from a peer.
+                cluster.restart(NODES[0]).await;
+                self.set_up(&cluster).await;
+                self.check_service(&cluster, 2).await?;
+            }
+            Ok(())
+        });
+        let name = format!("{} {}", self.challenge.name, self.step.name);
+        outcome
+            .err()
+            .map(|error: String| format!("{name}: {error}"))
+    }
+
+    /// Sends the requests with which the harness configures nodes, and lets the cluster settle.
+    async fn set_up(&self, cluster: &Cluster) {
+        for spec in self.challenge.workload.requests() {
+            if spec.from == Source::Bench {
+                send_to_all(cluster, &spec.request.to_string()).await;
+            }
+        }
+        sleep(SETTLE_TIME).await;
+    }
+
+    /// Checks that every node serves every kind of request, and that its writes reach all nodes. Each check of the
+    /// same cluster needs a different `round`.
+    async fn check_service(&self, cluster: &Cluster, round: usize) -> Result<(), String> {
+        if let Some(node) = cluster.stopped_node() {
+            return Err(format!("{node} has stopped"));
+        }
+        let numbers = (1000 * round..).zip(NODES);
+        for (number, node) in numbers.clone() {
+            for spec in &self.challenge.requests {
+                let request = with_new_ids(&self.challenge, &spec.request, number);
+                serve(cluster, node, &request).await?;
+            }
+        }
+        sleep(SETTLE_TIME).await;
+        for (number, writer) in numbers {
+            let Some((write, read)) = write_and_read(self.challenge.name, 1000 * number) else {
+                break;
+            };
+            let mut earlier_replies = Vec::new();
+            for reader in NODES {
+                earlier_replies.push(serve(cluster, reader, &read).await?);
+            }
+            serve(cluster, writer, &write).await?;
+            sleep(SETTLE_TIME).await;
+            for (reader, earlier_reply) in NODES.into_iter().zip(earlier_replies) {
+                if serve(cluster, reader, &read).await? == earlier_reply {
+                    return Err(format!("{reader} does not show {write} from {writer}"));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns a write of `number`, and a read whose reply that write changes. Returns `None` for a challenge that
+/// replicates no data.
+fn write_and_read(challenge: &str, number: usize) -> Option<(Value, Value)> {
+    let read = json!({"type": "read"});
+    let txn = |function, value| json!({"type": "txn", "txn": [[function, 3, value]]});
+    Some(match challenge {
+        "broadcast" => (json!({"type": "broadcast", "message": number}), read),
+        "g-set" => (json!({"type": "add", "element": number}), read),
+        "g-counter" | "pn-counter" => (json!({"type": "add", "delta": number}), read),
+        "kafka" => (
+            json!({"type": "send", "key": "7", "msg": number}),
+            json!({"type": "poll", "offsets": {"7": 0}}),
+        ),
+        "lin-kv" => (
+            json!({"type": "write", "key": 0, "value": number}),
+            json!({"type": "read", "key": 0}),
+        ),
+        "txn-rw-register" => (txn("w", Some(number)), txn("r", None)),
+        "txn-list-append" => (txn("append", Some(number)), txn("r", None)),
+        "orders" => (
+            json!({"type": "restock", "restock": number.to_string(), "product": "new", "quantity": 1}),
+            json!({"type": "stock", "product": "new"}),
+        ),
+        _ => return None,
+    })
+}
+
+/// Sends an ordinary request, and returns the reply. Errors 20 and 22 are ordinary results of a key-value store.
+async fn serve(cluster: &Cluster, node: &str, request: &Value) -> Result<String, String> {
+    let Some(reply) = cluster.call(node, &request.to_string()).await else {
+        return Err(format!("{node} does not reply to {request}"));
+    };
+    let code = reply.strip_prefix(r#"{"type":"error","code":"#);
+    if code.is_some_and(|code| !code.starts_with("20,") && !code.starts_with("22,")) {
+        return Err(format!("{node} replies to {request} with {reply}"));
+    }
+    Ok(reply)
+}
+
+async fn send_to_all(cluster: &Cluster, body: &str) {
+    for node in NODES {
+        cluster.send(node, body);
+    }
+    sleep(ms(20)).await;
+}
+
+/// Returns `request` with values derived from `number` in the fields that must be new in each request.
+fn with_new_ids(challenge: &Challenge, request: &Value, number: usize) -> Value {
+    let mut request = request.clone();
+    for spec in &challenge.requests {
+        if spec.request["type"] != request["type"] {
+            continue;
+        }
+        for field in spec.fields.iter().filter(|field| field.is_new) {
+            request[&field.name] = match &request[&field.name] {
+                Value::String(id) => json!(format!("{id}-{number}")),
+                _ => json!(number),
+            };
+        }
+    }
+    request
+}
+
+fn in_virtual_time<T>(test: impl Future<Output = T>) -> T {
+    let runtime = Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build_local(Default::default());
+    runtime.expect("a runtime").block_on(test)
+}
