@@ -54,12 +54,15 @@ fn takeovers_after_leader_restart_are_staggered() {
     assert_eq!(proposed_leader(&mut n2, 60), Some(first_incarnation_of(2)));
 }
 
-/// `n2` would be second in turn, but `n1` fails together with the leader.
+/// `n2` would be second in turn, but `n1` is unreachable when the leader restarts.
 #[test]
 fn unreachable_follower_does_not_delay_the_next_one() {
-    let record = SingleBroker::start(2, 5)
-        .run_until_proposal(1100, &[3, 4])
-        .expect("n2 takes over as soon as the leader is unreachable");
+    let mut n2 = SingleBroker::start(2, 5);
+    assert_eq!(n2.run_until_proposal(1100, &[0, 3, 4]), None);
+    n2.receive(0, empty_batch(2));
+    let record = n2
+        .run_until_proposal(10, &[])
+        .expect("n2 takes over at once");
     assert_eq!(record.leader, first_incarnation_of(2));
 }
 
