@@ -8,8 +8,8 @@ const HUGE_BYTES: usize = 360_000;
 /// The number of items in a long array or object.
 const MANY: usize = 2000;
 
-/// Numbers at and beyond the limits of each type.
-pub const NUMBERS: [&str; 16] = [
+/// Numbers at and beyond the limits of each type. Those that fit in 64 bits add up to a sum that does not.
+pub const NUMBERS: [&str; 17] = [
     "0",
     "-0",
     "-1",
@@ -19,6 +19,7 @@ pub const NUMBERS: [&str; 16] = [
     "1e999",
     "4294967296",
     "9007199254740993",
+    "9223372036854775806",
     "9223372036854775807",
     "-9223372036854775808",
     "-9223372036854775809",

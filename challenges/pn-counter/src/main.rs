@@ -24,7 +24,9 @@ fn main() -> ExitCode {
     let args = Args::parse();
     let batching_windows = Windows::every(Duration::from_millis(args.round));
     match args.strategy {
-        Strategy::Rounds => glomers::run(move |cx| PnCounter::new(cx, batching_windows)),
+        Strategy::Rounds => {
+            glomers::run(move |cx| PnCounter::new(cx, batching_windows).with_wide_reads())
+        }
         step => glomers::run(move |cx| step.node(cx)),
     }
 }

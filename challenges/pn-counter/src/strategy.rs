@@ -36,7 +36,7 @@ impl Strategy {
             Self::Retry => AnyNode::new(StepNode(Retry::default())),
             Self::Totals => AnyNode::new(StepNode(Totals::default())),
             Self::Simple => AnyNode::new(Counter::new(cx)),
-            Self::Rounds => AnyNode::new(PnCounter::new(cx, Windows::every(ROUND))),
+            Self::Rounds => PnCounter::new(cx, Windows::every(ROUND)).with_wide_reads(),
         }
     }
 }

@@ -8,6 +8,8 @@
 //!
 //! The [`dissemination`] crate spreads the totals in periodic gossip rounds. One node acts as a hub and relays them.
 
+mod wide;
+
 use std::collections::BTreeMap;
 
 use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
