@@ -233,6 +233,13 @@ mod uses_leader_election {
     fn node(cx: &Context, disk: raft::MemoryDisk, timing: Timing, clock: Clock) -> LeaderElection {
         LeaderElection::lease(cx, disk, timing, clock).unwrap_or(LeaderElection::majority(cx))
     }
+
+    fn term(request: leader_election::Request) -> u64 {
+        match request {
+            leader_election::Request::Lease(packet) => packet.term,
+            _ => 0,
+        }
+    }
 }
 
 mod uses_lin_kv {

@@ -207,6 +207,32 @@ mod uses_raft {
     fn state(wal: &Wal) -> Option<&AdmissionState> {
         wal.admission_state(0)
     }
+
+    fn receive<M: raft::StateMachine>(
+        replica: &raft::Replica<M>,
+        packet: raft::Packet<raft::LogCommand<M>>,
+    ) {
+        replica.receive("n0", packet.clone().into());
+        let raft::Packet { term, rpc } = packet;
+        let admission = None;
+        replica.receive(
+            "n0",
+            raft::Message::<M> {
+                term,
+                rpc,
+                admission,
+            },
+        );
+    }
+
+    /// The upgrade step for a caller of 0.1.0 that passes a message to a server.
+    fn step<M: raft::StateMachine>(
+        server: &mut raft::Raft<raft::LogCommand<M>>,
+        from: &glomers::NodeId,
+        message: raft::Message<M>,
+    ) {
+        server.step(Default::default(), from, message.into_packet_and_note().0);
+    }
 }
 
 mod uses_txn_list_append {

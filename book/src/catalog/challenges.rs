@@ -11,7 +11,7 @@ use clap::ValueEnum;
 use eddy_bench::simulation::ms;
 use eddy_bench::workload::{self, Source, Workload};
 use glomers::{AnyNode, Context, IntoNode, Result};
-use raft::{Disks, MemoryDisk, Options};
+use raft::{Disks, MemoryDisk, Options, StartMode};
 
 use super::{Challenge, MakeNode, Setting, Step, steps_from_enum};
 
@@ -153,11 +153,16 @@ fn step_with_disks(
     let make_node = Rc::new(make_node);
     Step::with_node_factory(name, summary, setting, move || -> MakeNode {
         let (make_node, disks) = (Rc::clone(&make_node), Disks::new(SYNC_TIME));
-        Rc::new(move |cx| {
-            let disk = disks.open(cx.id(), &mut cx.rng());
-            make_node(cx, disk)
-        })
+        Rc::new(move |cx| make_node(cx, open_disk(&disks, cx)))
     })
+}
+
+/// Opens a node's disk. No disk is ever lost, so the nodes are told to found their cluster. They would otherwise wait for
+/// each other if a fault begins at the start of the run.
+fn open_disk(disks: &Disks, cx: &Context) -> MemoryDisk {
+    disks
+        .open(cx.id(), &mut cx.rng())
+        .with_start_mode(StartMode::Found)
 }
 
 /// Creates a step for each variant of the enum `S`. Each node has a disk that survives restarts.
@@ -250,7 +255,7 @@ fn orders_steps() -> Vec<Step> {
         Step::with_node_factory(&name, &summary, setting, move || {
             let (disks, files) = (Disks::new(SYNC_TIME), MemoryFiles::new(SYNC_TIME));
             Rc::new(move |cx| {
-                let open_storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));
+                let open_storage = || Ok((open_disk(&disks, cx), files.of(cx.id())));
                 any_node(strategy.node(cx, open_storage, &Options::default()))
             })
         })

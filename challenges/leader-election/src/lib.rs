@@ -10,6 +10,7 @@
 //!
 //! With every strategy, clients find the leader by sending [`Request::Leader`].
 
+mod compat;
 mod hardened;
 mod steps;
 mod strategy;

@@ -4,9 +4,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::Parser;
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser};
 use leader_election::{Clock, Strategy, Timing};
-use raft::FileDisk;
+use raft::{FileDisk, StartMode};
 
 /// A node that takes part in leader election.
 #[derive(Parser)]
@@ -19,6 +20,11 @@ struct Arguments {
     /// set. Otherwise the data is temporary and does not survive a restart. Used by --strategy lease.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
+
+    /// What a node does if it has no data. Without this option, a new cluster starts only once all its nodes are up.
+    /// Used by --strategy lease.
+    #[arg(long, value_name = "MODE", value_enum)]
+    start: Option<StartMode>,
 
     /// Lease duration in milliseconds. The other timeouts are derived from it. Used by --strategy lease.
     #[arg(long, value_name = "MS", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(10..))]
@@ -41,12 +47,20 @@ fn parse_clock_rate(text: &str) -> Result<f64, String> {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if arguments.start.is_some() && arguments.strategy != Strategy::Lease {
+        let text = "--start needs a strategy that stores its data: lease";
+        Arguments::command()
+            .error(ErrorKind::ArgumentConflict, text)
+            .exit();
+    }
+    let start_mode = arguments.start.unwrap_or_default();
     let timing = Timing::of_lease(Duration::from_millis(arguments.lease));
     glomers::run(move |cx| {
         let position = cx.nodes().iter().position(|node| **node == *cx.id());
         let rate = position.and_then(|position| arguments.clock_rates.get(position));
         let clock = Clock::at_rate(rate.copied().unwrap_or(1.0));
-        let open_disk = || FileDisk::for_node(cx, arguments.data_dir);
+        let open_disk =
+            || Ok(FileDisk::for_node(cx, arguments.data_dir)?.with_start_mode(start_mode));
         arguments.strategy.node(cx, open_disk, timing, clock)
     })
 }

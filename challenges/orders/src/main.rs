@@ -4,10 +4,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::Parser;
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser};
 use orders::archive::Directory;
 use orders::{Options, REQUEST_TIMEOUT, Strategy};
-use raft::FileDisk;
+use raft::{FileDisk, StartMode};
 
 /// A sharded order service that never oversells its stock.
 #[derive(Parser)]
@@ -21,6 +22,11 @@ struct Arguments {
     /// `sharded`.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
+
+    /// What a node does if it has no data. Without this option, a new cluster starts only once all its nodes are up.
+    /// Used by the strategies `one-log`, `parts` and `sharded`.
+    #[arg(long, value_name = "MODE", value_enum)]
+    start: Option<StartMode>,
 
     /// Number of shards, which must be the same on all nodes and across restarts. Used by the strategies `ring`,
     /// `parts` and `sharded`.
@@ -60,6 +66,18 @@ fn parse_seconds(text: &str) -> Result<Duration, String> {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if arguments.start.is_some()
+        && !matches!(
+            arguments.strategy,
+            Strategy::OneLog | Strategy::Parts | Strategy::Sharded
+        )
+    {
+        let text = "--start needs a strategy that stores its data: one-log, parts or sharded";
+        Arguments::command()
+            .error(ErrorKind::ArgumentConflict, text)
+            .exit();
+    }
+    let start_mode = arguments.start.unwrap_or_default();
     let options = Options {
         shards: arguments.shards,
         spares: arguments.spares,
@@ -71,7 +89,7 @@ fn main() -> ExitCode {
     };
     glomers::run(move |cx| {
         let open_storage = || {
-            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
+            let disk = FileDisk::for_node(cx, arguments.data_dir)?.with_start_mode(start_mode);
             let files = Directory::new(disk.dir());
             Ok((disk, files))
         };

@@ -41,10 +41,4 @@ impl<C> Envelope<C> {
         let (term, rpc) = (self.term, self.rpc);
         (Packet { term, rpc }, self.admission)
     }
-
-    /// Deprecated name of [`Self::into_packet_and_note`].
-    #[deprecated(since = "0.2.0", note = "renamed to `into_packet_and_note`")]
-    pub fn open(self) -> (Packet<C>, Option<Note>) {
-        self.into_packet_and_note()
-    }
 }

@@ -17,7 +17,7 @@
 //!    [`FileDisk`] uses real files. [`Disks`] provides simulated disks, which lose unsynced bytes in a crash.
 //! 4. Modules `admission` and `envelope` handle a server that starts with an empty disk. Such a server may have
 //!    forgotten earlier votes and acknowledgements. [`Admission`] keeps the server out of the protocol until it can
-//!    take part without contradicting those votes and acknowledgements.
+//!    take part without contradicting those votes and acknowledgements. It also keeps different clusters apart.
 //! 5. Modules `session` and `replica` serve clients. [`Replica`] runs all of the above inside a Maelstrom node. It
 //!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves linearizable reads
 //!    ([`Replica::read`]).
@@ -69,6 +69,7 @@
 //!             // A read needs no log entry: a majority confirms that the state is current.
 //!             Request::Read => Reply::ReadOk { value: self.0.read(|total| total.0).await? },
 //!             Request::Raft(message) => {
+//!                 cx.refuse_clients()?;
 //!                 self.0.receive(cx.sender(), message);
 //!                 return Ok(None);
 //!             }
@@ -104,16 +105,13 @@ mod wal;
 
 pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
-    Purpose, Report, Status,
+    Purpose, Report, StartMode, Status,
 };
-// The deprecated re-exports exist only for backward compatibility.
-#[expect(deprecated, reason = "a released name")]
-pub use self::compat::Standing;
+#[expect(deprecated, reason = "released names")]
+pub use self::compat::{REPLACEMENT, Standing, Written};
 pub use self::disk::{
     Disk, DiskWriteFuture, Disks, FileDisk, MemoryDisk, NODE_REPLACEMENT_HINT, data_dir,
 };
-#[expect(deprecated, reason = "released names")]
-pub use self::disk::{REPLACEMENT, Written};
 pub use self::envelope::Envelope;
 pub use self::exact_json::ExactJson;
 pub use self::log::Log;

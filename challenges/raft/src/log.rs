@@ -88,15 +88,6 @@ impl<C: Clone> Log<C> {
         rest.iter().take_while(fits).cloned().collect()
     }
 
-    /// Deprecated name of [`Self::entries_from`].
-    #[deprecated(since = "0.2.0", note = "renamed to `entries_from`")]
-    pub fn from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
-    where
-        C: Command,
-    {
-        self.entries_from(index, max_bytes)
-    }
-
     /// Stores an entry at its index and removes all later entries.
     ///
     /// # Panics
@@ -165,12 +156,6 @@ impl<C: Clone> Log<C> {
         let end = self.entries.partition_point(|entry| entry.term <= term);
         let last = self.last_included_index + end as Index;
         (self.term_at(last) == Some(term)).then_some(last)
-    }
-
-    /// Deprecated name of [`Self::last_index_of_term`].
-    #[deprecated(since = "0.2.0", note = "renamed to `last_index_of_term`")]
-    pub fn last_of_term(&self, term: Term) -> Option<Index> {
-        self.last_index_of_term(term)
     }
 
     /// Returns the index of the first entry in `term`. If the snapshot has replaced that entry, returns the first index

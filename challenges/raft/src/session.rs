@@ -9,7 +9,7 @@
 //! applies the log entries that the snapshot replaces. It can still answer its clients, because the snapshot contains
 //! the outputs.
 //!
-//! The session state is bounded. Each stamp includes `oldest`, the lowest sequence number for which the node still
+//! The state of a session is bounded. Each stamp includes `oldest`, the lowest sequence number for which the node still
 //! awaits an output. The node no longer waits for the commands with lower numbers, so their outputs are removed. Such
 //! commands are called *abandoned*. If an abandoned command is committed later, it is skipped, whether or not it is a
 //! duplicate.
@@ -27,8 +27,8 @@ use crate::message::Command;
 /// A command with its stamp. The fields `node`, `boot` and `sequence` together identify the command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stamped<C> {
-    /// The name of the node whose client sent the command. A [`Replica`](crate::Replica) appends its disk ID to this
-    /// name, so that stamps stay unique after a disk is replaced.
+    /// The name of the node whose client sent the command. A [`Replica`](crate::Replica) appends a random number
+    /// that differs on every start, so that stamps stay unique after a disk is replaced or restored from a backup.
     pub node: Rc<str>,
     /// The node's *boot count*: how many times the node had started when it accepted the command.
     pub boot: u64,

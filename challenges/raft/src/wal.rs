@@ -305,12 +305,6 @@ impl Wal {
         self.size_bytes > self.compaction_threshold()
     }
 
-    /// A deprecated alias for [`Self::should_compact`].
-    #[deprecated(since = "0.2.0", note = "renamed to `should_compact`")]
-    pub fn is_long(&self) -> bool {
-        self.should_compact()
-    }
-
     /// Returns whether the log is so large that it must be compacted now, even if a follower still needs old entries.
     pub(crate) fn must_compact(&self) -> bool {
         self.size_bytes

@@ -4,8 +4,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::Parser;
-use raft::{FileDisk, Options};
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser};
+use raft::{FileDisk, Options, StartMode};
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 /// Strictly serializable transactions for Maelstrom's txn-list-append workload.
@@ -20,6 +21,11 @@ struct Arguments {
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
+    /// What a node does if it has no data. Without this option, a new cluster starts only once all its nodes are up.
+    /// Used by --strategy raft.
+    #[arg(long, value_name = "MODE", value_enum)]
+    start: Option<StartMode>,
+
     /// Milliseconds after which a transaction times out. Used by --strategy raft.
     #[arg(long, value_name = "MS", default_value_t = REQUEST_TIMEOUT.as_millis() as u64)]
     request_timeout: u64,
@@ -27,10 +33,18 @@ struct Arguments {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if arguments.start.is_some() && arguments.strategy != Strategy::Raft {
+        let text = "--start needs a strategy that stores its data: raft";
+        Arguments::command()
+            .error(ErrorKind::ArgumentConflict, text)
+            .exit();
+    }
+    let start_mode = arguments.start.unwrap_or_default();
     let request_timeout = Duration::from_millis(arguments.request_timeout);
     let options = Options::with_request_timeout(request_timeout);
     glomers::run(move |cx| {
-        let open_disk = || FileDisk::for_node(cx, arguments.data_dir);
+        let open_disk =
+            || Ok(FileDisk::for_node(cx, arguments.data_dir)?.with_start_mode(start_mode));
         arguments.strategy.node(cx, open_disk, options)
     })
 }

@@ -69,6 +69,7 @@ impl Lease {
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn new(cx: &Context, disk: impl Disk, timing: Timing, clock: Clock) -> Result<Self> {
+        let start_mode = disk.start_mode();
         let Recovered {
             wal,
             persistent,
@@ -84,7 +85,9 @@ impl Lease {
         let elector = Elector::new(id, cx.nodes(), timing, seed, term_and_vote, clock.now());
         // The write-ahead log can store the state of several admission filters, one per Raft group. This node has only
         // one filter, which is stored as group 0.
-        let admission = elector.admission(wal.admission_state(0).cloned(), seed);
+        let admission = elector
+            .admission(wal.admission_state(0).cloned(), seed)
+            .with_start_mode(start_mode);
         Ok(Self {
             admission: RefCell::new(admission),
             elector: RefCell::new(elector),
@@ -119,10 +122,12 @@ impl Lease {
     /// Runs the node. Call this from `Node::background`.
     pub(crate) async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("`run` is called only once");
-        if let Err(e) = self.run_event_loop(cx, wal).await {
+        let text = match self.run_event_loop(cx, wal).await {
+            Ok(admission_failure) => admission_failure,
             // The content of the disk is now unknown, so the node must not vote or lead again.
-            cx.fail(Error::crash(format!("the disk failed: {e}")));
-        }
+            Err(e) => format!("the disk failed: {e}"),
+        };
+        cx.fail(Error::crash(text));
     }
 
     fn report_state(&self, cx: &Context) {
@@ -131,7 +136,8 @@ impl Lease {
         crate::report_election_state(cx, leader, elector.term(), elector.is_candidate());
     }
 
-    async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
+    /// Runs until the disk or the admission fails. Returns the reason for a failed admission.
+    async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<String> {
         loop {
             let FilteredOutput { vote, messages } = self.tick(cx, &mut wal);
             let record = vote
@@ -154,6 +160,9 @@ impl Lease {
                 };
                 cx.send(&to, &Outgoing::Lease(envelope));
             }
+            if let Some(failure) = self.admission.borrow().failure() {
+                return Ok(failure.to_owned());
+            }
             self.report_state(cx);
             let deadline = self.deadline();
             tokio::select! {
@@ -171,7 +180,7 @@ impl Lease {
         let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
         admission.tick(&mut elector, now);
         elector.tick(now);
-        if let Some(log_message) = admission.take_log_message() {
+        while let Some(log_message) = admission.take_log_message() {
             cx.log(&log_message);
         }
         wal.store_admission_state(0, admission.state());

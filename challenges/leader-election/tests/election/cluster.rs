@@ -51,7 +51,7 @@ impl Node for ObservedNode {
     }
 }
 
-fn node_index(cx: &Context) -> usize {
+pub fn node_index(cx: &Context) -> usize {
     let position = cx.nodes().iter().position(|node| **node == *cx.id());
     position.expect("a node is in the list")
 }

@@ -9,7 +9,8 @@ use raft::{Disks, MemoryDisk};
 
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
+    assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
+    assert_survives_rolling_disk_loss,
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LeaderElection> {
@@ -47,4 +48,9 @@ fn cluster_survives_disk_loss_on_one_node_after_another() {
 #[test]
 fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(node, load);
+}
+
+#[test]
+fn node_with_the_disk_of_another_cluster_stops() {
+    assert_foreign_node_stops(node, load);
 }

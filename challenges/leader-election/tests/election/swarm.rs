@@ -3,10 +3,11 @@
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
-use leader_election::Timing;
+use leader_election::{Clock, Timing};
 use raft::Disks;
 
-use crate::cluster::{LatestClaim, LeaseOptions, Strategy, analysis, node_factory};
+use crate::cluster::{Strategy, analysis, node_index};
+use crate::support::disk_loss::DiskLoss;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub fn swarm() -> Swarm {
@@ -20,23 +21,24 @@ pub fn swarm() -> Swarm {
 /// Runs one generated configuration. A node that crashes loses its unsynced disk writes. The nodes' clock rates differ
 /// by up to 1%.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    run_with_disk_loss(config, strategy, &DiskLoss::default())
+}
+
+fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
     let mut rng = config.rng();
     let sync_latency = ms(rng.random_range(0..10));
     let clock_rates: Vec<f64> = (0..config.nodes)
         .map(|_| rng.random_range(1.0..=1.01))
         .collect();
-    let options = LeaseOptions {
-        timing: Timing::default(),
-        disks: Disks::new(sync_latency),
-        clock_rates,
+    let note = format!("syncs of {sync_latency:?}, clocks at {clock_rates:.4?}");
+    let (disks, node_disk_loss) = (Disks::new(sync_latency), disk_loss.clone());
+    let make_node = move |cx: &Context| {
+        let open_disk = || Ok(node_disk_loss.open(cx, &disks));
+        let clock = Clock::at_rate(clock_rates[node_index(cx)]);
+        strategy.node(cx, open_disk, Timing::default(), clock)
     };
-    let note = format!(
-        "syncs of {sync_latency:?}, clocks at {:.4?}",
-        options.clock_rates
-    );
-    let make_node = node_factory(strategy, options, &LatestClaim::default());
-    let simulation = config
-        .simulation()
+    let simulation = disk_loss
+        .simulation(config)
         .nodes(config.nodes, make_node)
         .note(note);
     simulation.run(config.load())
@@ -56,4 +58,15 @@ fn random_faults_do_not_cause_split_brain() {
 #[test]
 fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, |config| run(config, Strategy::Lease));
+}
+
+#[test]
+fn random_faults_with_disk_loss_do_not_cause_split_brain() {
+    swarm().nodes(3..=5).for_each(6, |config| {
+        let disk_loss = DiskLoss::sample(config, 0..config.nodes);
+        let run = run_with_disk_loss(config, Strategy::Lease, &disk_loss);
+        run.assert_valid();
+        assert_eq!(analysis(&run).split_brain(), ms(0));
+        disk_loss.assert_occurred();
+    });
 }

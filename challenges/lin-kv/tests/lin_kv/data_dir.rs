@@ -1,11 +1,15 @@
 //! Tests how a node handles its data directory: corrupted files, files from earlier releases, and locking.
 
+use std::path::Path;
+
+use eddy_bench::simulation::{Load, Simulation, secs};
+use eddy_bench::workload;
 use glomers::{AnyNode, Context, Result};
 use lin_kv::Strategy;
-use raft::FileDisk;
+use raft::{Disks, FileDisk};
 use serde_json::json;
 
-use crate::cluster::options;
+use crate::cluster::{node_factory, operations, options};
 use crate::support::data_dir::{DataDir, assert_second_process_exits};
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
@@ -36,6 +40,28 @@ fn legacy_directory_opens_and_gains_corruption_detection() {
         "kept"
     );
     assert_eq!(dir.assert_no_silent_data_loss(&reads)[0]["value"], "kept");
+}
+
+/// `tests/data-0.2.0` has the directories of a cluster of three, with that release's admission records. Key 1 has the
+/// value 1.
+#[test]
+fn cluster_of_release_0_2_0_keeps_its_data() {
+    let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.2.0");
+    let disks = Disks::default();
+    let start_node = node_factory(&disks, options());
+    let make_node = move |cx: &Context| {
+        let log =
+            std::fs::read(fixture.join(cx.id()).join("raft.log")).expect("the fixture exists");
+        disks.open(cx.id(), &mut cx.rng());
+        disks.damage(cx.id(), |bytes| *bytes = log);
+        start_node(cx)
+    };
+    let load = Load::of(workload::LinKv).client(2, ["read [1 nil]"; 3]);
+    let run = Simulation::new(1)
+        .nodes(3, make_node)
+        .run(load.time_limit(secs(5)));
+    let (_, last_read) = operations(&run).last().expect("the client reads");
+    assert_eq!(last_read.value.to_string(), "[1 1]");
 }
 
 #[test]

@@ -8,6 +8,7 @@
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
+mod backup;
 mod cluster;
 mod cost;
 mod data_dir;

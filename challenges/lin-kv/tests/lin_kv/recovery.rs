@@ -12,7 +12,8 @@ use raft::{Disks, MemoryDisk};
 use crate::cluster::{answered_fraction, node_factory, options};
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
+    assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
+    assert_survives_rolling_disk_loss,
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LinKv> {
@@ -69,4 +70,9 @@ fn follower_catches_up_by_snapshot_under_steady_writes() {
     run.assert_valid();
     // The follower must have caught up by 9 s: every operation from then on must get a reply.
     assert_eq!(answered_fraction(&run, secs(9)), 1.0);
+}
+
+#[test]
+fn node_with_the_disk_of_another_cluster_stops() {
+    assert_foreign_node_stops(node, load);
 }

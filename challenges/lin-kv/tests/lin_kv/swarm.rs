@@ -1,12 +1,12 @@
 //! Tests lin-kv under randomly generated configurations.
 
-use eddy_bench::nemesis::{Fault, Kill, Partition, Target};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Configuration, Load, Run, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
-use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy};
+use lin_kv::{REQUEST_TIMEOUT, Strategy};
 use raft::{Disks, Options};
+
+use crate::support::disk_loss::DiskLoss;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub fn swarm() -> Swarm {
@@ -18,6 +18,10 @@ pub fn swarm() -> Swarm {
 }
 
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    run_with_disk_loss(config, strategy, &DiskLoss::default())
+}
+
+fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
     let mut rng = config.rng();
     let sync_duration = ms(rng.random_range(0..5));
     let disks = Disks::new(sync_duration);
@@ -28,12 +32,13 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         "syncs of {sync_duration:?}, logs from {} bytes, messages up to {} bytes",
         options.log_bytes_min, options.raft.message_bytes_max
     );
+    let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
-        let open_disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
+        let open_disk = || Ok(node_disk_loss.open(cx, &disks));
         strategy.node(cx, open_disk, options.clone())
     };
-    let simulation = config
-        .simulation()
+    let simulation = disk_loss
+        .simulation(config)
         .nodes(config.nodes, make_node)
         .note(note);
     // The workload needs an even number of clients per node, because half of each node's clients only read.
@@ -54,26 +59,11 @@ fn same_seed_gives_same_messages() {
     swarm().assert_repeatable(2, |config| run(config, Strategy::Raft));
 }
 
-/// Node n2 loses the contents of its disk at every restart, while frequent faults force leader changes.
 #[test]
-fn repeated_disk_loss_preserves_linearizability() {
-    for_seeds(4, |seed| {
-        let disks = Disks::new(ms(0));
-        let make_node = move |cx: &Context| {
-            if cx.id() == "n2" {
-                disks.damage(cx.id(), Vec::clear);
-            }
-            let disk = disks.open(cx.id(), &mut cx.rng());
-            LinKv::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
-        };
-        let load = Load::of(workload::LinKv).rate(100.0).concurrency(12);
-        let run = Simulation::new(seed)
-            .nodes(3, make_node)
-            .latency(Latency::exponential(ms(10)))
-            .nemesis(Kill::of(Target::Node(2)).every(ms(700)))
-            .nemesis(Partition::one().every(ms(900)))
-            .run(load.time_limit(secs(15)));
-        assert!(run.kills() > 0 && run.net().dropped > 0);
-        run.assert_safe();
+fn random_faults_with_disk_loss_preserve_linearizability() {
+    swarm().nodes(3..=5).for_each(6, |config| {
+        let disk_loss = DiskLoss::sample(config, 0..config.nodes);
+        run_with_disk_loss(config, Strategy::Raft, &disk_loss).assert_safe();
+        disk_loss.assert_occurred();
     });
 }

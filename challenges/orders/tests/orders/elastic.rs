@@ -175,7 +175,8 @@ fn nodes_join_while_others_are_killed() {
     for_seeds(2, |seed| {
         let options = Options {
             spares: 3,
-            join_interval: secs(3),
+            // A spare's delay starts over when it restarts, and the last one must fit into the fault-free tail.
+            join_interval: secs(1),
             ..Options::default()
         };
         let run = cluster_with_size(8, seed, Strategy::Sharded, options)

@@ -1,17 +1,20 @@
 //! Tests recovery from disk loss and from outages, such as crashes and partitions. `DESIGN.md` states the bounds on
 //! recovery time.
 
-use eddy_bench::simulation::{Load, secs};
+use eddy_bench::nemesis::{Fault, Kill, Target};
+use eddy_bench::simulation::{Load, Simulation, for_seeds, ms, secs};
 use eddy_bench::workload;
 use glomers::{Context, Result};
 use orders::archive::MemoryFiles;
 use orders::{Options, Orders, Strategy};
-use raft::MemoryDisk;
+use raft::{Disks, MemoryDisk};
+use tokio::time::sleep;
 
 use crate::cluster::cluster_with_size;
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
+    assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
+    assert_survives_rolling_disk_loss,
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
@@ -47,4 +50,35 @@ fn cluster_survives_successive_disk_losses() {
 #[test]
 fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(node, load);
+}
+
+#[test]
+fn node_with_the_disk_of_another_cluster_stops() {
+    assert_foreign_node_stops(node, load);
+}
+
+/// Every shard begins on n0 alone, and grows to three replicas. Node n0 then loses its disk, and is cut off for a while.
+#[test]
+fn first_node_of_a_grown_cluster_recovers_from_disk_loss() {
+    for_seeds(2, |seed| {
+        let make_node = |cx: &Context| {
+            let disk = Disks::default().open(cx.id(), &mut cx.rng());
+            let options = Options {
+                spares: 2,
+                ..Options::default()
+            };
+            Orders::sharded(cx, disk, MemoryFiles::default().of(cx.id()), &options)
+        };
+        let run = Simulation::new(seed)
+            .nodes(3, make_node)
+            .script(async |network| {
+                sleep(secs(6)).await;
+                let _cut = network.cut(&[0], &[1, 2]);
+                sleep(secs(3)).await;
+            })
+            .nemesis(Kill::of(Target::Node(0)).between(ms(6100), ms(6200)))
+            .run(load().rate(30.0).time_limit(secs(14)));
+        assert!(run.kills() == 1 && run.net().dropped > 0);
+        run.assert_valid();
+    });
 }

@@ -4,11 +4,14 @@
 use eddy_bench::check::{Analysis, Verdict};
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload::{self, OrdersAnalysis};
+use glomers::Context;
 use orders::Options;
+use orders::archive::MemoryFiles;
 use raft::Disks;
 use rand::RngExt;
 
-use crate::cluster::{Strategy, node_factory};
+use crate::cluster::{SYNC_TIME, Strategy};
+use crate::support::disk_loss::DiskLoss;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub fn swarm() -> Swarm {
@@ -27,6 +30,10 @@ pub fn swarm() -> Swarm {
 ///
 /// A crash discards any writes that were not synced to disk.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    run_with_disk_loss(config, strategy, &DiskLoss::default())
+}
+
+fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
     let mut rng = config.rng();
     let sync_time = ms(rng.random_range(0..10));
     let options = Options {
@@ -50,9 +57,17 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         options.replace_after,
         options.idle
     );
-    let make_node = node_factory(strategy, options, Disks::new(sync_time));
-    let simulation = config
-        .simulation()
+    let (disks, files) = (Disks::new(sync_time), MemoryFiles::new(SYNC_TIME));
+    let node_disk_loss = disk_loss.clone();
+    let make_node = move |cx: &Context| {
+        let storage = || {
+            let disk = node_disk_loss.open(cx, &disks);
+            Ok((disk, files.of(&node_disk_loss.disk_name(cx))))
+        };
+        strategy.node(cx, storage, &options)
+    };
+    let simulation = disk_loss
+        .simulation(config)
         .nodes(config.nodes, make_node)
         .note(note);
     simulation.run(config.load())
@@ -80,4 +95,14 @@ pub fn has_sold_nothing(run: &Run) -> bool {
 #[test]
 fn same_seed_produces_identical_messages() {
     swarm().assert_repeatable(1, |config| run(config, Strategy::Sharded));
+}
+
+/// Node n0 keeps its disk, because with two spares among three nodes it begins as the only replica.
+#[test]
+fn stock_and_orders_stay_consistent_under_random_faults_with_disk_loss() {
+    swarm().nodes(3..=5).for_each(6, |config| {
+        let disk_loss = DiskLoss::sample(config, 1..config.nodes);
+        run_with_disk_loss(config, Strategy::Sharded, &disk_loss).assert_safe();
+        disk_loss.assert_occurred();
+    });
 }

@@ -1,83 +1,42 @@
-//! Decides when an empty server may vote and acknowledge entries. A server is *empty* if it starts with an empty disk.
+//! Decides when a server that starts with an empty disk may vote and acknowledge entries, and keeps the servers of
+//! different clusters apart.
 //!
 //! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term. It could also
 //! acknowledge an entry, forget the entry, and then help elect a leader that lacks it. The server cannot even detect
-//! the loss, because its disk is also empty on its very first start. Every empty server therefore stays out of Raft
-//! until it is *admitted* in one of two ways:
+//! the loss, because its disk is also empty on its very first start. It therefore stays out of Raft until it is
+//! *admitted* in one of two ways:
 //!
-//! - Bootstrap (module [`bootstrap`]): the servers start a new cluster. They may do so if all servers are empty, or if
-//!   a quorum of empty servers started at about the same time. These servers become the cluster's *founders*.
-//! - Recovery (module [`roll_call`]): the server polls the other servers in a *roll call*. From the responses, it
-//!   derives a *floor*, which restricts its votes: the term must be high enough, and the candidate's log must be
-//!   sufficiently up-to-date. The floor keeps the server from contradicting a vote or acknowledgement that it has
-//!   forgotten.
+//! - As a *founder*, a server that has never made a promise. Either the operator says so ([`StartMode::Found`]), or all
+//!   other servers report that no election has begun. A founder is an ordinary Raft server.
+//! - As a replacement. The other servers' reports give it a [`Floor`], which keeps it from contradicting a vote or an
+//!   acknowledgment that it has forgotten.
+//!
+//! Module [`roll_call`] collects the reports, and module [`cluster_id`] identifies a cluster by its founders.
 //!
 //! [`Admission`] is a filter between a server and the network. It drops some of the server's messages, which is safe
 //! because Raft tolerates message loss. The filters of different servers exchange [`Note`]s, which are attached to the
-//! servers' messages. A bootstrap needs no extra messages, because its notes travel with the first pre-vote.
+//! servers' messages.
 
-mod bootstrap;
+mod cluster_id;
+mod diagnosis;
 mod note;
+mod participant;
 mod roll_call;
+mod start_mode;
 mod state;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::marker::PhantomData;
 use std::time::Duration;
 
 use glomers::NodeId;
 
-use self::bootstrap::Bootstrap;
 pub use self::note::{Note, Report};
+pub use self::participant::{Participant, Purpose};
 use self::roll_call::RollCall;
+pub use self::start_mode::StartMode;
 pub use self::state::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
-use crate::message::{Term, Voters};
-
-/// Explains why a quorum of empty servers cannot bootstrap a cluster: the servers did not start together.
-const NEEDS_ALL_SERVERS_MESSAGE: &str = "this node has no data, and neither have the nodes that respond. They did not start \
-    together, so another node may have data. Start all nodes, or, if the cluster is new, restart these together";
-
-/// Explains why an empty server does not participate in an existing cluster yet.
-const NEEDS_REPORTS_MESSAGE: &str = "this node has no data, but its cluster has started before. It waits for a quorum \
-    of other nodes, including their leader";
-
-/// A server that runs an election protocol with terms, pre-votes and votes.
-///
-/// The protocol must obey one rule: before an election for term *t* starts, a quorum must have reached at least term
-/// *t* − 1. This rule bounds the terms in which a server may have voted before it lost its disk.
-pub trait Participant {
-    /// A message between servers.
-    type Packet;
-
-    /// Handles a message.
-    fn step(&mut self, now: Duration, from: &NodeId, packet: Self::Packet);
-
-    /// Returns a report of this server's state. The report is sent to servers that are recovering from a lost disk.
-    fn report(&self) -> Report;
-
-    /// Becomes a follower in `term`. Called when this server has recovered from the loss of its disk.
-    fn rejoin(&mut self, now: Duration, term: Term);
-
-    /// Returns the purpose that a message serves in an election.
-    fn purpose(packet: &Self::Packet) -> Purpose;
-
-    /// Returns a no-op message, which carries a note when there is nothing else to send.
-    fn carrier() -> Self::Packet;
-}
-
-/// The purpose that a message serves in an election.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
-    /// Requests a pre-vote. Contains the end of the candidate's log.
-    PreVote(LogEnd),
-    /// Responds to a pre-vote.
-    PreVoteReply,
-    /// Requests a vote. Contains the term and the end of the candidate's log.
-    Vote(Term, LogEnd),
-    /// Responds to a vote request. Contains the term.
-    VoteReply(Term),
-    /// The message is not part of an election.
-    Other,
-}
+use crate::message::Voters;
 
 /// A message that is ready to be sent.
 #[derive(Debug)]
@@ -95,21 +54,30 @@ pub struct Outbound<P> {
 /// The *driver* is the code that performs the server's I/O. It must follow the same rules as the driver of a
 /// [`Raft`](crate::Raft) server. Each *output* of the server consists of records to store and messages to send. The
 /// driver must store the admission [`state`](Self::state) together with the records, and make both durable before it
-/// sends the messages.
+/// sends the messages. It should stop the node if there is a [`failure`](Self::failure).
+#[derive(Debug)]
 pub struct Admission<S: Participant> {
     id: NodeId,
     initial_voters: Voters,
     state: AdmissionState,
-    bootstrap: Bootstrap<S::Packet>,
     roll_call: RollCall,
-    /// Founders that may not have learned of the bootstrap yet.
-    uninformed_founders: BTreeSet<NodeId>,
-    /// The unsent responses to roll calls, by recipient.
+    /// The unsent notes that answer other servers, by recipient.
     responses: BTreeMap<NodeId, Note>,
+    /// The servers that belong to another cluster.
+    foreign_servers: BTreeSet<NodeId>,
+    /// The servers that sent a message without a note while this server waited to be admitted.
+    senders_without_notes: BTreeSet<NodeId>,
+    /// Whether the server has been admitted as a replacement, but does not have the lost entries yet.
+    is_catching_up: bool,
+    interval: Duration,
     /// The time of the latest call to [`tick`](Self::tick).
     now: Duration,
-    /// A diagnostic message for the driver to print.
-    log_message: Option<String>,
+    /// The latest [reason for being blocked](Self::blocked_reason) that has been logged.
+    logged_reason: Option<&'static str>,
+    /// Diagnostic messages for the driver to print.
+    log_messages: VecDeque<String>,
+    failure: Option<String>,
+    server: PhantomData<fn(&S)>,
 }
 
 impl<S: Participant> Admission<S> {
@@ -119,8 +87,7 @@ impl<S: Participant> Admission<S> {
     /// disk. If there is no stored state, the disk gets a new ID, which is derived from `seed`. The seed must differ on
     /// every start.
     ///
-    /// `interval` is the time between roll calls, and should exceed a typical round-trip time. The bootstrap's timeouts
-    /// are multiples of this interval.
+    /// `interval` is the time between roll calls, and should exceed a typical round-trip time.
     pub fn new(
         server: &S,
         id: NodeId,
@@ -129,33 +96,66 @@ impl<S: Participant> Admission<S> {
         seed: u64,
         interval: Duration,
     ) -> Self {
-        let state = stored_state.unwrap_or_else(|| {
-            // Two kinds of servers are admitted at once. A server with a nonzero term was already a member under an
-            // older version of this code, which stored no admission state. A server that is the cluster's only voter
-            // has no other server to ask.
-            let status = if server.report().term > 0 || initial_voters == [id.clone()] {
-                Status::founder(Founders::new())
-            } else if initial_voters.contains(&id) {
+        let report = server.report();
+        // Members from earlier releases may lack a cluster ID. Release 0.1.0 stored no admission state at all, and
+        // 0.2.0 listed no founders for such a member or for a single voter.
+        let is_unlisted_founder = match stored_state.as_ref().map(|state| &state.status) {
+            None => report.term > 0,
+            Some(Status::Member { founders, floor }) => {
+                founders.is_empty() && *floor == Floor::default()
+            }
+            Some(Status::New | Status::Recovering) => false,
+        };
+        let state = stored_state.unwrap_or_else(|| AdmissionState {
+            disk: DiskId::from_seed(seed),
+            status: if initial_voters.contains(&id) {
                 Status::New
             } else {
                 Status::Recovering
-            };
-            let disk = DiskId::from_seed(seed);
-            AdmissionState { disk, status }
+            },
         });
         let mut admission = Self {
             id,
             initial_voters: initial_voters.into(),
+            is_catching_up: state.floor().is_some_and(|floor| report.log < floor.log),
             state,
-            bootstrap: Bootstrap::new(initial_voters.len(), interval),
             roll_call: RollCall::new(interval),
-            uninformed_founders: BTreeSet::new(),
             responses: BTreeMap::new(),
+            foreign_servers: BTreeSet::new(),
+            senders_without_notes: BTreeSet::new(),
+            interval,
             now: Duration::ZERO,
-            log_message: None,
+            logged_reason: None,
+            log_messages: VecDeque::new(),
+            failure: None,
+            server: PhantomData,
         };
-        admission.set_status(admission.state.status.clone());
-        admission
+        if is_unlisted_founder {
+            admission.become_founder();
+        }
+        admission.with_servers(initial_voters)
+    }
+
+    /// Applies the operator's choice between founding and rejoining. The default is [`StartMode::Infer`].
+    #[must_use]
+    pub fn with_start_mode(mut self, mode: StartMode) -> Self {
+        match mode {
+            StartMode::Infer => {}
+            _ if self.is_admitted() => self.log(diagnosis::START_MODE_IS_UNUSED),
+            StartMode::Found if self.initial_voters.contains(&self.id) => self.become_founder(),
+            // A server that is not an initial voter can only join a running cluster, whatever the mode.
+            StartMode::Found | StartMode::Rejoin => self.state.status = Status::Recovering,
+        }
+        self
+    }
+
+    /// Names all servers that can ever become voters. A driver that changes the voters must call this. Otherwise a
+    /// server that began as the only voter and has lost its disk asks nobody, and founds a second cluster.
+    #[must_use]
+    pub fn with_servers(mut self, servers: &[NodeId]) -> Self {
+        let peers = servers.iter().filter(|server| **server != self.id);
+        self.roll_call.add_peers(peers);
+        self
     }
 
     /// Returns the state that must survive a restart.
@@ -168,29 +168,16 @@ impl<S: Participant> Admission<S> {
         matches!(self.state.status, Status::Member { .. })
     }
 
-    /// Returns the reason why the server is blocked from participating, or `None` if it is not blocked. A server that
-    /// is waiting for a normal bootstrap to finish does not count as blocked.
-    pub fn blocked_reason(&self) -> Option<&'static str> {
-        match self.state.status {
-            Status::New => self
-                .bootstrap
-                .needs_all_servers()
-                .then_some(NEEDS_ALL_SERVERS_MESSAGE),
-            Status::Recovering => Some(NEEDS_REPORTS_MESSAGE),
-            Status::Member { .. } => None,
-        }
-    }
-
-    /// Deprecated name of [`Self::blocked_reason`].
-    #[deprecated(since = "0.2.0", note = "renamed to `blocked_reason`")]
-    pub fn obstacle(&self) -> Option<&'static str> {
-        self.blocked_reason()
-    }
-
-    /// Takes the pending diagnostic message, if any. A message is created when the server becomes blocked or finishes
-    /// its recovery.
+    /// Takes the oldest pending diagnostic message, if any. For example, a message is created when the server becomes
+    /// blocked or finishes its recovery.
     pub fn take_log_message(&mut self) -> Option<String> {
-        self.log_message.take()
+        self.log_messages.pop_front()
+    }
+
+    /// Returns the reason why the node must stop, if there is one. That is the case if it is surrounded by the servers
+    /// of another cluster, or if it was told to rejoin a cluster that has no other server.
+    pub fn failure(&self) -> Option<&str> {
+        self.failure.as_deref()
     }
 
     /// Processes a message's admission note, and passes the message to the server if that is safe.
@@ -202,210 +189,222 @@ impl<S: Participant> Admission<S> {
         packet: S::Packet,
         note: Option<Note>,
     ) {
-        let previous_reason = self.blocked_reason();
-        self.handle_note(server, now, from, note);
         let purpose = S::purpose(&packet);
-        match (&self.state.status, purpose) {
-            (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
-                server.step(now, from, packet);
+        match note {
+            Some(Note::Founders(founders)) => {
+                if !self.accept_cluster_id(server, from, founders, purpose) {
+                    return;
+                }
             }
+            Some(Note::RollCall { disk }) => {
+                self.foreign_servers.remove(from);
+                let response = Note::Present {
+                    caller: disk,
+                    report: self.report(server),
+                };
+                self.responses.insert(from.clone(), response);
+            }
+            Some(Note::Present { caller, report }) => {
+                if !self.is_admitted() && caller == self.state.disk {
+                    self.roll_call.record_response(from, report);
+                }
+            }
+            Some(Note::New { .. }) => {}
+            None => self.handle_missing_note(from, &packet),
+        }
+        match (self.state.floor(), purpose) {
+            (None, _) => self.roll_call.record_sender(from),
+            (Some(floor), _) if floor.allows(purpose) => server.step(now, from, packet),
             // The floor forbids this pre-vote, because the candidate's log is behind `floor.log`. But if this server's
             // own log has reached `floor.log`, the server will reject the pre-vote by itself, so delivery is safe. The
             // candidate may need the reply in order to learn that it has been removed from the cluster.
-            (Status::Member { floor, .. }, Purpose::PreVote(_))
-                if server.report().log >= floor.log =>
-            {
+            (Some(floor), Purpose::PreVote(_)) if server.report().log >= floor.log => {
                 server.step(now, from, packet);
             }
-            (Status::New, Purpose::PreVote(_)) => server.step(now, from, packet),
-            (Status::New, Purpose::PreVoteReply) => self.bootstrap.buffer_reply(from, packet),
-            (Status::Recovering, _) => self.roll_call.record_sender(from),
-            _ => {}
+            (Some(_), _) => {}
         }
         self.tick(server, now);
-        if let Some(reason) = self
-            .blocked_reason()
-            .filter(|reason| previous_reason != Some(reason))
-        {
-            self.log_message = Some(reason.to_owned());
-        }
     }
 
-    /// Admits the server if its bootstrap or recovery can finish. `now` is the time since the server started. The
-    /// driver calls this method before it takes the server's output.
+    /// Admits the server if its roll call has enough responses. `now` is the time since the server started. The driver
+    /// calls this method before it advances the server's clock, and before it takes the server's output.
     pub fn tick(&mut self, server: &mut S, now: Duration) {
         self.now = now;
-        match self.state.status {
-            Status::New => self.try_finish_bootstrap(server),
-            Status::Recovering => self.try_finish_recovery(server),
-            Status::Member { .. } => {}
+        if !self.is_admitted() {
+            self.try_admit(server);
         }
+        let floor = self.state.floor();
+        let has_all_data = floor.is_some_and(|floor| server.report().log >= floor.log);
+        server.allow_elections(has_all_data);
+        if has_all_data && std::mem::take(&mut self.is_catching_up) {
+            self.log(diagnosis::JOINED);
+        }
+        self.log_changed_reason();
     }
 
-    /// Returns the time at which the bootstrap or the recovery must next act, or `None` if nothing is scheduled.
+    /// Returns the time at which the next roll call is due, or `None` once the server has been admitted.
     pub fn deadline(&self) -> Option<Duration> {
-        match self.state.status {
-            Status::New => self.bootstrap.deadline(),
-            Status::Recovering => Some(self.roll_call.due_at()),
-            Status::Member { .. } => None,
-        }
+        (!self.is_admitted()).then(|| self.roll_call.due_at())
     }
 
-    /// Filters the messages in the server's output, and adds any roll calls and roll call responses that are due.
+    /// Filters the messages in the server's output, and adds any roll calls and responses that are due.
     pub fn output(&mut self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let mut notes = Vec::from_iter(std::mem::take(&mut self.responses));
-        if self.state.status == Status::Recovering {
+        if !self.is_admitted() {
             let disk = self.state.disk;
-            let recipients = self
-                .roll_call
-                .take_due_recipients(self.now, &self.initial_voters);
+            let recipients = self.roll_call.take_due_recipients(self.now);
             let others = recipients.into_iter().filter(|server| *server != self.id);
             notes.extend(others.map(|server| (server, Note::RollCall { disk })));
         }
-        let mut outbound = self.filter(messages);
-        outbound.extend(notes.into_iter().map(|(to, note)| Outbound {
-            to,
-            packet: S::carrier(),
-            note: Some(note),
-        }));
+        let mut outbound: Vec<_> = notes
+            .into_iter()
+            .map(|(to, note)| Outbound {
+                to,
+                packet: S::carrier(),
+                note: Some(note),
+            })
+            .collect();
+        outbound.extend(self.filter(messages));
         outbound
     }
 
     /// Returns the messages that the server is allowed to send, each with its note. Unlike [`output`](Self::output),
-    /// this method adds no roll calls or roll call responses, because they must wait until the admission state is
-    /// durable.
+    /// this method adds no messages, because they must wait until the admission state is durable.
     pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let to_outbound = |(to, packet): (NodeId, S::Packet)| {
+            let purpose = S::purpose(&packet);
+            // A pre-vote promises nothing. A new server's pre-vote overlaps its roll call, which speeds up the first
+            // election. An admitted server needs pre-votes to learn that it has been removed from the cluster. They
+            // also wake any peers that suspended their timers while the cluster was idle.
+            let is_pre_vote = matches!(purpose, Purpose::PreVote(_));
             let note = match &self.state.status {
-                Status::New => Some(Note::New {
+                Status::New if is_pre_vote => Note::RollCall {
                     disk: self.state.disk,
-                    seen: self.bootstrap.disk_of(&to),
-                    uptime_ms: self.now.as_millis() as u64,
-                }),
-                Status::Recovering => return None,
-                Status::Member { founders, floor } => {
-                    let purpose = S::purpose(&packet);
-                    // An admitted server may always request pre-votes. It needs them to learn that it has been removed
-                    // from the cluster. They also wake any peers that suspended their timers while the cluster was
-                    // idle.
-                    if !floor.allows(purpose) && !matches!(purpose, Purpose::PreVote(_)) {
-                        return None;
-                    }
-                    let is_uninformed = self.uninformed_founders.contains(&to);
-                    is_uninformed.then(|| Note::Founders(founders.clone()))
+                },
+                Status::Member { founders, floor } if is_pre_vote || floor.allows(purpose) => {
+                    Note::Founders(founders.clone())
                 }
+                _ => return None,
             };
+            let note = Some(note);
             Some(Outbound { to, packet, note })
         };
         messages.into_iter().filter_map(to_outbound).collect()
     }
 
-    fn handle_note(&mut self, server: &S, now: Duration, from: &NodeId, note: Option<Note>) {
-        let own_disk = self.state.disk;
-        match note {
-            Some(Note::New {
-                disk,
-                seen,
-                uptime_ms,
-            }) => {
-                if self.state.status == Status::New && self.initial_voters.contains(from) {
-                    self.bootstrap.record_disk(from, disk);
-                    // `seen` echoes this server's disk ID, if the sender knows it. A matching ID proves that the sender
-                    // was still empty after this server got its current disk.
-                    if seen == Some(own_disk) {
-                        self.bootstrap.record_empty_report(
-                            now,
-                            from,
-                            Duration::from_millis(uptime_ms),
-                        );
-                    }
-                }
-            }
-            Some(Note::Founders(founders)) if founders.get(&self.id) == Some(&own_disk) => {
-                if !self.is_admitted() {
-                    self.set_status(Status::founder(founders));
-                }
-                self.uninformed_founders.remove(from);
-            }
-            Some(Note::RollCall { disk }) => {
-                self.begin_recovery();
-                let response = self.roll_call_response(server, from, disk);
-                self.responses.insert(from.clone(), response);
-            }
-            // `Present` is the response to a roll call. `caller` echoes the disk ID in that roll call.
-            Some(Note::Present { caller, report }) => {
-                if self.state.status == Status::Recovering && caller == own_disk {
-                    self.roll_call.record_response(from, report);
-                }
-            }
-            // A message with a `Founders` note, or without any note, can only come from an admitted server. The cluster
-            // therefore already exists.
-            Some(Note::Founders(_)) | None => {
-                self.begin_recovery();
-                self.uninformed_founders.remove(from);
-            }
-        }
-    }
-
-    /// Returns the response to a roll call from `sender`, whose current disk is `sender_disk`.
-    fn roll_call_response(&self, server: &S, sender: &NodeId, sender_disk: DiskId) -> Note {
-        let report = match &self.state.status {
-            Status::Member { founders, .. } if founders.get(sender) == Some(&sender_disk) => {
-                return Note::Founders(founders.clone());
-            }
-            Status::Member { floor, .. } => {
-                let mut report = server.report();
-                // This server may have lost its disk too, and its log may not have caught up yet. Report at least
-                // `floor.log`, which is the log end that this server learned during its own recovery.
-                report.log = report.log.max(floor.log);
-                Some(report)
-            }
-            Status::New | Status::Recovering => None,
+    /// Compares the cluster ID of a message with this server's. Returns false if the sender belongs to another cluster.
+    fn accept_cluster_id(
+        &mut self,
+        server: &S,
+        from: &NodeId,
+        their_founders: Founders,
+        purpose: Purpose,
+    ) -> bool {
+        let Status::Member { founders, .. } = &mut self.state.status else {
+            return true;
         };
-        Note::Present {
-            caller: sender_disk,
-            report,
+        if cluster_id::differ(founders, &their_founders) {
+            let founders = founders.clone();
+            self.handle_foreign_message(server, from, founders, &their_founders, purpose);
+            return false;
         }
+        self.foreign_servers.remove(from);
+        // A founder counts once it has taken part in another server's election or in a leader's term. Until then, its
+        // replacement could still become a founder, and the two disks would contradict each other.
+        if matches!(purpose, Purpose::VoteReply(_) | Purpose::Other) {
+            let known_count = founders.len();
+            founders.extend(their_founders);
+            if founders.len() > known_count {
+                let message = format!("the cluster ID is {}", cluster_id::display(founders));
+                self.log(message);
+            }
+        }
+        true
     }
 
-    /// Abandons the bootstrap and starts recovery, because a cluster already exists.
-    fn begin_recovery(&mut self) {
-        if self.state.status == Status::New {
-            self.set_status(Status::Recovering);
+    /// Handles a message from another cluster. This server stops only if it is outnumbered, so that one misplaced node
+    /// cannot bring down a working cluster.
+    fn handle_foreign_message(
+        &mut self,
+        server: &S,
+        from: &NodeId,
+        founders: Founders,
+        their_founders: &Founders,
+        purpose: Purpose,
+    ) {
+        let conflict = cluster_id::describe_conflict(&founders, from, their_founders);
+        // A server without a leader keeps requesting pre-votes. The response lets it detect the conflict too.
+        if matches!(purpose, Purpose::PreVote(_)) {
+            self.responses
+                .insert(from.clone(), Note::Founders(founders));
         }
-    }
-
-    fn try_finish_bootstrap(&mut self, server: &mut S) {
-        let Some(mut founders) = self.bootstrap.poll_founders(self.now) else {
+        // Fewer founders than a quorum are not a cluster yet. The message may even come from a disk that is gone.
+        let is_cluster = their_founders.len() > self.initial_voters.len() / 2;
+        if !is_cluster || !self.foreign_servers.insert(from.clone()) {
             return;
-        };
-        founders.insert(self.id.clone(), self.state.disk);
-        self.set_status(Status::founder(founders));
-        for (from, packet) in self.bootstrap.take_buffered_replies() {
-            server.step(self.now, &from, packet);
+        }
+        let voters = server.report().voters;
+        let is_in_own_cluster = |voter: &&NodeId| !self.foreign_servers.contains(*voter);
+        if self.foreign_servers.len() >= voters.iter().filter(is_in_own_cluster).count() {
+            self.failure = Some(format!("{conflict}. {}", diagnosis::WRONG_CLUSTER_ADVICE));
+        } else {
+            self.log(format!("{conflict}. Its messages are ignored"));
         }
     }
 
-    fn try_finish_recovery(&mut self, server: &mut S) {
-        let Some((term, floor)) =
-            self.roll_call
-                .rejoin_conditions(self.now, &self.id, &self.initial_voters)
-        else {
+    /// Handles a message that has no note. Earlier releases send such messages. So does a program that parses its
+    /// messages as bare packets, and whose roll calls therefore never arrive. Its pre-votes stand in for the responses.
+    fn handle_missing_note(&mut self, from: &NodeId, packet: &S::Packet) {
+        if self.is_admitted() || self.roll_call.has_responded(from) {
             return;
-        };
-        self.log_message = Some(format!(
-            "this node joins its cluster in term {term}, and votes from term {} on",
-            floor.first_vote
-        ));
-        let founders = Founders::new();
-        self.set_status(Status::Member { founders, floor });
-        server.rejoin(self.now, term);
+        }
+        self.senders_without_notes.insert(from.clone());
+        if S::is_first_pre_vote(packet) {
+            self.roll_call.record_response(from, None);
+            self.log(diagnosis::missing_note_warning(from));
+        }
     }
 
-    fn set_status(&mut self, status: Status) {
-        if let Status::Member { founders, .. } = &status {
-            self.uninformed_founders = founders.keys().cloned().collect();
+    /// Returns this server's report for a roll call, or `None` if it has not been admitted.
+    fn report(&self, server: &S) -> Option<Report> {
+        let floor = self.state.floor()?;
+        let mut report = server.report();
+        // This server may have lost its disk too, and its log may not have caught up yet.
+        report.log = report.log.max(floor.log);
+        Some(report)
+    }
+
+    fn try_admit(&mut self, server: &mut S) {
+        let conditions = self
+            .roll_call
+            .rejoin_conditions(self.now, &self.id, &self.initial_voters);
+        if let Some((term, floor)) = conditions {
+            let founders = Founders::new();
+            self.admit(Status::Member { founders, floor });
+            self.is_catching_up = true;
+            server.rejoin(self.now, term);
+        } else if self.state.status == Status::New && self.roll_call.proves_first_start() {
+            self.become_founder();
+        } else if !self.roll_call.has_peers() {
+            self.failure = Some(diagnosis::NO_OTHER_SERVER.to_owned());
         }
+    }
+
+    /// Admits the server as a founder. A founder cannot have forgotten any votes, so it votes without restrictions.
+    fn become_founder(&mut self) {
+        self.admit(Status::Member {
+            founders: Founders::from([(self.id.clone(), self.state.disk)]),
+            floor: Floor::default(),
+        });
+    }
+
+    fn admit(&mut self, status: Status) {
         self.state.status = status;
+        self.roll_call.clear();
+        self.senders_without_notes.clear();
+    }
+
+    fn log(&mut self, message: impl Into<String>) {
+        self.log_messages.push_back(message.into());
     }
 }

@@ -9,25 +9,23 @@ use serde::{Deserialize, Serialize};
 use super::state::{DiskId, Founders, LogEnd};
 use crate::message::{Term, Voters};
 
-/// Admission data that is attached to a Raft message. If a message has no note, its sender has been admitted.
+/// Admission data that is attached to a Raft message. Every message has a note, unless it comes from an earlier release.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
-    /// The sender's disk is empty, and the sender has not heard from any server that has data on its disk.
+    /// The sender's disk is empty. Only release 0.2.0 sends this note, and later releases ignore it.
     New {
         /// The sender's disk ID.
         disk: DiskId,
-        /// The receiver's disk ID, if the sender has seen it. By echoing the ID, the sender proves that this note was
-        /// sent after the receiver got its current disk.
+        /// The receiver's disk ID, if the sender has seen it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen: Option<DiskId>,
         /// The time since the sender started, in milliseconds.
         uptime_ms: u64,
     },
-    /// Lists the servers that bootstrapped the cluster.
+    /// The sender is a member of the cluster with this ID.
     Founders(Founders),
-    /// A *roll call*, which asks the receiver for a [`Report`]. A server sends a roll call if its own disk is empty but
-    /// the cluster already exists.
+    /// A *roll call*, which asks the receiver for a [`Report`]. A server sends a roll call if its own disk is empty.
     RollCall {
         /// The sender's disk ID.
         disk: DiskId,
@@ -41,7 +39,7 @@ pub enum Note {
     },
 }
 
-/// A server's state, as reported to a server that has lost its disk.
+/// A server's state, as reported to a server whose disk is empty.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// The latest term that the server has seen.

@@ -13,7 +13,7 @@ use crate::message::{Index, Term};
 
 /// A random number that distinguishes a server's disk from its earlier disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DiskId(pub(crate) u64);
+pub struct DiskId(u64);
 
 impl DiskId {
     /// Creates an ID from the low 48 bits of `seed`. A 64-bit ID would not do, because many JSON parsers round integers
@@ -29,7 +29,8 @@ impl fmt::Display for DiskId {
     }
 }
 
-/// Maps each *founder* (a server that bootstrapped the cluster) to the ID of the disk that it had at bootstrap.
+/// The ID of a cluster. It maps each *founder* (a server that has been a member since its first start) to the ID of the
+/// disk on which it first started.
 pub type Founders = BTreeMap<NodeId, DiskId>;
 
 /// A server's admission state: the ID of its disk, and whether the server has been admitted with that disk.
@@ -45,24 +46,26 @@ pub struct AdmissionState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// The server has an empty disk, and so do all servers that it has heard from. It takes part only in pre-votes.
+    /// The server's disk is empty. The server polls the others, and then founds a cluster or rejoins theirs.
     New,
-    /// The server's disk is empty, but the cluster already exists. The server does not take part in Raft at all.
+    /// The server's disk is empty, and the server may only join a cluster that already exists.
     Recovering,
     /// The server has been admitted, and takes part in Raft.
     Member {
-        /// The servers that bootstrapped the cluster. The map is empty if this server joined later.
+        /// The ID of the cluster, as far as this server knows it.
         founders: Founders,
         /// The restrictions on how this server may vote.
         floor: Floor,
     },
 }
 
-impl Status {
-    /// Returns the status of a founder. A founder cannot have forgotten any votes, so it may vote without restrictions.
-    pub(super) fn founder(founders: Founders) -> Self {
-        let floor = Floor::default();
-        Self::Member { founders, floor }
+impl AdmissionState {
+    /// Returns the restrictions on the server's votes, or `None` if the server has not been admitted.
+    pub fn floor(&self) -> Option<Floor> {
+        match self.status {
+            Status::Member { floor, .. } => Some(floor),
+            Status::New | Status::Recovering => None,
+        }
     }
 }
 

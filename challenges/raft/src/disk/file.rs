@@ -11,6 +11,7 @@ use glomers::Context;
 
 use super::node_dir::{NodeDir, with_path};
 use super::{Disk, DiskWriteFuture, NODE_REPLACEMENT_HINT};
+use crate::admission::StartMode;
 
 /// The environment variable that names the data directory. Eddy, the test harness, sets it to a directory that survives
 /// node restarts.
@@ -26,6 +27,7 @@ pub struct FileDisk {
     dir: Arc<NodeDir>,
     path: PathBuf,
     file: Arc<File>,
+    start_mode: StartMode,
 }
 
 impl FileDisk {
@@ -58,6 +60,7 @@ impl FileDisk {
             dir: Arc::new(dir),
             path,
             file: Arc::new(file),
+            start_mode: StartMode::Infer,
         })
     }
 
@@ -78,6 +81,12 @@ impl FileDisk {
         })
     }
 
+    /// Sets what the node does if this disk is empty.
+    #[must_use]
+    pub fn with_start_mode(self, start_mode: StartMode) -> Self {
+        Self { start_mode, ..self }
+    }
+
     /// Returns the node's directory. The node may store other files there, next to its log.
     pub fn dir(&self) -> &Path {
         self.dir.path()
@@ -87,6 +96,10 @@ impl FileDisk {
 impl Disk for FileDisk {
     fn name(&self) -> String {
         self.path.display().to_string()
+    }
+
+    fn start_mode(&self) -> StartMode {
+        self.start_mode
     }
 
     fn read(&mut self) -> io::Result<Vec<u8>> {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use rand::{Rng, RngExt};
 
 use super::{Disk, DiskWriteFuture};
+use crate::admission::StartMode;
 
 /// The disks of a cluster, one per node. Clones share the same disks, so the code that restarts a node can give the
 /// node its previous disk.
@@ -75,6 +76,7 @@ impl Disks {
             node: node.to_owned(),
             contents,
             sync_time: Rc::clone(&self.sync_time),
+            start_mode: StartMode::Infer,
         }
     }
 
@@ -96,9 +98,16 @@ pub struct MemoryDisk {
     node: String,
     contents: Rc<RefCell<DiskContents>>,
     sync_time: Rc<Cell<Duration>>,
+    start_mode: StartMode,
 }
 
 impl MemoryDisk {
+    /// Sets what the node does if this disk is empty.
+    #[must_use]
+    pub fn with_start_mode(self, start_mode: StartMode) -> Self {
+        Self { start_mode, ..self }
+    }
+
     /// Sleeps for as long as an fsync takes. The node may crash in the meantime.
     async fn fsync_delay(&self) {
         let sync_time = self.sync_time.get();
@@ -111,6 +120,10 @@ impl MemoryDisk {
 impl Disk for MemoryDisk {
     fn name(&self) -> String {
         format!("the disk of {}", self.node)
+    }
+
+    fn start_mode(&self) -> StartMode {
+        self.start_mode
     }
 
     fn read(&mut self) -> io::Result<Vec<u8>> {

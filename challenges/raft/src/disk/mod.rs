@@ -17,25 +17,24 @@ use std::pin::Pin;
 pub use file::{FileDisk, data_dir};
 pub use memory::{Disks, MemoryDisk};
 
-/// The advice at the end of every error message about damaged data.
-pub const NODE_REPLACEMENT_HINT: &str = "To replace this node, move its directory away and restart it while all other \
-    nodes run. It then recovers its data from them";
+use crate::admission::StartMode;
 
-/// Deprecated name of [`NODE_REPLACEMENT_HINT`].
-#[deprecated(since = "0.2.0", note = "renamed to `NODE_REPLACEMENT_HINT`")]
-pub const REPLACEMENT: &str = NODE_REPLACEMENT_HINT;
+/// The advice at the end of every error message about damaged data.
+pub const NODE_REPLACEMENT_HINT: &str = "To replace this node, move its directory away and restart it with `--start \
+    rejoin` while the other nodes run. It then recovers its data from them";
 
 /// A future that resolves when a disk write is durable.
 pub type DiskWriteFuture<'a> = Pin<Box<dyn Future<Output = io::Result<()>> + 'a>>;
-
-/// Deprecated name of [`DiskWriteFuture`].
-#[deprecated(since = "0.2.0", note = "renamed to `DiskWriteFuture`")]
-pub type Written<'a> = DiskWriteFuture<'a>;
 
 /// A file whose contents survive a process restart.
 pub trait Disk: 'static {
     /// Returns the name that identifies this disk in diagnostic messages.
     fn name(&self) -> String;
+
+    /// Returns what the node should do if this disk is empty. The default implementation returns [`StartMode::Infer`].
+    fn start_mode(&self) -> StartMode {
+        StartMode::Infer
+    }
 
     /// Reads the whole file. Called once, before anything is written.
     fn read(&mut self) -> io::Result<Vec<u8>>;

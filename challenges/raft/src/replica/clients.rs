@@ -11,17 +11,22 @@ use glomers::{Error, NodeId};
 use tokio::sync::oneshot;
 
 use super::{LogCommand, Options, StateMachine};
-use crate::admission::DiskId;
 use crate::message::{Command, Index, ReadId, Term};
 use crate::server::Raft;
 use crate::session::{Sessions, Stamped};
 
-/// The number of read IDs that are reserved for each *boot* (start of the node's process). Each boot uses a separate
-/// range of IDs, so a late reply from an earlier boot matches no current read.
-///
-/// The boot count restarts at 1 on a new disk. To avoid reusing IDs in that case, all ranges are offset by the disk's
-/// random ID.
-const READ_IDS_PER_BOOT: u64 = 1 << 32;
+/// A random number that distinguishes this process from all earlier processes of its node. It keeps an old log entry or
+/// a late reply from being mistaken for the outcome of a current request. A counter on the disk would not do, because it
+/// repeats after the disk is replaced or restored from a backup.
+#[derive(Clone, Copy)]
+pub(super) struct ProcessId(u64);
+
+impl ProcessId {
+    /// Takes 48 bits of `seed`. Read IDs count up from this number, and many JSON parsers round integers beyond 53 bits.
+    pub(super) fn from_seed(seed: u64) -> Self {
+        Self(seed >> 16)
+    }
+}
 
 /// One attempt to submit a request to the leader.
 #[derive(Clone)]
@@ -45,8 +50,8 @@ impl Attempt {
 
 /// Pending commands from this node's clients.
 pub(super) struct PendingCommands<M: StateMachine> {
-    /// The name that identifies this node when its commands are deduplicated. It consists of the node ID and the disk
-    /// ID.
+    /// The name that identifies this node when its commands are deduplicated. It consists of the node ID and the
+    /// process ID.
     session_name: NodeId,
     boot: u64,
     last_sequence: u64,
@@ -63,11 +68,9 @@ struct PendingCommand<M: StateMachine> {
 }
 
 impl<M: StateMachine> PendingCommands<M> {
-    pub(super) fn new(node: &str, disk: DiskId, boot: u64) -> Self {
+    pub(super) fn new(node: &str, process: ProcessId, boot: u64) -> Self {
         Self {
-            // The boot count restarts at 1 on a new disk. Without the disk ID, a node that has lost its disk could
-            // reuse a stamp.
-            session_name: format!("{node}@{disk}").into(),
+            session_name: format!("{node}@{:x}", process.0).into(),
             boot,
             last_sequence: 0,
             pending: BTreeMap::new(),
@@ -164,7 +167,7 @@ impl<M: StateMachine> PendingCommands<M> {
     }
 
     /// Sends a command's output to the waiting client. Does nothing if the command came from another node or from an
-    /// earlier boot of this node.
+    /// earlier process of this node.
     pub(super) fn complete(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
         let is_own_command = *stamped.node == *self.session_name && stamped.boot == self.boot;
         let command = is_own_command.then(|| self.pending.remove(&stamped.sequence));
@@ -215,11 +218,11 @@ struct ReadBatch {
 }
 
 impl PendingReads {
-    pub(super) fn new(disk: DiskId, boot: u64) -> Self {
+    pub(super) fn new(process: ProcessId) -> Self {
         Self {
             queued: Vec::new(),
             pending: BTreeMap::new(),
-            last_id: disk.0 + boot * READ_IDS_PER_BOOT,
+            last_id: process.0,
         }
     }
 

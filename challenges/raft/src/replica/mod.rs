@@ -24,7 +24,7 @@ use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use self::clients::{Attempt, PendingCommands, PendingReads};
+use self::clients::{Attempt, PendingCommands, PendingReads, ProcessId};
 use self::replicated::ReplicatedState;
 use crate::admission::{Admission, Outbound};
 use crate::disk::Disk;
@@ -110,7 +110,7 @@ struct State<M: StateMachine> {
     replicated_state: ReplicatedState<M>,
     commands: PendingCommands<M>,
     reads: PendingReads,
-    /// Description of the disk failure that stopped this replica.
+    /// The reason why this replica has stopped.
     failure: Option<String>,
 }
 
@@ -121,6 +121,7 @@ impl<M: StateMachine> Replica<M> {
     ///
     /// Returns an error if the disk cannot be read or its contents are damaged.
     pub fn new(cx: &Context, disk: impl Disk, options: Options) -> Result<Self> {
+        let start_mode = disk.start_mode();
         let recovered = Wal::recover(Box::new(disk), options.log_bytes_min)?;
         let Recovered {
             wal,
@@ -140,15 +141,16 @@ impl<M: StateMachine> Replica<M> {
             persistent,
         );
         // Several Raft groups can share a write-ahead log. A replica has only one group, whose number is 0.
-        let admission = raft.admission(wal.admission_state(0).cloned(), seed);
-        let disk_id = admission.state().disk;
-        let boot_number = wal.boot();
+        let admission = raft
+            .admission(wal.admission_state(0).cloned(), seed)
+            .with_start_mode(start_mode);
+        let process_id = ProcessId::from_seed(seed);
         let state = State {
             raft,
             admission,
             replicated_state: ReplicatedState::default(),
-            commands: PendingCommands::new(&id, disk_id, boot_number),
-            reads: PendingReads::new(disk_id, boot_number),
+            commands: PendingCommands::new(&id, process_id, wal.boot()),
+            reads: PendingReads::new(process_id),
             failure: None,
         };
         Ok(Self {
@@ -221,20 +223,23 @@ impl<M: StateMachine> Replica<M> {
     }
 
     /// Runs the replica. A node calls this from its `background` method. If the disk fails, this method terminates the
-    /// node, because the disk's contents are then unknown and the replica must stop participating.
+    /// node, because the disk's contents are then unknown and the replica must stop participating. It does the same if
+    /// [admission fails](Admission::failure), for example because the other nodes belong to a different cluster.
     pub async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a replica is run once");
-        if let Err(e) = self.run_event_loop(cx, wal).await {
-            let text = format!("the disk failed: {e}");
-            let mut state = self.state.borrow_mut();
-            state.failure = Some(text.clone());
-            state.commands.clear();
-            state.reads.clear();
-            cx.fail(Error::crash(text));
-        }
+        let text = match self.run_event_loop(cx, wal).await {
+            Ok(admission_failure) => admission_failure,
+            Err(e) => format!("the disk failed: {e}"),
+        };
+        let mut state = self.state.borrow_mut();
+        state.failure = Some(text.clone());
+        state.commands.clear();
+        state.reads.clear();
+        cx.fail(Error::crash(text));
     }
 
-    async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
+    /// Processes batches until the disk or the admission fails. Returns the reason for a failed admission.
+    async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<String> {
         loop {
             if self.state.borrow().raft.deadline() <= self.now() {
                 // The server's timer has expired, perhaps only because this process was suspended. Yield, so that the
@@ -249,6 +254,9 @@ impl<M: StateMachine> Replica<M> {
             let messages = self.filter_messages(cx, &mut wal, std::mem::take(&mut output.messages));
             self.await_write(cx, wal.write(records)).await?;
             send(cx, messages);
+            if let Some(failure) = self.state.borrow().admission.failure() {
+                return Ok(failure.to_owned());
+            }
             self.state.borrow_mut().apply(&output)?;
             cx.show(|| {
                 let describe = |entry: &LogCommand<M>| M::describe(&entry.command);
@@ -276,7 +284,7 @@ impl<M: StateMachine> Replica<M> {
         messages: Vec<(NodeId, Packet<LogCommand<M>>)>,
     ) -> Vec<Outbound<Packet<LogCommand<M>>>> {
         let admission = &mut self.state.borrow_mut().admission;
-        if let Some(log_message) = admission.take_log_message() {
+        while let Some(log_message) = admission.take_log_message() {
             cx.log(&log_message);
         }
         wal.store_admission_state(0, admission.state());

@@ -5,6 +5,9 @@
 //! majority has granted the pre-vote. A server that was cut off by a partition therefore does not increment its term,
 //! and does not depose a working leader when the partition heals.
 //!
+//! Two servers whose timeouts expire within one message delay would both win their pre-votes, and split the vote. They
+//! see each other's requests first, so one of them gives way.
+//!
 //! If an election times out, the candidate starts a pre-vote for the next term, but keeps counting late votes for the
 //! current term. An election can therefore succeed even if messages take longer than the timeout.
 
@@ -22,7 +25,8 @@ use crate::message::{Command, Index, Rpc, Term, Voters};
 pub(super) struct Candidate {
     /// Servers that were asked for a pre-vote since the last election timeout.
     asked_servers: BTreeSet<NodeId>,
-    /// Servers that would vote for the candidate in the next term.
+    /// Servers that would vote for the candidate in the next term. The candidate is among them unless it has given way
+    /// to a rival since its last election timeout.
     pre_votes: BTreeSet<NodeId>,
     /// Servers that voted for the candidate in the current term. The set is empty until the candidate wins a pre-vote
     /// and starts the election.
@@ -80,10 +84,31 @@ impl<C: Command> Raft<C> {
         });
         let granted =
             !has_leader && !self.is_leader() && self.is_up_to_date(last_log_index, last_log_term);
+        if granted {
+            self.give_way_to_better_rival(from, last_log_index, last_log_term);
+        }
         // If the candidate is not a voter, tell it who the voters are; see `handle_pre_vote_reply`.
         let voters = (!self.is_voter(from)).then(|| self.voters().clone());
         self.send(from, Rpc::PreVoteReply { granted, voters });
         self.notify_if_removed(from);
+    }
+
+    /// Withdraws from the pre-vote until the next election timeout if the rival has a more up-to-date log, or an equal
+    /// log and a lower ID. The timeout is not postponed, so a rival that cannot win delays only the current attempt.
+    fn give_way_to_better_rival(
+        &mut self,
+        rival: &NodeId,
+        last_log_index: Index,
+        last_log_term: Term,
+    ) {
+        let own_log_end = (self.log().last_term(), self.log().last_index());
+        let is_better = (last_log_term, last_log_index) > own_log_end || *rival < self.id;
+        if is_better
+            && self.is_voter(rival)
+            && let Role::Candidate(candidate) = &mut self.role
+        {
+            candidate.pre_votes.remove(&self.id);
+        }
     }
 
     /// Counts a pre-vote.
@@ -108,7 +133,9 @@ impl<C: Command> Raft<C> {
     fn start_election_if_pre_vote_won(&mut self) {
         match &self.role {
             Role::Candidate(candidate)
-                if self.count_voters(&candidate.pre_votes) >= self.majority() => {}
+                if self.may_start_election
+                    && candidate.pre_votes.contains(&self.id)
+                    && self.count_voters(&candidate.pre_votes) >= self.majority() => {}
             _ => return,
         }
         let id = self.id.clone();

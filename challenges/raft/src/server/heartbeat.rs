@@ -43,12 +43,6 @@ impl<C: Command> Raft<C> {
         std::mem::take(&mut self.during_write_outbox)
     }
 
-    /// Deprecated name of [`Self::take_messages_during_write`].
-    #[deprecated(since = "0.2.0", note = "renamed to `take_messages_during_write`")]
-    pub fn prompt_messages(&mut self, now: Duration) -> Vec<(NodeId, Packet<C>)> {
-        self.take_messages_during_write(now)
-    }
-
     /// Returns the time at which the next heartbeat is due, or `None` if no further heartbeat may be sent during the
     /// current write.
     pub fn heartbeat_deadline_during_write(&self) -> Option<Duration> {
@@ -58,12 +52,6 @@ impl<C: Command> Raft<C> {
         let last_sent_at = leader.last_heartbeat_at.max(self.last_output_at);
         let due_at = last_sent_at + self.config.heartbeat_interval;
         (self.is_term_durable() && due_at < self.write_deadline()).then_some(due_at)
-    }
-
-    /// Deprecated name of [`Self::heartbeat_deadline_during_write`].
-    #[deprecated(since = "0.2.0", note = "renamed to `heartbeat_deadline_during_write`")]
-    pub fn prompt_deadline(&self) -> Option<Duration> {
-        self.heartbeat_deadline_during_write()
     }
 
     /// Starts tracking a new write. The previous write has finished, so the state that it stored is now durable.

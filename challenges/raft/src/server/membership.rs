@@ -170,12 +170,6 @@ impl<C: Command> Raft<C> {
             _ => None,
         }
     }
-
-    /// Deprecated name of [`Self::time_since_last_reply`].
-    #[deprecated(since = "0.2.0", note = "renamed to `time_since_last_reply`")]
-    pub fn silence_of(&self, id: &NodeId) -> Option<Duration> {
-        self.time_since_last_reply(id)
-    }
 }
 
 /// The current configuration.

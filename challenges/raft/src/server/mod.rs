@@ -154,6 +154,8 @@ pub struct Raft<C> {
     /// Time of the last message from the leader.
     last_leader_contact_at: Option<Duration>,
     election_deadline: Duration,
+    /// False while the server lacks entries that it may have had on a lost disk. See [`Admission`](crate::Admission).
+    may_start_election: bool,
     /// A partially received snapshot.
     incoming_snapshot: Option<IncomingSnapshot>,
     /// The snapshot to send to followers, if the driver has provided one. The pair holds the snapshot's last included
@@ -175,6 +177,7 @@ pub struct Raft<C> {
     pending_durable_state: DurableState,
 }
 
+#[derive(Debug)]
 enum Role {
     Follower,
     Candidate(Candidate),
@@ -208,6 +211,7 @@ impl<C: Command> Raft<C> {
             own_match_index: 0,
             last_leader_contact_at: None,
             election_deadline: Duration::ZERO,
+            may_start_election: true,
             incoming_snapshot: None,
             provided_snapshot: None,
             output: Output::default(),
@@ -337,6 +341,8 @@ impl<C: Command> Raft<C> {
     }
 }
 
+/// Prints a summary on one line. The alternate form, `{:#?}`, adds the volatile state that decides what the server does
+/// next.
 impl<C: Command> fmt::Debug for Raft<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = self.role_name();
@@ -349,6 +355,17 @@ impl<C: Command> fmt::Debug for Raft<C> {
             f,
             "{}: {role} of term {term}, committed {commit_index} of {last_index}",
             self.id
-        )
+        )?;
+        if f.alternate() {
+            let replication = (&self.role, &self.leader_id, self.own_match_index);
+            let timers = (
+                self.now,
+                self.election_deadline,
+                self.last_leader_contact_at,
+            );
+            let snapshots = (&self.incoming_snapshot, &self.provided_snapshot);
+            write!(f, "\n{replication:?}\n{timers:?}\n{snapshots:?}")?;
+        }
+        Ok(())
     }
 }

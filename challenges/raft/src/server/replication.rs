@@ -238,11 +238,15 @@ impl<C: Command> Raft<C> {
     /// leader is guaranteed to have every entry up to `own_match_index`. That index advances only on messages of the
     /// current term, and a leader never removes entries during its term.
     ///
+    /// The first commit is left to the leader. Until then, the leader and this message may be all that has any entry. If
+    /// the leader then lost its disk, no roll call could reveal the entry.
+    ///
     /// Because a follower can commit first, a client may see the result of an entry before the leader's `commit_index`
     /// reaches that entry. The [`reads`](super::reads) module takes this lag into account.
     fn commit_with_leader(&mut self) {
         let leader_id = self.leader_id.as_ref();
         if leader_id.is_some_and(|leader| self.are_majority(leader, &self.id))
+            && self.commit_index > 0
             && self.log().term_at(self.own_match_index) == Some(self.current_term())
         {
             self.commit_to(self.own_match_index);

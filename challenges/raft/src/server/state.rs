@@ -53,12 +53,6 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Deprecated name of [`Self::display_state`].
-    #[deprecated(since = "0.2.0", note = "renamed to `display_state`")]
-    pub fn shown(&self, label_of: impl Fn(&C) -> String) -> ShownState {
-        self.display_state(label_of)
-    }
-
     pub(super) fn role_name(&self) -> &'static str {
         match self.role {
             Role::Follower => "follower",

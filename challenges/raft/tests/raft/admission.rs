@@ -1,77 +1,27 @@
-//! Scripted tests of servers that start with an empty disk, either because the cluster is new or because a disk was
-//! lost. `safety.rs` has the randomized tests of disk loss.
+//! Scripted tests of servers that have lost their disks. `founding.rs` tests new clusters, `safety.rs` has the
+//! randomized tests of disk loss, and `every_order` has the exhaustive search.
 //!
-//! A server with an empty disk must be *admitted* before it may vote or acknowledge entries. The servers that bootstrap
-//! a new cluster are its *founders*. They admit each other during the first pre-vote.
+//! A server with an empty disk must be *admitted* before it may vote or acknowledge entries.
 //!
 //! In these tests, `sim.run(ms, servers)` runs the cluster for `ms` milliseconds, during which only `servers` can reach
 //! each other. `sim.run_with(ms, filter)` delivers only the messages that `filter` accepts. `sim.replace_disk(i)`
 //! restarts server `i` with an empty disk. Server 0 has the ID `n1`, server 1 has the ID `n2`, and so on.
 
-use raft::{Config, Note, Rpc};
+use raft::{Config, Note, Rpc, StartMode};
 
 use crate::cluster::{Cluster, TimedCluster};
 
-const THREE_SERVERS: &[usize] = &[0, 1, 2];
-const FIVE_SERVERS: &[usize] = &[0, 1, 2, 3, 4];
+pub const THREE_SERVERS: &[usize] = &[0, 1, 2];
+pub const FIVE_SERVERS: &[usize] = &[0, 1, 2, 3, 4];
 
 /// Returns a cluster in which server 0 is the leader and every server has applied command `a`.
-fn running_cluster(servers: &[usize]) -> TimedCluster {
+pub fn running_cluster(servers: &[usize]) -> TimedCluster {
     let mut sim = TimedCluster::new(servers.len(), Config::default());
     sim.run(300, servers);
     sim.write("a");
     sim.run(200, servers);
     sim.assert_applied(servers, &["a"]);
     sim
-}
-
-#[test]
-fn admission_does_not_change_bootstrap_traffic() {
-    for size in 1..=5 {
-        let packets = |cluster: Cluster| {
-            let mut sim = TimedCluster::new(size, Config::default());
-            sim.cluster = cluster;
-            let mut packets = Vec::new();
-            for tick in 0..30 {
-                sim.run_with(10, |message| {
-                    packets.push((tick, message.from, message.to, message.packet.clone()));
-                    true
-                });
-            }
-            assert_eq!(sim.leader(), Some(0));
-            packets
-        };
-        let cluster = || Cluster::new(size, size, Config::default(), 0);
-        assert_eq!(packets(cluster().with_admission()), packets(cluster()));
-    }
-}
-
-#[test]
-fn absent_server_joins_after_a_quorum_has_bootstrapped() {
-    for absent_server in 0..3 {
-        let present_servers: Vec<usize> = (0..3).filter(|i| *i != absent_server).collect();
-        let mut sim = TimedCluster::new(3, Config::default());
-        sim.run(2000, &present_servers);
-        sim.write("a");
-        sim.run(200, &present_servers);
-        sim.assert_applied(&present_servers, &["a"]);
-        sim.run(500, THREE_SERVERS);
-        sim.assert_applied(THREE_SERVERS, &["a"]);
-    }
-}
-
-/// Server 2 receives pre-vote requests but no other messages. Its pre-vote reply makes it a founder, but it never
-/// learns that the bootstrap succeeded. The leader, server 0, is then cut off. Servers 1 and 2 can elect a new leader
-/// only if server 2 gets admitted.
-#[test]
-fn founder_is_admitted_despite_missing_the_first_election() {
-    let mut sim = TimedCluster::new(3, Config::default());
-    sim.run_with(300, |message| {
-        message.to != 2 || matches!(message.packet.rpc, Rpc::PreVote { .. })
-    });
-    assert!(!sim.is_admitted(2));
-    sim.run(2000, &[1, 2]);
-    assert!(matches!(sim.leader(), Some(1 | 2)));
 }
 
 #[test]
@@ -193,76 +143,74 @@ fn two_empty_servers_get_their_data_back_from_the_third() {
     sim.assert_applied(THREE_SERVERS, &["a"]);
 }
 
-/// Server 2 has been cut off from the beginning, so its disk is still empty. When server 1 loses its disk, the two
-/// empty servers form a quorum. They still must not bootstrap, because server 0 has data.
+/// The replacement may vote in the next term, and may win it.
 #[test]
-fn quorum_of_empty_servers_does_not_bootstrap_a_second_cluster() {
-    for server_1_reaches_leader in [false, true] {
+fn failover_after_a_replacement_takes_one_election() {
+    for candidate in [1, 2] {
+        let mut sim = running_cluster(THREE_SERVERS);
+        sim.replace_disk(2);
+        sim.run(400, THREE_SERVERS);
+        sim.run(390, &[]);
+        sim.cluster.advance_to_deadline(candidate);
+        sim.run(100, &[1, 2]);
+        assert_eq!(sim.leader(), Some(candidate));
+        assert_eq!(sim.cluster.raft(candidate).current_term(), 2);
+    }
+}
+
+#[test]
+fn replacement_reports_that_it_has_joined_only_when_it_has_the_data() {
+    let mut sim = running_cluster(THREE_SERVERS);
+    sim.cluster.lose_disk(2);
+    sim.restart(2, StartMode::Rejoin);
+    sim.run_with(300, |message| match &message.packet.rpc {
+        Rpc::AppendEntries { entries, .. } => entries.is_empty(),
+        _ => true,
+    });
+    assert!(sim.is_admitted(2));
+    assert!(!sim.take_log(2).contains("this node joins its cluster"));
+    sim.restart(2, StartMode::Rejoin);
+    sim.run(300, THREE_SERVERS);
+    assert!(sim.take_log(2).contains("this node joins its cluster"));
+}
+
+/// An empty server 0 takes itself for the only voter, so it needs no message to win an election.
+#[test]
+fn first_voter_of_a_grown_cluster_does_not_elect_itself_after_losing_its_disk() {
+    for start_mode in [StartMode::Infer, StartMode::Rejoin] {
         let mut sim = TimedCluster::new(3, Config::default());
-        while sim.leader().is_none() {
-            sim.run(10, &[0, 1]);
+        sim.cluster = Cluster::new(3, 1, Config::default(), 0).with_admission();
+        sim.run(300, THREE_SERVERS);
+        for new_voter in ["n2".into(), "n3".into()] {
+            sim.cluster.raft(0).add_learner(&new_voter).unwrap();
+            sim.run(1000, THREE_SERVERS);
+            sim.cluster.raft(0).add_voter(&new_voter).unwrap();
         }
         sim.write("a");
-        sim.run(50, &[0, 1]);
-        sim.assert_applied(&[0], &["a"]);
-        sim.replace_disk(1);
-        if server_1_reaches_leader {
-            sim.run(200, &[0, 1]);
-        }
-        sim.run(5000, &[1, 2]);
-        assert!(!sim.cluster.raft(1).is_leader() && !sim.cluster.raft(2).is_leader());
-        sim.run(4000, THREE_SERVERS);
+        sim.run(200, THREE_SERVERS);
+
+        sim.cluster.lose_disk(0);
+        sim.restart(0, start_mode);
+        sim.run(2000, &[1, 2]);
+        assert!(!sim.is_admitted(0) && !sim.cluster.raft(0).is_leader());
+        // Admit server 0, but keep the log from it.
+        sim.run_with(2000, |message| {
+            message.to != 0 || matches!(message.note, Some(Note::Present { .. }))
+        });
+        assert!(sim.is_admitted(0) && !sim.cluster.raft(0).is_leader());
+        sim.run(2000, THREE_SERVERS);
         sim.assert_applied(THREE_SERVERS, &["a"]);
     }
 }
 
-/// A quorum of empty servers may bootstrap without the remaining servers only if its members started together. Here,
-/// server 2 is unreachable, and server 1 starts two seconds after server 0. The two servers must therefore wait until
-/// they are restarted together.
 #[test]
-fn staggered_servers_warn_and_bootstrap_only_after_restarting_together() {
-    let mut sim = TimedCluster::new(3, Config::default());
-    sim.run(2000, &[0]);
-    sim.replace_disk(1);
-    sim.run(3000, &[0, 1]);
-    for i in [0, 1] {
-        let admission = sim.cluster.servers[i].admission.as_mut();
-        let log_message = admission.and_then(|admission| admission.take_log_message());
-        assert!(log_message.is_some_and(|text| text.contains("restart these together")));
-        sim.cluster.crash(i, true);
-        sim.cluster.start(i);
-    }
-    sim.run(1500, &[0, 1]);
-    assert!(sim.leader().is_some());
-}
-
-/// The three empty servers start one after another, at intervals of two seconds.
-#[test]
-fn staggered_servers_bootstrap_once_all_have_responded() {
-    let mut sim = TimedCluster::new(3, Config::default());
-    for i in [1, 2] {
-        sim.run(2000, &[]);
-        sim.replace_disk(i);
-    }
-    sim.run(1500, THREE_SERVERS);
-    assert!(sim.leader().is_some());
-}
-
-#[test]
-fn stale_bootstrap_messages_do_not_admit_a_replaced_server() {
+fn messages_from_the_founding_do_not_admit_a_replaced_server() {
     let mut sim = TimedCluster::new(3, Config::default());
     let mut delayed_messages = Vec::new();
     sim.run_with(300, |message| {
-        // A *note* is the admission data that is attached to a message. `Note::New` means that the sender's disk is
-        // empty.
-        delayed_messages.extend(message.note.is_some().then(|| message.clone()));
+        delayed_messages.push(message.clone());
         true
     });
-    assert!(
-        delayed_messages
-            .iter()
-            .any(|message| matches!(message.note, Some(Note::New { .. })))
-    );
     for i in 0..3 {
         sim.replace_disk(i);
         for message in delayed_messages.iter().filter(|message| message.to == i) {

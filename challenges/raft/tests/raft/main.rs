@@ -3,13 +3,17 @@
 
 mod admission;
 mod cluster;
+mod cluster_id;
 #[path = "../support/controlled_node.rs"]
 mod controlled_node;
 mod disk;
+mod every_order;
 mod files;
+mod founding;
 mod local_snapshots;
 mod one_server;
 mod quiet;
 mod replica;
 mod safety;
+mod split_votes;
 mod transcripts;

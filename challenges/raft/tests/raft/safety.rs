@@ -30,6 +30,8 @@ struct Schedule {
     /// Each server's side of the partition. If all values are equal, there is no partition.
     partition_sides: Vec<bool>,
     disk_faults: DiskFaults,
+    /// The server that lost its disk most recently.
+    last_lost_disk: Option<usize>,
 }
 
 /// The effect of a crash on a server's disk.
@@ -125,6 +127,7 @@ impl Schedule {
                 DiskFaults::DiskLoss => cluster.with_admission(),
             },
             disk_faults,
+            last_lost_disk: None,
             invariants: Invariants::default(),
             weights: Weights::sample(&mut rng, initial_voter_count < size),
             rng,
@@ -189,8 +192,8 @@ impl Schedule {
 
     /// Crashes a random server. The server loses any output that the test has not taken yet.
     ///
-    /// With `DiskFaults::DiskLoss`, the server also loses its disk, provided that all other servers are *repaired*. A
-    /// server is repaired if it is admitted and has recovered from any earlier disk loss.
+    /// With `DiskFaults::DiskLoss`, the server also loses its disk, provided that every other server that has lost one is
+    /// *repaired*, which means that it has been admitted and has caught up. The only voter never loses its disk.
     fn crash(&mut self) -> usize {
         let i = self.random_server();
         let server = &self.cluster.servers[i];
@@ -198,12 +201,15 @@ impl Schedule {
         self.counts.interrupted_writes += usize::from(server.pending_output.is_some());
         let write_completes = self.rng.random_bool(0.5);
         self.cluster.crash(i, write_completes);
-        let mut servers = self.cluster.servers.iter().enumerate();
+        let is_repaired = |other: usize| other == i || self.cluster.servers[other].is_repaired();
+        let has_other_replica = self.voters().len() > 1;
         if self.disk_faults == DiskFaults::DiskLoss
-            && servers.all(|(other, server)| other == i || server.is_repaired())
+            && has_other_replica
+            && self.last_lost_disk.is_none_or(is_repaired)
         {
             self.counts.lost_disks += usize::from(self.cluster.servers[i].is_admitted());
             self.cluster.lose_disk(i);
+            self.last_lost_disk = Some(i);
         }
         i
     }
@@ -479,7 +485,7 @@ fn safety_holds_under_configuration_changes() {
 
 #[test]
 fn safety_holds_under_disk_loss() {
-    let sizes = [(2, 2), (3, 3), (4, 4), (5, 5), (5, 3)];
+    let sizes = [(2, 2), (3, 3), (4, 4), (5, 5), (5, 3), (3, 1)];
     let total = run_schedules(&sizes, DiskFaults::DiskLoss, seed_count());
     eprintln!("{total:?}");
     assert!(

@@ -9,7 +9,8 @@ use txn_list_append::{REQUEST_TIMEOUT, RaftNode};
 
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
+    assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
+    assert_survives_rolling_disk_loss,
 };
 
 fn make_node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
@@ -47,4 +48,9 @@ fn cluster_survives_rolling_disk_loss() {
 #[test]
 fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(make_node, make_load);
+}
+
+#[test]
+fn node_with_the_disk_of_another_cluster_stops() {
+    assert_foreign_node_stops(make_node, make_load);
 }

@@ -7,6 +7,8 @@ use glomers::prelude::*;
 use raft::{Disks, Options};
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
+use crate::support::disk_loss::DiskLoss;
+
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::TxnListAppend)
@@ -16,18 +18,23 @@ pub fn swarm() -> Swarm {
 }
 
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+    run_with_disk_loss(config, strategy, &DiskLoss::default())
+}
+
+fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
     let sync_time = ms(config.rng().random_range(0..5));
     let disks = Disks::new(sync_time);
+    let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
-        let open_disk = || Ok(disks.open(cx.id(), &mut cx.rng()));
+        let open_disk = || Ok(node_disk_loss.open(cx, &disks));
         strategy.node(
             cx,
             open_disk,
             Options::with_request_timeout(REQUEST_TIMEOUT),
         )
     };
-    config
-        .simulation()
+    disk_loss
+        .simulation(config)
         .nodes(config.nodes, make_node)
         .note(format_args!("syncs of {sync_time:?}"))
         .run(config.load())
@@ -43,4 +50,13 @@ fn random_faults_preserve_strict_serializability() {
 #[test]
 fn same_seed_gives_same_messages() {
     swarm().assert_repeatable(2, |config| run(config, Strategy::Raft));
+}
+
+#[test]
+fn random_faults_with_disk_loss_preserve_strict_serializability() {
+    swarm().nodes(3..=5).for_each(6, |config| {
+        let disk_loss = DiskLoss::sample(config, 0..config.nodes);
+        run_with_disk_loss(config, Strategy::Raft, &disk_loss).assert_safe();
+        disk_loss.assert_occurred();
+    });
 }

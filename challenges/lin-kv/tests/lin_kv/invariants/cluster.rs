@@ -4,7 +4,7 @@
 
 use eddy_bench::simulation::ms;
 use lin_kv::Strategy;
-use raft::{Config, Disks, Options};
+use raft::{Config, Disks, Options, StartMode};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -46,7 +46,9 @@ impl Cluster {
     pub fn new(strategy: Strategy) -> Self {
         let start = |id: &&str| {
             let node = ControlledNode::start(id, &NODES, move |cx| {
-                let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
+                // The nodes are founders from the start, because the test drops the messages before each election.
+                let disk = Disks::default().open(cx.id(), &mut cx.rng());
+                let disk = || Ok(disk.with_start_mode(StartMode::Found));
                 // Use a short request timeout, so that a write expires before the next election. Otherwise the `raft`
                 // crate would propose the write again to every new leader. The logs would then grow too long to check,
                 // because a node reports only the last few entries of its log.

@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use glomers::NodeId;
 use raft::{
-    Admission, AdmissionState, Envelope, Index, Outbound, Output as Work, Packet, Raft, ReadId,
-    Record as LogRecord, Rpc, Status, Term,
+    Admission, AdmissionState, Envelope, Index, LogEnd, Outbound, Output as Work, Packet, Raft,
+    ReadId, Record as LogRecord, Rpc, Term,
 };
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
@@ -117,10 +117,19 @@ impl Group {
         self.admission.state()
     }
 
-    /// Returns whether this replica is a voter. A replica that has lost its disk does not count as a voter until the
-    /// admission protocol lets it vote again.
+    /// Returns the reason why the node must stop, if the admission protocol has found one.
+    pub(super) fn admission_failure(&self) -> Option<String> {
+        let failure = self.admission.failure()?;
+        Some(format!("shard {}: {failure}", self.id))
+    }
+
+    /// Returns whether this replica is a voter that may serve its copy of the shard. A replica that starts with an empty
+    /// disk may not, until it has been admitted and has applied every entry that a lost disk can have held.
     pub(super) fn is_member(&self) -> bool {
-        self.raft.is_member() && self.admission_state().status != Status::Recovering
+        let index = self.applied_index;
+        let term = self.raft.persistent().log.term_at(index).unwrap_or(0);
+        let floor = self.admission_state().floor();
+        self.raft.is_member() && floor.is_some_and(|floor| LogEnd { term, index } >= floor.log)
     }
 
     /// Sets the nodes that may hold the shard, in order of preference.
@@ -214,7 +223,7 @@ impl Group {
         if !std::mem::take(&mut self.has_input) {
             return Ok(None);
         }
-        if let Some(log_message) = self.admission.take_log_message() {
+        while let Some(log_message) = self.admission.take_log_message() {
             log(&format!("shard {}: {log_message}", self.id));
         }
         if let Some(snapshot) = self.raft.snapshot_to_provide() {

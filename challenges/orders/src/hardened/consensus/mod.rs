@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use glomers::prelude::*;
 use raft::{
-    AdmissionState, Config, Disk, Envelope, Outbound, Output as RaftOutput, Packet, Persistent,
-    Raft, ReadId, Rpc, Wal,
+    AdmissionState, Config, Disk, Envelope, Note, Outbound, Output as RaftOutput, Packet,
+    Participant, Persistent, Raft, ReadId, Rpc, StartMode, Wal,
 };
 use rand::RngExt;
 use tokio::sync::{Notify, oneshot};
@@ -79,6 +79,8 @@ pub(crate) struct Groups {
     joined: RefCell<Option<Vec<NodeId>>>,
     /// How long a replica may be unresponsive before it is replaced. With `None`, unresponsive replicas are kept.
     replace_after: Option<Duration>,
+    /// What a replica does if it has no data.
+    start_mode: StartMode,
     /// The log file. The event loop moves it out of this cell on startup.
     wal: Cell<Option<Wal>>,
     /// The on-disk store for records that were evicted from memory. A *record* holds the state of one order or restock.
@@ -112,6 +114,7 @@ impl Groups {
         options: &Options,
     ) -> Result<Self> {
         let layout = Layout::from_placement(&placement);
+        let start_mode = disk.start_mode();
         let recovered = storage::recover(cx, disk, files, &layout, options.log_bytes_min)?;
         let Recovered {
             wal,
@@ -124,6 +127,7 @@ impl Groups {
             joined: RefCell::new((!placement.has_spares()).then(Vec::new)),
             placement,
             replace_after: options.replace_after,
+            start_mode,
             wal: Cell::new(None),
             archive: RefCell::new(archive),
             merge_result: MergeResult::default(),
@@ -163,7 +167,6 @@ impl Groups {
             ..Config::default()
         };
         let raft = Raft::new(id, initial_replicas, config, seed, persistent);
-        let admission = raft.admission(admission_state, seed);
         let joined = self.joined.borrow();
         // The ranking lists the nodes that may hold the shard, in order of preference.
         let ranking = joined.as_ref().and_then(|joined| {
@@ -172,6 +175,12 @@ impl Groups {
         });
         // If this replica becomes the leader, `Movement` migrates the shard to the preferred nodes.
         let movement = Movement::new(self.replace_after, self.placement.has_spares(), ranking);
+        let mut admission = raft
+            .admission(admission_state, seed)
+            .with_start_mode(self.start_mode);
+        if movement.can_move() {
+            admission = admission.with_servers(cx.nodes());
+        }
         let group = Group::new(shard, raft, admission, movement);
         self.groups.borrow_mut().insert(shard, group);
     }
@@ -189,6 +198,27 @@ impl Groups {
             if is_from_leader && !has_replica {
                 self.add_replica(cx, *shard, Persistent::default(), None);
             }
+        }
+    }
+
+    /// Answers the roll calls for shards that this node has never held. A replica with an empty disk asks every node that
+    /// its shard may have moved to, before it concludes that the shard is new.
+    fn answer_roll_calls_without_replica(&self, cx: &Context, message: &Message) {
+        let mut responses = Message::default();
+        for (shard, envelope) in &message.packets {
+            if let Some(Note::RollCall { disk }) = envelope.admission
+                && !self.groups.borrow().contains_key(shard)
+            {
+                let note = Note::Present {
+                    caller: disk,
+                    report: None,
+                };
+                let response = Envelope::new(Raft::carrier(), Some(note));
+                responses.packets.push((*shard, response));
+            }
+        }
+        if !responses.packets.is_empty() {
+            cx.send(cx.sender(), &OutgoingMessage::Raft(&responses));
         }
     }
 
@@ -212,6 +242,7 @@ impl Groups {
     /// Handles a message from another node.
     pub(crate) fn receive(&self, cx: &Context, message: Message) {
         self.add_missing_replicas(cx, &message);
+        self.answer_roll_calls_without_replica(cx, &message);
         let (now, from) = (self.start.elapsed(), NodeId::from(cx.sender()));
         let mut groups = self.groups.borrow_mut();
         for (shard, packet) in message.packets {
@@ -238,7 +269,8 @@ impl Groups {
         self.input_arrived.notify_one();
     }
 
-    async fn run_event_loop(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
+    /// Runs until the disk or the admission of a replica fails. Returns the reason for a failed admission.
+    async fn run_event_loop(&self, cx: &Context, wal: &mut Wal) -> io::Result<String> {
         let mut next_tick_at = self.start;
         loop {
             let is_tick_due = next_tick_at <= Instant::now();
@@ -253,6 +285,14 @@ impl Groups {
             let packets = self.take_packets(&mut work, wal);
             self.await_write(cx, wal.write(log_entries)).await?;
             self.send_packets(cx, packets);
+            if let Some(failure) = self
+                .groups
+                .borrow()
+                .values()
+                .find_map(Group::admission_failure)
+            {
+                return Ok(failure);
+            }
             self.apply(work)?;
             cx.show(|| self.display_state());
             if wal.should_compact() || is_tick_due && self.has_many_idle_records() {
@@ -449,12 +489,14 @@ impl Replicas for Groups {
             .collect()
     }
 
-    /// Runs the groups. Stops the node if its disk fails.
+    /// Runs the groups. Stops the node if its disk fails, or if the other nodes belong to a different cluster.
     async fn run(&self, cx: &Context) {
         let mut wal = self.wal.take().expect("groups are run once");
-        if let Err(e) = self.run_event_loop(cx, &mut wal).await {
-            cx.fail(Error::crash(format!("the disk failed: {e}")));
-        }
+        let text = match self.run_event_loop(cx, &mut wal).await {
+            Ok(admission_failure) => admission_failure,
+            Err(e) => format!("the disk failed: {e}"),
+        };
+        cx.fail(Error::crash(text));
     }
 }
 

@@ -24,14 +24,20 @@ struct EntryContent {
     voters: Option<Voters>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Vote {
+    candidate: usize,
+    /// The number of disks that the voter had lost before it voted.
+    lost_disk_count: u64,
+}
+
 /// Checks the safety properties from Figure 3 of the Raft paper after every step of the simulated cluster.
 #[derive(Default)]
 pub struct Invariants {
     /// The leader of each term, as an index into `Cluster::servers`.
     leaders: BTreeMap<Term, usize>,
-    /// The candidate that got each vote, keyed by (voter, term). A vote stays in this map even if the voter later loses
-    /// its disk.
-    votes: BTreeMap<(usize, Term), usize>,
+    /// The votes, keyed by (voter, term). A vote stays in this map even if the voter later loses its disk.
+    votes: BTreeMap<(usize, Term), Vec<Vote>>,
     /// Every entry seen so far, by index and term.
     entries: BTreeMap<(Index, Term), EntryContent>,
     committed: BTreeMap<Index, CommittedEntry>,
@@ -117,11 +123,26 @@ impl Invariants {
                 _ => continue,
             };
             let (voter, term) = (message.from, message.packet.term);
-            let first_choice = *self.votes.entry((voter, term)).or_insert(candidate);
-            assert_eq!(
-                first_choice, candidate,
+            let vote = Vote {
+                candidate,
+                lost_disk_count: message.sender_lost_disk_count,
+            };
+            let votes = self.votes.entry((voter, term)).or_default();
+            if votes.contains(&vote) {
+                continue;
+            }
+            // A candidacy ends with the candidate's disk, and so does the candidate's vote for itself.
+            let has_ended = |earlier: &Vote, later: &Vote| {
+                earlier.candidate == voter && earlier.lost_disk_count < later.lost_disk_count
+            };
+            let is_compatible = |other: &Vote| {
+                other.candidate == candidate || has_ended(other, &vote) || has_ended(&vote, other)
+            };
+            assert!(
+                votes.iter().all(is_compatible),
                 "server {voter} votes twice in term {term}"
             );
+            votes.push(vote);
         }
     }
 

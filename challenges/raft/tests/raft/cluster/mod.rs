@@ -18,7 +18,7 @@ use std::time::Duration;
 use glomers::NodeId;
 use raft::{
     Admission, AdmissionState, Command, Config, Index, LogEnd, Note, Outbound, Output, Packet,
-    Persistent, Raft, Record, Status,
+    Persistent, Raft, Record, StartMode, Status,
 };
 use serde::{Deserialize, Serialize};
 
@@ -44,6 +44,8 @@ pub struct InFlightMessage {
     pub packet: Packet<Op>,
     /// Data that the admission protocol attaches to the Raft packet.
     pub note: Option<Note>,
+    /// The number of disks that the sender had lost when it sent the message.
+    sender_lost_disk_count: u64,
 }
 
 /// A server with its disk, clock and state machine.
@@ -57,9 +59,11 @@ pub struct Server {
     /// This server's instance of the admission protocol, or `None` if the cluster does not use that protocol.
     pub admission: Option<Admission<Raft<Op>>>,
     /// The admission state on the server's disk.
-    admission_state: Option<AdmissionState>,
+    pub admission_state: Option<AdmissionState>,
     /// The admission state that is being written to disk, and the messages to send when the write finishes.
     pending_admission_write: (Option<AdmissionState>, Vec<Outbound<Packet<Op>>>),
+    /// What the server does if it starts with an empty disk.
+    pub start_mode: StartMode,
     /// The time on the server's clock.
     pub now: Duration,
     /// The state machine, which is the list of applied command names.
@@ -67,6 +71,7 @@ pub struct Server {
     /// The index of the last applied entry.
     pub applied_index: Index,
     start_count: u64,
+    lost_disk_count: u64,
 }
 
 /// A cluster of servers `n1`, `n2`, ….
@@ -78,7 +83,8 @@ pub struct Cluster {
     pub network: Vec<InFlightMessage>,
     pub config: Config,
     pub seed: u64,
-    has_admission: bool,
+    /// Whether the servers that start from now on use the admission protocol.
+    pub has_admission: bool,
 }
 
 impl Server {
@@ -123,10 +129,12 @@ impl Cluster {
             admission: None,
             admission_state: None,
             pending_admission_write: (None, Vec::new()),
+            start_mode: StartMode::Infer,
             now: Duration::ZERO,
             state: Vec::new(),
             applied_index: 0,
             start_count: 0,
+            lost_disk_count: 0,
         };
         let mut cluster = Self {
             names: (1..=size).map(|i| NodeId::from(format!("n{i}"))).collect(),
@@ -156,6 +164,7 @@ impl Cluster {
     pub fn lose_disk(&mut self, i: usize) {
         self.crash(i, false);
         self.servers[i].disk.clear();
+        self.servers[i].lost_disk_count += 1;
         self.servers[i].admission_state = None;
     }
 
@@ -168,7 +177,11 @@ impl Cluster {
         let (id, config) = (self.names[i].clone(), self.config.clone());
         let initial_voters = &self.names[..self.initial_voter_count];
         let raft = Raft::new(id, initial_voters, config, seed, persistent);
-        let admission = || raft.admission(server.admission_state.clone(), seed);
+        let admission = || {
+            raft.admission(server.admission_state.clone(), seed)
+                .with_start_mode(server.start_mode)
+                .with_servers(&self.names)
+        };
         server.admission = self.has_admission.then(admission);
         server.raft = Some(raft);
         server.now = Duration::ZERO;
@@ -206,6 +219,9 @@ impl Cluster {
         let server = &mut self.servers[i];
         server.now += duration;
         if let Some(raft) = &mut server.raft {
+            if let Some(admission) = &mut server.admission {
+                admission.tick(raft, server.now);
+            }
             raft.tick(server.now);
         }
     }
@@ -273,6 +289,7 @@ impl Cluster {
                 to: to.expect("the recipient is a server of this cluster"),
                 packet,
                 note,
+                sender_lost_disk_count: self.servers[from].lost_disk_count,
             });
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raft::{Config, Raft};
+use raft::{Config, Raft, StartMode};
 
 use super::{Cluster, InFlightMessage, Invariants, Op};
 
@@ -71,6 +71,27 @@ impl TimedCluster {
     pub fn replace_disk(&mut self, i: usize) {
         self.cluster.lose_disk(i);
         self.cluster.start(i);
+    }
+
+    /// Restarts a server, and tells it what to do if its disk is empty.
+    pub fn restart(&mut self, i: usize, start_mode: StartMode) {
+        self.cluster.crash(i, true);
+        self.cluster.servers[i].start_mode = start_mode;
+        self.cluster.start(i);
+    }
+
+    /// Takes the messages that a server has logged.
+    pub fn take_log(&mut self, i: usize) -> String {
+        let admission = self.cluster.servers[i]
+            .admission
+            .as_mut()
+            .expect("the server has started");
+        Vec::from_iter(std::iter::from_fn(|| admission.take_log_message())).join("\n")
+    }
+
+    /// Returns the reason why a server must stop, if any.
+    pub fn failure(&self, i: usize) -> Option<&str> {
+        self.cluster.servers[i].admission.as_ref()?.failure()
     }
 
     pub fn is_admitted(&self, i: usize) -> bool {
