@@ -82,6 +82,9 @@ pub(crate) struct Header {
     /// root are omitted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hubs: Vec<usize>,
+    /// A node that the sender cannot reach, and that the receiver should probe in its place.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) check: Option<usize>,
 }
 
 /// The kind of reply that the sender of a message expects.

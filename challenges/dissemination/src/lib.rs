@@ -74,7 +74,7 @@
 //!    `timetable` (the hub's schedule).
 //! 3. The state machine: `star` (state), `hub` (hub selection), `pace` (round scheduling), `send` (message
 //!    composition), `exchange` (traffic between groups), `rounds` (fault-free delivery), `failover` (failure
-//!    detection), `repair` (retransmission), `protocol` (events and timers).
+//!    detection), `indirect` (probes through other nodes), `repair` (retransmission), `protocol` (events and timers).
 //! 4. The crate root (this file), which connects the state machine to the node's network and clock.
 
 mod delta;
@@ -83,6 +83,7 @@ mod failover;
 mod gossip;
 mod groups;
 mod hub;
+mod indirect;
 mod link;
 mod log;
 mod logs;

@@ -62,7 +62,7 @@ impl<T: Item> StarNode<T> {
             None if self.groups.has_multiple_groups() => {}
             None => self.handle_direct_runs(from, run_ends),
         }
-        if is_direct && !self.groups.has_multiple_groups() || self.is_neighbor(from) {
+        if !is_direct || !self.groups.has_multiple_groups() {
             // The answer to a probe may not fit into one message. If this message answered a probe and brought new
             // items, ask for more at once.
             let has_more = had_unanswered_probe
@@ -150,6 +150,9 @@ impl<T: Item> StarNode<T> {
             self.update_timetable(header.next, header.lead, now);
         }
         self.probe_hub_if_peer_failed_over(from, now);
+        if let Some(target) = header.check.filter(|&target| target <= last_node) {
+            self.probe_for(from, target, now);
+        }
     }
 
     /// Records which items the sender holds, and which version of this node's logs the sender has acknowledged. A
@@ -258,6 +261,7 @@ impl<T: Item> StarNode<T> {
             self.send_round(Level::Group, now);
         }
         self.probe_silent_neighbors(now);
+        self.ask_for_indirect_probe_if_due(now);
         self.cache_idle_rounds();
     }
 
@@ -285,6 +289,7 @@ impl<T: Item> StarNode<T> {
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
         let deadlines = [
             self.hello_at,
+            self.next_indirect_probe_at(),
             self.neighbor_probe_at(),
             self.direct_send_at,
             self.uplink.send_at,

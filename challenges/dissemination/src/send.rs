@@ -198,6 +198,7 @@ impl<T: Item> StarNode<T> {
                 .filter(|&ms| ms > 0),
             lead: lead_time.map_or(0, |time| time.as_millis() as u64),
             hubs,
+            check: None,
         };
         let header = Some(header);
         self.outgoing.push((

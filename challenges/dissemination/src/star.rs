@@ -71,6 +71,9 @@ pub(crate) struct StarNode<T: Item> {
     pub(crate) has_new_neighbors: bool,
     /// How many hubs in a row this node has tried and found unreachable.
     pub(crate) consecutive_hub_failures: u32,
+    /// When this node last asked for an indirect probe, and how often it has asked. See [`crate::indirect`].
+    pub(crate) indirect_probe_at: Instant,
+    pub(crate) indirect_probe_count: usize,
     /// The messages that are ready to be sent, each with its receiver's index.
     pub(crate) outgoing: Vec<(usize, Gossip<T>)>,
 }
@@ -151,6 +154,8 @@ impl<T: Item> StarNode<T> {
             hello_at: (node_count > 1).then(|| now + HELLO_DELAY),
             has_new_neighbors: node_count > 1,
             consecutive_hub_failures: 0,
+            indirect_probe_at: now,
+            indirect_probe_count: 0,
             outgoing: Vec::new(),
         }
     }

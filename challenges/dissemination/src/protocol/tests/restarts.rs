@@ -76,6 +76,51 @@ fn any_survivor_restores_all_restarted_nodes() {
     }
 }
 
+/// Every node but one restarts, while one link is down for good. Any two of the nodes may share that link.
+#[test]
+fn survivor_restores_restarted_nodes_while_one_link_is_down() {
+    for node_count in [3, 5] {
+        let nodes = || 0..node_count;
+        let links = nodes().flat_map(|a| (0..a).map(move |b| [a, b]));
+        for (link, survivor) in links.flat_map(|link| nodes().map(move |node| (link, node))) {
+            let mut cluster = idle_cluster(node_count, WINDOWS);
+            let restarted_nodes = Vec::from_iter(nodes().filter(|&node| node != survivor));
+            cluster.restart_and_disconnect(&restarted_nodes, &[]);
+            cluster.is_lost =
+                Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
+            cluster.run_until(IDLE_AT + secs(8));
+            let case = format!("n{survivor} of {node_count} survives, {link:?} is down");
+            assert_eq!(cluster.nodes_without_items(&[]), NO_NODES, "{case}");
+        }
+    }
+}
+
+/// The last node publishes nothing, so it has no reason to notice that it cannot reach the hub.
+#[test]
+fn idle_node_without_a_link_to_the_hub_receives_new_items() {
+    for node_count in [3, 25, 64] {
+        let mut cluster = idle_cluster(node_count, WINDOWS);
+        let link = [0, node_count - 1];
+        cluster.is_lost =
+            Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
+        cluster.publish(1, 2);
+        cluster.run_until(IDLE_AT + secs(4));
+        assert!(cluster.has_converged(), "{node_count} nodes");
+    }
+}
+
+/// Node 50 is the hub of a group in which no node publishes anything.
+#[test]
+fn idle_group_with_a_dead_hub_receives_new_items() {
+    let mut cluster = idle_cluster(100, WINDOWS);
+    cluster.restart_and_disconnect(&[], &[50]);
+    cluster.publish(1, 2);
+    cluster.run_until(IDLE_AT + secs(8));
+    for node in 51..60 {
+        assert_eq!(cluster.nodes[node].logs.item_count(), 2, "n{node}");
+    }
+}
+
 /// The 100 nodes form ten groups of ten. The first node of a group is the group's hub. The second node is the hub's
 /// *successor*, which takes over if the hub is down.
 #[test]
