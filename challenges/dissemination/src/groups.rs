@@ -1,167 +1,258 @@
-//! Divides the nodes of a cluster into groups. One node in each group, the *hub*, relays the group's messages.
+//! Two levels of stars, for clusters that are too large for one hub.
 //!
-//! A small cluster is a single group. A larger cluster of N nodes is divided into about √N groups of about √N
-//! consecutive nodes. The hubs of these groups in turn use one node, normally node 0, as their own hub. No node then
-//! exchanges messages with more than about 2√N other nodes.
+//! The cluster is divided into groups, and each group is a [`Star`]. The root of a group's star is the group's *hub*. The
+//! hubs form a second star, whose root is *the* root. Both stars replicate the same logs, so each of them repairs losses,
+//! fails over and detects restarts as usual. This module decides only who takes part in the second star, and when the
+//! two stars send.
 
-use std::ops::Range;
+mod beat;
+mod hub;
+mod layout;
+mod watched;
 
-use crate::Windows;
+use std::time::Duration;
 
-/// The size of the largest cluster that needs only one hub. With the batching settings of `Windows::balanced`, the hub
-/// exchanges two messages with each node every 385 ms. For 64 nodes, that is about 330 messages per second.
-const MAX_SMALL_CLUSTER_SIZE: usize = 64;
+use tokio::time::Instant;
 
-/// The assignment of nodes to groups. A node is identified by its index in the cluster's node list.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Groups {
-    node_count: usize,
-    /// The number of nodes in each group; the last group may be smaller.
-    group_size: usize,
+use crate::gossip::{BetweenGroups, Gossip};
+use crate::logs::{Item, Logs, Origin, Run};
+use crate::message::{Message, Wants};
+use crate::protocol::Protocol;
+use crate::star::Star;
+use crate::timing::to_ms;
+use hub::Hub;
+use layout::Layout;
+use watched::Watched;
+
+/// The size of the largest cluster that needs only one hub. With [`Windows::balanced`](crate::Windows::balanced), that hub
+/// sends and receives about 330 messages per second.
+pub(crate) const MAX_STAR_SIZE: usize = 64;
+
+/// One node of a cluster with groups.
+pub(crate) struct Grouped<T> {
+    me: usize,
+    layout: Layout,
+    interval: Duration,
+    /// The star of this node's group, in which nodes are identified by position.
+    group: Watched<T>,
+    hub: Option<Hub<T>>,
+    /// The incarnation for the star of hubs. It changes whenever this node becomes a hub, so that each term as a hub looks
+    /// like a restart to the other hubs.
+    hub_incarnation: u32,
+    outbox: Vec<(usize, Gossip<T>)>,
 }
 
-impl Groups {
-    /// Divides `node_count` nodes into groups. `windows` holds the batching settings. If `windows.direct` is set, nodes
-    /// send directly to each other, and the hub only resends lost data. A cluster of any size is then a single group.
-    pub(crate) fn new(node_count: usize, windows: Windows) -> Self {
-        let is_single_group = node_count <= MAX_SMALL_CLUSTER_SIZE || windows.direct.is_some();
-        let group_size = if is_single_group {
-            node_count.max(1)
-        } else {
-            (node_count - 1).isqrt() + 1
+impl<T: Item> Grouped<T> {
+    pub(crate) fn new(origin: Origin, node_count: usize, interval: Duration, now: Instant) -> Self {
+        let Origin {
+            node: me,
+            incarnation,
+        } = origin;
+        let layout = Layout::new(node_count);
+        let group_size = layout.members(layout.group_of(me)).len();
+        let mut node = Self {
+            me,
+            layout,
+            interval,
+            group: Watched::new(Star::new(
+                layout.position(me),
+                group_size,
+                incarnation,
+                interval,
+                now,
+            )),
+            hub: None,
+            hub_incarnation: incarnation,
+            outbox: Vec::new(),
         };
-        Self {
-            node_count,
-            group_size,
+        node.update_role(&Logs::new(), now);
+        node
+    }
+
+    /// Joins or leaves the star of hubs, if this node's role in its group has changed.
+    fn update_role(&mut self, logs: &Logs<T>, now: Instant) {
+        if !self.group.star.is_root() {
+            self.hub = None;
+        } else if self.hub.is_none() {
+            let layout = self.layout;
+            self.hub_incarnation = self.hub_incarnation.wrapping_add(1);
+            let mut star = Star::new(
+                layout.rank(self.me),
+                layout.group_count(),
+                self.hub_incarnation,
+                self.interval,
+                now,
+            );
+            if layout.position(self.me) > 0 {
+                // The root expects only the first node of each group, and the fault may have hit the root too.
+                star.probe_hub(logs, now);
+            }
+            self.hub = Some(Hub::new(
+                layout,
+                layout.group_of(self.me),
+                star,
+                self.interval,
+                logs,
+            ));
         }
     }
 
-    /// Returns the number of nodes.
-    pub(crate) fn node_count(&self) -> usize {
-        self.node_count
-    }
-
-    /// Returns whether there is more than one group.
-    pub(crate) fn has_multiple_groups(&self) -> bool {
-        self.group_size < self.node_count
-    }
-
-    /// Returns the number of groups.
-    pub(crate) fn group_count(&self) -> usize {
-        self.node_count.div_ceil(self.group_size)
-    }
-
-    /// Returns the group of a node.
-    pub(crate) fn group_of(&self, node: usize) -> usize {
-        node / self.group_size
-    }
-
-    /// Returns whether two nodes are in the same group.
-    pub(crate) fn in_same_group(&self, a: usize, b: usize) -> bool {
-        self.group_of(a) == self.group_of(b)
-    }
-
-    /// Returns the first node of a group. If no node has failed, the first node is the group's hub.
-    pub(crate) fn first_node(&self, group: usize) -> usize {
-        group * self.group_size
-    }
-
-    /// Returns whether a node is the first of its group.
-    pub(crate) fn is_first_in_group(&self, node: usize) -> bool {
-        node.is_multiple_of(self.group_size)
-    }
-
-    /// Returns the first node of each group.
-    pub(crate) fn first_nodes(&self) -> impl Iterator<Item = usize> + use<> {
-        (0..self.node_count).step_by(self.group_size)
-    }
-
-    /// Returns all members of the group that contains `node`.
-    pub(crate) fn nodes_in_group_of(&self, node: usize) -> Range<usize> {
-        let first = self.first_node(self.group_of(node));
-        first..(first + self.group_size).min(self.node_count)
-    }
-
-    /// Returns the hub that `node` uses when there are no failures. The first node of each group uses node 0. Every
-    /// other node uses the first node of its group.
-    pub(crate) fn default_hub(&self, node: usize) -> usize {
-        if self.is_first_in_group(node) {
-            0
-        } else {
-            self.first_node(self.group_of(node))
+    fn receive_from_group(
+        &mut self,
+        from: usize,
+        mut message: Message<T>,
+        logs: &mut Logs<T>,
+        now: Instant,
+    ) -> Vec<(Origin, T)> {
+        if self.hub.is_some() && message.head.wants != Wants::Answer {
+            // A leaf's wait ends at the exchange, not at the round, so it is no reason for an extra round.
+            message.head.waited = 0;
         }
+        let position = self.layout.position(from);
+        let arrival = self.group.receive(position, message, logs, now);
+        self.update_role(logs, now);
+        if !arrival.items.is_empty() {
+            self.group.star.forward(arrival.waited, logs, now);
+            if let Some(hub) = &mut self.hub {
+                hub.forward(None, arrival.waited, logs, now);
+            }
+        }
+        arrival.items
     }
 
-    /// Returns whether `a` precedes `b` in the *order of succession*, which determines the node that replaces a failed
-    /// hub. Nodes are compared first by their position within their group, and then by group number.
-    pub(crate) fn precedes(&self, a: usize, b: usize) -> bool {
-        self.rank(a) < self.rank(b)
+    fn receive_from_hub(
+        &mut self,
+        from: usize,
+        message: Message<T>,
+        failover_hubs: Vec<usize>,
+        logs: &mut Logs<T>,
+        now: Instant,
+    ) -> Vec<(Origin, T)> {
+        let Some(hub) = &mut self.hub else {
+            self.outbox
+                .push((from, notice(BetweenGroups::NotAHub(message.head.peer))));
+            return Vec::new();
+        };
+        let rank = self.layout.rank(from);
+        let arrival = hub.receive(rank, message, failover_hubs, logs, now);
+        if !arrival.items.is_empty() {
+            hub.forward(Some(rank), arrival.waited, logs, now);
+            self.group.star.forward(arrival.waited, logs, now);
+        }
+        arrival.items
     }
 
-    /// Returns `(position within the group, group number)` for a node.
-    fn rank(&self, node: usize) -> (usize, usize) {
-        (node % self.group_size, node / self.group_size)
+    /// Handles the items of an exchange. A node that is not a hub ignores them, because its hub gets them from the root.
+    fn receive_exchange(
+        &mut self,
+        from: usize,
+        news: Vec<Run<T>>,
+        logs: &mut Logs<T>,
+    ) -> Vec<(Origin, T)> {
+        let mut items = Vec::new();
+        if let Some(hub) = &mut self.hub {
+            hub.record_exchanged(self.layout.group_of(from), &news);
+            for run in news {
+                logs.merge_run(run, &mut items);
+            }
+        }
+        items
     }
 
-    /// Returns the nodes that may serve as the hub of `node`, in order of preference. These are the nodes that precede
-    /// `node` in the order of succession. Members of the same group as `node` come first.
-    pub(crate) fn candidates(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
-        let groups = *self;
-        let (position, own_group) = groups.rank(node);
-        let other_candidates = (0..=position).flat_map(move |position| {
-            let other_groups = (0..groups.group_count()).filter(move |&group| group != own_group);
-            other_groups.map(move |group| groups.first_node(group) + position)
-        });
-        let other_candidates = other_candidates
-            .filter(move |&other| other < groups.node_count && groups.precedes(other, node));
-        (groups.first_node(own_group)..node).chain(other_candidates)
+    /// Polls the star of the group. If the hubs have a common beat, its rounds follow the exchanges, and its leaves aim for
+    /// the exchanges.
+    fn poll_group(&mut self, logs: &Logs<T>, now: Instant) {
+        let beat = self.hub.as_ref().and_then(Hub::beat);
+        if let Some(beat) = beat {
+            let gap = min_gap(self.interval);
+            self.group
+                .star
+                .reschedule_round(|last_at| beat.round_at(last_at + gap));
+        }
+        let members = self.layout.members(self.layout.group_of(self.me));
+        for (position, mut message) in self.group.poll(logs, now) {
+            if let (Some(beat), Some(schedule)) = (beat, &mut message.head.schedule) {
+                schedule.next = to_ms(beat.exchange_at(now) - now);
+            }
+            self.outbox.extend(
+                members
+                    .clone()
+                    .nth(position)
+                    .map(|node| (node, message.into())),
+            );
+        }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn groups_for(count: usize) -> Groups {
-        Groups::new(count, Windows::balanced())
-    }
-
-    #[test]
-    fn cluster_has_one_group_if_it_is_small_or_sends_directly() {
-        for groups in [
-            groups_for(1),
-            groups_for(64),
-            // `Windows::swift` enables direct sending.
-            Groups::new(1000, Windows::swift()),
-        ] {
-            assert!(!groups.has_multiple_groups());
-            assert_eq!(groups.group_count(), 1);
+impl<T: Item> Protocol<T> for Grouped<T> {
+    fn on_publish(&mut self, logs: &Logs<T>, now: Instant) {
+        self.group.star.on_publish(logs, now);
+        if let Some(hub) = &mut self.hub {
+            hub.forward(None, Duration::ZERO, logs, now);
         }
-        let single_group = groups_for(5);
-        assert_eq!(Vec::from_iter(single_group.candidates(3)), [0, 1, 2]);
-        assert_eq!(single_group.default_hub(3), 0);
     }
 
-    #[test]
-    fn large_cluster_has_about_sqrt_n_groups() {
-        for (count, size, group_count) in [(65, 9, 8), (100, 10, 10), (1000, 32, 32)] {
-            let groups = groups_for(count);
-            assert_eq!(groups.nodes_in_group_of(0).len(), size);
-            assert_eq!(groups.group_count(), group_count);
-            assert_eq!(groups.first_nodes().count(), group_count);
+    fn on_gossip(
+        &mut self,
+        from: usize,
+        gossip: Gossip<T>,
+        logs: &mut Logs<T>,
+        now: Instant,
+    ) -> Vec<(Origin, T)> {
+        let Gossip {
+            news,
+            head,
+            between,
+        } = gossip;
+        match (head, between) {
+            (Some(head), None) => self.receive_from_group(from, Message { news, head }, logs, now),
+            (Some(head), Some(BetweenGroups::Hubs(failover_hubs))) => {
+                self.receive_from_hub(from, Message { news, head }, failover_hubs, logs, now)
+            }
+            (_, Some(BetweenGroups::NotAHub(incarnation))) => {
+                if let Some(hub) = &mut self.hub {
+                    hub.remove(self.layout.rank(from), incarnation);
+                }
+                Vec::new()
+            }
+            (_, Some(BetweenGroups::CheckHub)) => {
+                self.group.star.probe_hub(logs, now);
+                Vec::new()
+            }
+            (None, _) => self.receive_exchange(from, news, logs),
         }
-        assert_eq!(groups_for(1000).nodes_in_group_of(999), 992..1000);
     }
 
-    #[test]
-    fn hub_candidates_start_with_own_group() {
-        let groups = groups_for(100);
-        assert_eq!(Vec::from_iter(groups.candidates(30)), [0, 10, 20]);
-        // Node 22 is third in its group. It is preceded by nodes 20 and 21 in its own group, by the first two nodes in
-        // each of the 9 other groups, and by the third nodes of groups 0 and 1.
-        assert_eq!(Vec::from_iter(groups.candidates(22)).len(), 2 + 9 + 9 + 2);
-        let preferred = groups.candidates(22).take(5);
-        assert_eq!(Vec::from_iter(preferred), [20, 21, 0, 10, 30]);
-        assert_eq!([22, 20].map(|node| groups.default_hub(node)), [20, 0]);
+    fn poll_gossip(&mut self, logs: &Logs<T>, now: Instant) -> Vec<(usize, Gossip<T>)> {
+        self.poll_group(logs, now);
+        self.update_role(logs, now);
+        if let Some(hub) = &mut self.hub {
+            hub.assume_rtt(self.group.star.rtt(0));
+            self.outbox.extend(hub.poll(logs, now));
+        }
+        std::mem::take(&mut self.outbox)
+    }
+
+    fn next_poll_at(&self, logs: &Logs<T>) -> Option<Instant> {
+        let hub_deadline = self.hub.as_ref().and_then(|hub| hub.next_deadline(logs));
+        hub_deadline
+            .into_iter()
+            .chain(self.group.next_deadline(logs))
+            .min()
+    }
+}
+
+/// Returns the minimum time between two rounds or two exchanges. Without it, a slight shift of the beat would cause two in
+/// quick succession.
+fn min_gap(interval: Duration) -> Duration {
+    interval / 8
+}
+
+/// Returns a message without items or a header.
+fn notice<T>(between: BetweenGroups) -> Gossip<T> {
+    Gossip {
+        news: Vec::new(),
+        head: None,
+        between: Some(between),
     }
 }

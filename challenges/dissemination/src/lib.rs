@@ -45,61 +45,40 @@
 //!
 //! # How it works
 //!
-//! * Each publishing node, or *origin*, numbers its items and appends them to a log. Every node keeps a replica of
-//!   every origin's log. A single item number is enough to say how much of a log a replica holds. A node's numbers for
-//!   all origins form a [`Vector`].
-//! * Each change to a node's logs gets a sequence number, called a *version*. A message describes only what has changed
-//!   since a version that the receiver already has.
-//! * The topology is a star. Each node sends its items to a central node, the *hub*, which forwards them to all nodes
-//!   in batches called *rounds*. The hub starts a round as soon as it has something to send, but it waits at least
-//!   [`Windows::round`] between rounds.
-//! * The hub announces the time of its next round, and nodes schedule their messages to arrive just before that time.
-//! * Every message states which versions it covers. A gap in the versions reveals a lost message, and the receiver then
-//!   requests the missing items.
-//! * Every message also echoes the latest timestamp that its sender has received from the recipient. The echo
-//!   acknowledges all of the recipient's messages up to that timestamp.
-//! * If a node cannot reach the hub, it fails over to the next node in the cluster's node list.
-//! * A cluster of more than 64 nodes is divided into groups, each with its own hub. The hubs exchange the items
-//!   that their groups have published.
-//! * When a link goes idle, a node sends one final acknowledgement. In a cluster with several groups, the hub must
-//!   reply to that acknowledgement, so that the node can detect a dead hub.
+//! The nodes form a star. Each node sends its items to the *hub*, which forwards them to all nodes in batches called
+//! *rounds*. The code has five layers, and each adds one idea:
 //!
-//! # Modules
+//! 1. `logs` and `delta`: each origin numbers its items, so a receiver can tell what it has missed.
+//! 2. `link`: acknowledgements and probes repair every loss between two nodes.
+//! 3. `rounds` and `uplink`: the hub announces its next round, and the other nodes send just in time for it.
+//! 4. `failover` and `indirect`: a node that cannot reach the hub follows the next node in the list.
+//! 5. `restart`: every start of a node has a new identity, so its peers send it everything again.
 //!
-//! Each module depends only on the modules listed before it:
-//!
-//! 1. Data: `vector` (version vectors), `log` (ranges of items), `logs` (a node's storage), `delta` (the changes
-//!    between two versions), `gossip` (the message).
-//! 2. Peers: `groups` (group membership), `rtt` (round-trip times), `link` (per-peer state), `timers` (deadlines),
-//!    `timetable` (the hub's schedule).
-//! 3. The state machine: `star` (state), `hub` (hub selection), `pace` (round scheduling), `send` (message
-//!    composition), `exchange` (traffic between groups), `rounds` (fault-free delivery), `failover` (failure
-//!    detection), `indirect` (probes through other nodes), `repair` (retransmission), `protocol` (events and timers).
-//! 4. The crate root (this file), which connects the state machine to the node's network and clock.
+//! `star` joins the layers. `direct` (delivery in one hop) and `groups` (more than 64 nodes) are built on `star`. The
+//! crate's `README.md` explains the design.
 
 mod delta;
-mod exchange;
+mod direct;
 mod failover;
 mod gossip;
 mod groups;
-mod hub;
 mod indirect;
 mod link;
-mod log;
 mod logs;
-mod pace;
+mod message;
 mod protocol;
-mod repair;
+mod replica;
+mod restart;
 mod rounds;
 mod rtt;
-mod send;
 mod star;
-mod timers;
-mod timetable;
-mod vector;
+#[cfg(test)]
+mod tests;
+mod timing;
+mod uplink;
+mod windows;
 
 use std::cell::RefCell;
-use std::time::Duration;
 
 use glomers::{Context, NodeId};
 use rand::RngExt;
@@ -107,60 +86,15 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
 pub use gossip::Gossip;
-pub use log::{Item, Run};
-pub use vector::{Origin, Vector};
+pub use logs::{Item, Origin, Run, Vector};
+pub use windows::Windows;
 
-use star::StarNode;
-
-/// The batching windows, which limit how long items may be delayed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Windows {
-    /// The interval between a hub's rounds, which is also the maximum batching delay. An item reaches all nodes within
-    /// this interval plus two network hops (three hops in a cluster of more than 64 nodes). A round costs one message
-    /// per node.
-    pub round: Duration,
-    /// If set, a node collects its new items for this long, and then sends them directly to all other nodes. In this
-    /// mode, an item arrives in one hop but costs one message per node, and rounds serve only to repair losses. If
-    /// `None`, all items travel through the hub.
-    pub direct: Option<Duration>,
-}
-
-impl Windows {
-    /// Returns windows with the given interval between rounds. All items travel through the hub.
-    pub const fn every(round: Duration) -> Self {
-        Self {
-            round,
-            direct: None,
-        }
-    }
-
-    /// Returns the preset that needs the fewest messages. It is designed for a latency limit of 2 s, at 100 ms per hop.
-    /// With rounds every 1.4 s and two hops, the maximum latency is 1.6 s and the median is 0.9 s.
-    pub const fn frugal() -> Self {
-        Self::every(Duration::from_millis(1400))
-    }
-
-    /// Returns a preset that needs few messages and delivers items within 600 ms, at 100 ms per hop. With rounds every
-    /// 385 ms and two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling
-    /// delays. Shortening the interval by 1 ms would increase the number of messages by about 0.2%.
-    pub const fn balanced() -> Self {
-        Self::every(Duration::from_millis(385))
-    }
-
-    /// Returns a preset that delivers items within one network hop plus 8 ms. Nodes send their items directly, and
-    /// rounds serve only to repair losses.
-    pub const fn swift() -> Self {
-        Self {
-            round: Duration::from_secs(2),
-            direct: Some(Duration::from_millis(8)),
-        }
-    }
-}
+use replica::Replica;
 
 /// One node's instance of the reliable broadcast protocol.
 pub struct Dissemination<T: Item> {
     cx: Context,
-    state: RefCell<StarNode<T>>,
+    state: RefCell<Replica<T>>,
     state_changed: Notify,
 }
 
@@ -169,8 +103,11 @@ impl<T: Item> Dissemination<T> {
     pub fn new(cx: &Context, windows: Windows) -> Self {
         let nodes = cx.nodes();
         let me = node_index(nodes, cx.id()).expect("a node is in the list of nodes");
-        let incarnation = cx.rng().random();
-        let state = StarNode::new(me, nodes.len(), incarnation, windows, Instant::now());
+        let origin = Origin {
+            node: me,
+            incarnation: cx.rng().random(),
+        };
+        let state = Replica::new(origin, nodes.len(), windows, Instant::now());
         Self {
             cx: cx.clone(),
             state: RefCell::new(state),
@@ -194,7 +131,7 @@ impl<T: Item> Dissemination<T> {
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
         let mut state = self.state.borrow_mut();
         let from = node_index(self.cx.nodes(), sender);
-        let Some(from) = from.filter(|&from| from != state.me) else {
+        let Some(from) = from.filter(|&from| from != state.origin.node) else {
             return Vec::new();
         };
         let new_items = state.receive(from, gossip, Instant::now());
@@ -205,7 +142,7 @@ impl<T: Item> Dissemination<T> {
     /// Sends messages when they are due. Call this from the node's `background` method. It never returns.
     pub async fn run(&self, cx: &Context) {
         loop {
-            let outgoing = self.state.borrow_mut().poll_outgoing(Instant::now());
+            let outgoing = self.state.borrow_mut().poll(Instant::now());
             for (peer, gossip) in outgoing {
                 cx.send(&cx.nodes()[peer], &gossip);
             }

@@ -1,320 +1,398 @@
-//! The state that a node keeps for its link to each peer.
+//! Layer 2: a reliable link to one peer. It repairs every loss, and adds almost no messages if there is none.
 //!
-//! Each message carries a *timestamp*, which is the sender's uptime in milliseconds. The receiver *confirms* a message
-//! by echoing the timestamp. The echo also lets the sender measure the round-trip time. If a confirmation is overdue,
-//! the sender sends a *probe*, which is a message that requests an immediate answer.
-//!
-//! Each node publishes *items* (broadcast values) by appending them to its *log*, and the links replicate these logs.
-//! The nodes form a star around a *hub*, which forwards items in periodic batches called *rounds*.
+//! A lost message leaves a gap in the deltas, so the receiver asks for the missing items. Only the loss of the *last*
+//! message leaves no gap. The receiver therefore *acknowledges* the latest message by echoing its timestamp, if possible
+//! in a message that it sends anyway. If the acknowledgement is overdue, the sender *probes* the peer. A peer that
+//! ignores two probes is *suspected*, until it acknowledges a message again.
 
-use std::collections::BTreeMap;
-use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::delta::{ReceiveState, SendState};
-use crate::gossip::Header;
+use crate::delta::{Incoming, MAX_ITEMS, Outgoing};
+use crate::logs::{Item, Logs, Origin, Vector};
+use crate::message::{Header, Message, Wants};
 use crate::rtt::Rtt;
+use crate::timing::{backoff, to_ms};
+
+/// A peer is suspected once it has left this many probes unanswered.
+const MAX_PROBES: u32 = 2;
+
+/// The maximum number of items to send to a peer that has not yet reported what it holds. More items are only listed,
+/// or a restarted hub would send its whole state back to nodes that already have it.
+const MAX_UNSOLICITED_ITEMS: u64 = 64;
 
 /// The state of the link to one peer.
-#[derive(Default)]
 pub(crate) struct Link {
-    /// The peer's incarnation number, from its latest message. It changes when the peer restarts.
-    pub(crate) incarnation: Option<u32>,
-    /// Tracks which of this node's items the peer already has.
-    pub(crate) outgoing: SendState,
-    /// Tracks which of the peer's items this node already has.
-    pub(crate) incoming: ReceiveState,
-    /// The version of this node's logs at the time of the last message to the peer. The version increases whenever the
-    /// logs change.
-    pub(crate) last_sent_version: u64,
-    /// The node that the peer uses as its hub, or `None` if the peer has not reported a hub yet.
-    pub(crate) hub: Option<usize>,
-    /// When the peer last reported its hub.
-    pub(crate) hub_reported_at: Option<Instant>,
-    pub(crate) rtt: Rtt,
-    /// The peer's latest timestamp, and when it arrived.
-    pub(crate) last_received_timestamp: Option<(u64, Instant)>,
-    /// The latest timestamp sent to the peer, or 0 if there is none.
-    pub(crate) last_sent_timestamp: u64,
-    /// The latest timestamp whose round-trip time has been measured.
+    outgoing: Outgoing,
+    incoming: Incoming,
+    /// This node's version when it last sent a message.
+    announced_version: u64,
+
+    /// The time from which this node's timestamps count.
+    epoch: Instant,
+    last_sent_timestamp: u64,
     last_measured_timestamp: u64,
-    /// The sent messages that the peer has not confirmed yet.
-    pub(crate) unconfirmed: Option<UnconfirmedMessages>,
-    /// The received messages that this node has not confirmed yet.
-    pub(crate) owed_confirmation: Option<OwedConfirmation>,
-    /// Whether this node owes the peer an immediate answer, for example to a probe.
-    pub(crate) is_answer_owed: bool,
-    /// When to request missing items from the peer, or `None` if no request is scheduled.
-    pub(crate) repair_request_at: Option<Instant>,
-    /// The time of the peer's latest confirmation. A confirmation proves that the link works in both directions.
-    pub(crate) last_confirmed_at: Option<Instant>,
-    pub(crate) state: PeerState,
+    /// The peer's latest timestamp, and when it arrived.
+    last_received: Option<(u64, Instant)>,
+    rtt: Rtt,
+
+    unacked: Option<Unacked>,
+    suspected_since: Option<Instant>,
+
+    /// When the messages arrived that this node has yet to acknowledge.
+    owed_ack: Option<Span>,
+    /// When the probe arrived that this node has yet to answer.
+    owed_answer: Option<Instant>,
+    /// When this node noticed a gap that it has not asked about yet.
+    gap_noticed_at: Option<Instant>,
 }
 
-/// The links to all peers. Links are allocated lazily, because a node in a large cluster exchanges messages with only a
-/// few peers.
-#[derive(Default)]
-pub(crate) struct Links {
-    by_peer: BTreeMap<usize, Link>,
-    default_link: Link,
+/// The sent messages that the peer has yet to acknowledge.
+#[derive(Clone, Copy)]
+struct Unacked {
+    first_timestamp: u64,
+    last_timestamp: u64,
+    sent: Span,
+    probe_count: u32,
+    last_probe_at: Instant,
+    /// Whether this node has given up waiting, and has sent a probe instead.
+    is_overdue: bool,
 }
 
-impl Links {
-    /// Returns the link to a peer if the link is already allocated. Unlike mutable indexing, this never allocates a
-    /// link.
-    pub(crate) fn get_allocated_mut(&mut self, peer: usize) -> Option<&mut Link> {
-        self.by_peer.get_mut(&peer)
-    }
-
-    /// Returns the peers whose links have been allocated. The first mutable access allocates a link.
-    pub(crate) fn peers_with_link_state(&self) -> impl Iterator<Item = usize> {
-        self.by_peer.keys().copied()
-    }
+/// The times of the first and the last of some messages.
+#[derive(Clone, Copy)]
+struct Span {
+    first: Instant,
+    last: Instant,
 }
 
-impl Index<usize> for Links {
-    type Output = Link;
-
-    fn index(&self, peer: usize) -> &Link {
-        self.by_peer.get(&peer).unwrap_or(&self.default_link)
-    }
-}
-
-impl IndexMut<usize> for Links {
-    fn index_mut(&mut self, peer: usize) -> &mut Link {
-        self.by_peer.entry(peer).or_default()
-    }
-}
-
-/// A peer's reachability, according to this node's failure detector.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum PeerState {
-    /// The peer is responding, as far as this node knows.
-    #[default]
-    Responsive,
-    /// The peer's confirmation is overdue. Until the peer answers, this node sends it nothing but probes.
-    Probing,
-    /// The peer did not answer the probes.
-    Suspected(Suspicion),
-}
-
-/// Records when a peer became suspected, and when to probe it again.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Suspicion {
-    pub(crate) since: Instant,
-    /// The earliest time of the next probe.
-    pub(crate) next_probe_at: Instant,
-}
-
-impl Suspicion {
-    /// Creates a suspicion that begins now.
-    pub(crate) fn new(now: Instant) -> Self {
-        let suspicion = Self {
-            since: now,
-            next_probe_at: now,
-        };
-        suspicion.with_next_probe(now)
-    }
-
-    /// Returns a copy with the next probe scheduled. The delay is 1/20 of the time since the suspicion began, but at
-    /// least 0.8 s and at most 10 s. This node therefore notices the end of a short outage quickly, and wastes few
-    /// messages on a dead peer.
-    pub(crate) fn with_next_probe(self, now: Instant) -> Self {
-        const MIN_DELAY: Duration = Duration::from_millis(800);
-        const MAX_DELAY: Duration = Duration::from_secs(10);
-        let delay = (now - self.since) / 20;
+impl Span {
+    fn at(now: Instant) -> Self {
         Self {
-            next_probe_at: now + delay.clamp(MIN_DELAY, MAX_DELAY),
-            ..self
+            first: now,
+            last: now,
+        }
+    }
+
+    fn ack_due_at(self, delay: AckDelay) -> Instant {
+        (self.last + delay.idle).min(self.first + delay.max)
+    }
+}
+
+/// How long an acknowledgement may wait for a message to carry it.
+#[derive(Clone, Copy)]
+pub(crate) struct AckDelay {
+    /// The limit, counted from the last unacknowledged message.
+    pub(crate) idle: Duration,
+    /// The limit, counted from the first unacknowledged message.
+    pub(crate) max: Duration,
+}
+
+impl AckDelay {
+    pub(crate) const fn fixed(delay: Duration) -> Self {
+        Self {
+            idle: delay,
+            max: delay,
         }
     }
 }
 
-/// Tracks the sent messages that the peer has not confirmed yet.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct UnconfirmedMessages {
-    /// The timestamps of the first and the last unconfirmed message.
-    first_timestamp: u64,
-    last_timestamp: u64,
-    /// When this node began to wait for the confirmation of the first unconfirmed message.
-    pub(crate) first_at: Instant,
-    /// When the last unconfirmed message was sent.
-    pub(crate) last_at: Instant,
-    /// When the hub's round should bring the confirmation of the first message. A hub sends its confirmations as part
-    /// of its rounds. The value is `None` if the peer is not this node's hub, or if the time is unknown.
-    pub(crate) round_at: Option<Instant>,
-    /// The number of unanswered probes.
-    pub(crate) probe_count: u32,
-    /// When the last probe was sent.
-    pub(crate) last_probe_at: Instant,
+/// The settings of a link, which depend on the roles of the two nodes.
+pub(crate) struct Policy<'a> {
+    pub(crate) rtt: &'a Rtt,
+    /// How long this node delays an acknowledgement, or `None` if a message is certain to carry it in time.
+    pub(crate) own_ack: Option<AckDelay>,
+    pub(crate) peer_ack: AckDelay,
+    /// Whether to keep probing the peer while it is suspected. A peer with missing items is probed in any case.
+    pub(crate) retries_suspect: bool,
 }
 
-/// Tracks the received messages that this node has not confirmed yet. The fields are the arrival times of the first and
-/// the last such message.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct OwedConfirmation {
-    pub(crate) first_at: Instant,
-    pub(crate) last_at: Instant,
+/// What a link needs its owner to do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Action {
+    /// Call [`Link::send`], to acknowledge, to answer, or to ask for missing items.
+    Send,
+    /// Call [`Link::probe`].
+    Probe,
+    /// Call [`Link::suspect`].
+    Suspect,
+}
+
+/// What a link has learned from a message.
+pub(crate) struct Receipt {
+    /// Whether no later message has overtaken this one.
+    pub(crate) is_latest: bool,
+    pub(crate) answers_probe: bool,
+    pub(crate) rtt_sample: Option<Duration>,
 }
 
 impl Link {
-    /// Returns the suspicion, if the peer is suspected.
-    pub(crate) fn suspicion(&self) -> Option<Suspicion> {
-        match self.state {
-            PeerState::Suspected(suspicion) => Some(suspicion),
-            PeerState::Responsive | PeerState::Probing => None,
+    pub(crate) fn new(epoch: Instant) -> Self {
+        Self {
+            outgoing: Outgoing::default(),
+            incoming: Incoming::default(),
+            announced_version: 0,
+            epoch,
+            last_sent_timestamp: 0,
+            last_measured_timestamp: 0,
+            last_received: None,
+            rtt: Rtt::default(),
+            unacked: None,
+            suspected_since: None,
+            owed_ack: None,
+            owed_answer: None,
+            gap_noticed_at: None,
         }
     }
 
-    /// Returns whether the peer is suspected.
-    pub(crate) fn is_suspected(&self) -> bool {
-        self.suspicion().is_some()
-    }
-
-    /// Returns whether a probe to the peer is still unanswered.
-    pub(crate) fn has_unanswered_probe(&self) -> bool {
-        self.unconfirmed
-            .is_some_and(|unconfirmed| unconfirmed.probe_count > 0)
-    }
-
-    /// Records the incarnation and the timestamp (`header.at`) of a received message. Returns false if the message is
-    /// outdated, because a later message from the same incarnation has already arrived.
-    pub(crate) fn record_timestamp(&mut self, header: &Header, now: Instant) -> bool {
-        let previous = self.incarnation.replace(header.incarnation);
-        if previous.is_some_and(|previous| previous != header.incarnation) {
-            self.outgoing = SendState::for_restarted_peer();
-            self.incoming = ReceiveState::default();
-        } else if self
-            .last_received_timestamp
-            .is_some_and(|(latest_timestamp, _)| latest_timestamp > header.at)
-        {
-            return false;
-        }
-        self.last_received_timestamp = Some((header.at, now));
-        true
-    }
-
-    /// Returns the timestamp for a message that is sent now. Timestamps are unique per link.
-    pub(crate) fn next_timestamp(&mut self, now_ms: u64) -> u64 {
-        self.last_sent_timestamp = now_ms.max(self.last_sent_timestamp + 1);
-        self.last_sent_timestamp
-    }
-
-    /// Computes a round-trip time in milliseconds from an echoed timestamp. `held_ms` is how long the peer waited
-    /// before it echoed the timestamp.
-    ///
-    /// The peer echoes the same timestamp until it receives a newer message. To avoid duplicate measurements, this
-    /// returns `None` if the same or a later timestamp has already been measured.
-    pub(crate) fn measure_rtt_ms(
+    /// Returns a message with the items that the peer lacks. It wants at least the reply `wants`, and more if needed.
+    pub(crate) fn send<T: Item>(
         &mut self,
-        timestamp: u64,
-        held_ms: u64,
-        now_ms: u64,
-    ) -> Option<f64> {
+        mut wants: Wants,
+        logs: &Logs<T>,
+        now: Instant,
+    ) -> Message<T> {
+        let may_carry_items = self.incoming.has_full_report()
+            || self.outgoing.unsent_count(logs) <= MAX_UNSOLICITED_ITEMS;
+        let limit = if may_carry_items { MAX_ITEMS } else { 0 };
+        let delta = self.outgoing.next_delta(logs, limit);
+        if self.is_suspected() || self.incoming.has_gaps() && !self.is_probing() {
+            wants = Wants::Answer;
+        } else if !delta.news.is_empty() || !may_carry_items {
+            wants = wants.max(Wants::Ack);
+        }
+        self.owed_answer = None;
+        self.finish(delta, wants, logs, now)
+    }
+
+    /// Returns a probe without items. It lists whatever the peer may have missed, so that the peer can ask for it.
+    pub(crate) fn probe<T: Item>(&mut self, logs: &Logs<T>, now: Instant) -> Message<T> {
+        if let Some(unacked) = &mut self.unacked {
+            unacked.is_overdue = true;
+        }
+        self.finish(self.outgoing.summary(logs), Wants::Answer, logs, now)
+    }
+
+    /// Adds the link's fields to a delta, and starts to wait for the reply.
+    fn finish<T: Item>(
+        &mut self,
+        mut message: Message<T>,
+        wants: Wants,
+        logs: &Logs<T>,
+        now: Instant,
+    ) -> Message<T> {
+        let timestamp = to_ms(now - self.epoch).max(self.last_sent_timestamp + 1);
+        self.last_sent_timestamp = timestamp;
+        self.announced_version = logs.version();
+        self.owed_ack = None;
+        let head = &mut message.head;
+        head.seen = self.incoming.base();
+        head.at = timestamp;
+        head.echo = self
+            .last_received
+            .map(|(timestamp, arrival)| (timestamp, to_ms(now - arrival)));
+        head.wants = wants;
+        if wants == Wants::Nothing {
+            return message;
+        }
+        let unacked = self.unacked.get_or_insert(Unacked {
+            first_timestamp: timestamp,
+            last_timestamp: timestamp,
+            sent: Span::at(now),
+            probe_count: 0,
+            last_probe_at: now,
+            is_overdue: false,
+        });
+        unacked.last_timestamp = timestamp;
+        unacked.sent.last = now;
+        if wants == Wants::Answer {
+            unacked.probe_count += 1;
+            unacked.last_probe_at = now;
+            self.gap_noticed_at = None;
+            // Some items of a gap may have arrived. List them, so that the answer can leave them out.
+            for origin in self.incoming.origins_with_gaps() {
+                head.have.raise(origin, logs.highest_item_number(origin));
+            }
+        }
+        message
+    }
+
+    /// Handles the header of a message. `items` are the items that the message carried or listed. The carried items
+    /// must already be in `logs`.
+    pub(crate) fn receive<T: Item>(
+        &mut self,
+        head: &Header,
+        items: Vector,
+        logs: &Logs<T>,
+        now: Instant,
+    ) -> Receipt {
+        let is_latest = self
+            .last_received
+            .is_none_or(|(latest, _)| latest <= head.at);
+        if is_latest {
+            self.last_received = Some((head.at, now));
+        }
+        self.outgoing.record_report(head.seen, &items, logs);
+        if let Some(versions) = head.versions {
+            self.incoming.record_delta(versions, items, logs);
+        }
+        if self.incoming.has_gaps() {
+            self.gap_noticed_at.get_or_insert(now);
+        }
+        match head.wants {
+            Wants::Nothing => {}
+            Wants::Ack => self.owed_ack.get_or_insert(Span::at(now)).last = now,
+            Wants::Answer => {
+                self.owed_answer = Some(now);
+                if is_latest {
+                    self.outgoing.rewind(head.seen);
+                }
+            }
+        }
+        let was_probing = self.is_probing();
+        let rtt_sample = head
+            .echo
+            .and_then(|(timestamp, held_ms)| self.record_echo(timestamp, held_ms, now));
+        Receipt {
+            is_latest,
+            answers_probe: was_probing && !self.is_probing(),
+            rtt_sample,
+        }
+    }
+
+    /// Records that the peer received the message with this timestamp, `held_ms` before it replied. Returns the round
+    /// trip, unless the echo is not new.
+    fn record_echo(&mut self, timestamp: u64, held_ms: u64, now: Instant) -> Option<Duration> {
         if timestamp <= self.last_measured_timestamp || timestamp > self.last_sent_timestamp {
             return None;
         }
-        let rtt_ms = now_ms.checked_sub(timestamp.checked_add(held_ms)?)?;
         self.last_measured_timestamp = timestamp;
-        Some(rtt_ms as f64)
-    }
-
-    /// Records that the message with this timestamp needs a confirmation. If no earlier message is unconfirmed,
-    /// `round_at` is stored as [`UnconfirmedMessages::round_at`].
-    pub(crate) fn expect_confirmation(
-        &mut self,
-        timestamp: u64,
-        is_probe: bool,
-        round_at: Option<Instant>,
-        now: Instant,
-    ) {
-        let unconfirmed = self.unconfirmed.get_or_insert(UnconfirmedMessages {
-            first_timestamp: timestamp,
-            last_timestamp: timestamp,
-            first_at: now,
-            last_at: now,
-            round_at,
-            probe_count: 0,
-            last_probe_at: now,
-        });
-        (unconfirmed.last_timestamp, unconfirmed.last_at) = (timestamp, now);
-        if is_probe {
-            unconfirmed.probe_count += 1;
-            unconfirmed.last_probe_at = now;
+        if let Some(unacked) = &mut self.unacked
+            && timestamp >= unacked.first_timestamp
+        {
+            self.suspected_since = None;
+            if timestamp >= unacked.last_timestamp {
+                self.unacked = None;
+            } else {
+                unacked.first_timestamp = timestamp + 1;
+                unacked.sent.first = now;
+                unacked.probe_count = 0;
+                unacked.is_overdue = false;
+            }
         }
+        let elapsed_ms = to_ms(now - self.epoch).saturating_sub(timestamp);
+        let sample = Duration::from_millis(elapsed_ms.saturating_sub(held_ms));
+        self.rtt.add(sample);
+        Some(sample)
     }
 
-    /// Records that the peer has confirmed the message with this timestamp.
-    pub(crate) fn record_confirmation(&mut self, timestamp: u64, now: Instant) {
-        let Some(unconfirmed) = &mut self.unconfirmed else {
-            return;
+    /// Returns the next action and its time, or `None` if the link is idle.
+    pub(crate) fn next_action(&self, policy: &Policy) -> Option<(Instant, Action)> {
+        let ack_at = self
+            .owed_ack
+            .zip(policy.own_ack)
+            .map(|(owed, delay)| owed.ack_due_at(delay));
+        // The missing message may only have been overtaken, so give it time to arrive.
+        let request_at = self
+            .gap_noticed_at
+            .filter(|_| !self.is_probing())
+            .map(|noticed_at| noticed_at + policy.rtt.variation());
+        let send_at = [self.owed_answer, ack_at, request_at]
+            .into_iter()
+            .flatten()
+            .min();
+        send_at
+            .map(|at| (at, Action::Send))
+            .into_iter()
+            .chain(self.next_timeout(policy))
+            .min()
+    }
+
+    /// Returns what to do, and when, if the peer stays silent.
+    fn next_timeout(&self, policy: &Policy) -> Option<(Instant, Action)> {
+        let unacked = self.unacked?;
+        if let Some(since) = self.suspected_since {
+            let last_try = unacked.last_probe_at.max(since);
+            let retry = (last_try + backoff(last_try - since), Action::Probe);
+            return (policy.retries_suspect || self.incoming.has_gaps()).then_some(retry);
+        }
+        let (reply_due_at, action) = match unacked.probe_count {
+            0 => (unacked.sent.ack_due_at(policy.peer_ack), Action::Probe),
+            1..MAX_PROBES => (unacked.last_probe_at, Action::Probe),
+            _ => (unacked.last_probe_at, Action::Suspect),
         };
-        if timestamp < unconfirmed.first_timestamp || timestamp > self.last_sent_timestamp {
-            return;
-        }
-        self.last_confirmed_at = Some(now);
-        self.state = PeerState::Responsive;
-        if timestamp >= unconfirmed.last_timestamp {
-            self.unconfirmed = None;
-        } else {
-            (unconfirmed.first_timestamp, unconfirmed.first_at) = (timestamp + 1, now);
-            (unconfirmed.round_at, unconfirmed.probe_count) = (None, 0);
+        Some((reply_due_at + policy.rtt.timeout(), action))
+    }
+
+    pub(crate) fn suspect(&mut self, now: Instant) {
+        self.suspected_since = Some(now);
+    }
+
+    /// Closes the gaps whose items have arrived from other peers.
+    pub(crate) fn close_gaps<T: Item>(&mut self, logs: &Logs<T>) {
+        self.incoming.close_gaps(logs);
+        if !self.incoming.has_gaps() {
+            self.gap_noticed_at = None;
         }
     }
 
-    /// Records that the peer is waiting for a confirmation.
-    pub(crate) fn owe_confirmation(&mut self, now: Instant) {
-        let owed_confirmation = self.owed_confirmation.get_or_insert(OwedConfirmation {
-            first_at: now,
-            last_at: now,
-        });
-        owed_confirmation.last_at = now;
+    /// Forgets which items the two nodes have exchanged, so that the next delta covers everything.
+    pub(crate) fn reset(&mut self) {
+        self.outgoing = Outgoing::default();
+        self.incoming = Incoming::default();
+        self.announced_version = 0;
+        self.last_received = None;
+    }
+
+    /// Records that an origin's items up to number `upto` reach the peer by another route.
+    pub(crate) fn assume_sent(&mut self, origin: Origin, upto: u64) {
+        self.outgoing.assume_sent(origin, upto);
+    }
+
+    /// Returns whether this node holds an item that it has yet to send to the peer.
+    pub(crate) fn has_unsent_items<T: Item>(&self, logs: &Logs<T>) -> bool {
+        self.outgoing.unsent_count(logs) > 0
+    }
+
+    /// Returns whether the logs have changed since the last message, or an acknowledgement is owed.
+    pub(crate) fn has_news<T: Item>(&self, logs: &Logs<T>) -> bool {
+        self.announced_version < logs.version() || self.owed_ack.is_some()
+    }
+
+    /// Returns whether the peer has never reported what it holds, and no reply from it is expected.
+    pub(crate) fn is_unexplored(&self) -> bool {
+        !self.incoming.has_full_report() && self.unacked.is_none()
+    }
+
+    /// Returns whether no message has arrived for `duration`.
+    pub(crate) fn is_quiet_for(&self, duration: Duration, now: Instant) -> bool {
+        self.last_received
+            .is_none_or(|(_, arrival)| arrival + duration <= now)
+    }
+
+    /// Returns whether a probe is unanswered. That is always the case if the peer is suspected.
+    pub(crate) fn is_probing(&self) -> bool {
+        self.unacked.is_some_and(|unacked| unacked.probe_count > 0)
+    }
+
+    /// Returns whether the peer is being probed because it has not acknowledged an earlier message.
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.unacked.is_some_and(|unacked| unacked.is_overdue)
+    }
+
+    pub(crate) fn is_suspected(&self) -> bool {
+        self.suspected_since.is_some()
+    }
+
+    pub(crate) fn suspected_since(&self) -> Option<Instant> {
+        self.suspected_since
+    }
+
+    pub(crate) fn rtt(&self) -> &Rtt {
+        &self.rtt
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn header(incarnation: u32, timestamp: u64) -> Header {
-        Header {
-            incarnation,
-            at: timestamp,
-            ..Header::default()
-        }
-    }
-
-    #[test]
-    fn reordered_message_is_outdated() {
-        let (mut link, now) = (Link::default(), Instant::now());
-        assert!(link.record_timestamp(&header(1, 20), now));
-        assert!(!link.record_timestamp(&header(1, 10), now));
-        assert_eq!(link.last_received_timestamp, Some((20, now)));
-    }
-
-    #[test]
-    fn restarted_peer_may_send_lower_timestamps() {
-        let (mut link, now) = (Link::default(), Instant::now());
-        let origin = crate::Origin {
-            node: 1,
-            incarnation: 1,
-        };
-        assert!(link.record_timestamp(&header(1, 20), now));
-        link.outgoing.reported_items.raise(origin, 7);
-        assert!(link.record_timestamp(&header(2, 3), now));
-        assert!(
-            link.outgoing.reported_items.is_empty(),
-            "a restarted peer has lost all its items"
-        );
-    }
-
-    #[test]
-    fn repeated_echo_is_measured_once() {
-        let mut link = Link::default();
-        let timestamp = link.next_timestamp(100);
-        assert_eq!(link.measure_rtt_ms(timestamp, 50, 350), Some(200.0));
-        assert_eq!(link.measure_rtt_ms(timestamp, 450, 850), None);
-    }
-}
+mod tests;

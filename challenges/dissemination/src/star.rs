@@ -1,287 +1,456 @@
-//! The state of one node in the broadcast protocol.
+//! Joins the five layers into one node of a star. This is a state machine with no clock, network or tasks of its own.
 //!
-//! The protocol is a state machine with no clock, network or tasks of its own. Several modules implement it by adding
-//! methods to [`StarNode`]. The crate documentation lists those modules in dependency order.
-//!
-//! An *item* is a broadcast value, and its *origin* is the node that published it. Each origin numbers its items and
-//! appends them to its own log. Every node keeps a replica of all logs. A node's *log version* increases whenever one
-//! of its replicas changes.
-//!
-//! Nodes form a star around a *hub*, which forwards their items in periodic batches called *rounds*. A node *follows*
-//! its hub, and a hub *serves* its followers. A large cluster is divided into groups, each with its own hub. In the
-//! optional *direct mode*, an origin sends its items straight to all nodes, and rounds only repair losses.
+//! Its owner reports events ([`Star::receive`], [`Star::forward`]), collects the outgoing messages ([`Star::poll`]), and
+//! polls again no later than [`Star::next_deadline`]. Deadlines are computed from the state, so no timer has to be
+//! canceled. Nodes are identified by their index in the list of nodes.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::Windows;
-use crate::delta::SendState;
-use crate::gossip::Gossip;
-use crate::groups::Groups;
-use crate::link::Links;
-use crate::log::Item;
-use crate::logs::Logs;
+use crate::failover::Failover;
+use crate::indirect::IndirectProbes;
+use crate::link::{AckDelay, Action, Link, Policy};
+use crate::logs::{Item, Logs, Origin};
+use crate::message::{Header, Message, Wants};
+use crate::restart::{Incarnations, hello_at};
+use crate::rounds::Rounds;
 use crate::rtt::Rtt;
-use crate::timers::Timers;
-use crate::timetable::Timetable;
-use crate::vector::Origin;
+use crate::timing::{MAX_ACK_DELAY, REPAIR_DELAY, SLACK, to_ms};
+use crate::uplink::{Timetable, Uplink};
 
-/// The time from startup until a node sends a *hello*, its first request for the items that other nodes hold. A
-/// follower cancels its hello if it hears from its hub first, and a hub cancels its hello if it hears from any node.
-/// Under load, a hub sends its first round after only 300 ms, so the hellos are canceled.
-const HELLO_DELAY: Duration = Duration::from_millis(600);
-
-/// The time from startup until a node sends a *probe* (a request for a reply) to each silent neighbor. A node's
-/// *neighbors* are its hub and its followers. If all nodes start together and a hop takes at most 600 ms, every hello
-/// arrives before this delay ends.
-const NEIGHBOR_PROBE_DELAY: Duration = Duration::from_millis(1200);
-
-/// The protocol state of one node in the star topology.
-pub(crate) struct StarNode<T: Item> {
-    /// This node's index in the cluster.
-    pub(crate) me: usize,
-    /// The identity under which this node publishes items. It changes when the node restarts.
-    pub(crate) origin: Origin,
-    /// The batching delays. `windows.direct` is `Some` in direct mode.
-    pub(crate) windows: Windows,
-    pub(crate) logs: Logs<T>,
-    pub(crate) groups: Groups,
-    /// The links to the other nodes, by node index.
-    pub(crate) links: Links,
-    pub(crate) timers: Timers,
-    /// The index of the hub that this node follows. See [`crate::hub`].
-    pub(crate) hub: usize,
-    pub(crate) start: Instant,
-    /// The round-trip estimate over all links. It is the fallback for a link without samples.
-    pub(crate) rtt: Rtt,
-    pub(crate) uplink: Uplink,
-    /// The state of the rounds to this node's own group.
-    pub(crate) group_rounds: RoundState,
-    /// The state of the rounds to the hubs of other groups.
-    pub(crate) inter_hub_rounds: RoundState,
-    pub(crate) exchange: ExchangeState,
-    /// In direct mode, the time at which this node next sends its items to all nodes.
-    pub(crate) direct_send_at: Option<Instant>,
-    /// In direct mode, the sequence number of the last item that this node has sent to all nodes.
-    pub(crate) direct_sent_upto: u64,
-    /// When this node sends its hello, or `None` once the hello has been sent or canceled.
-    pub(crate) hello_at: Option<Instant>,
-    /// Whether this node may have gained neighbors since it last probed its silent neighbors.
-    pub(crate) has_new_neighbors: bool,
-    /// How many hubs in a row this node has tried and found unreachable.
-    pub(crate) consecutive_hub_failures: u32,
-    /// When this node last asked for an indirect probe, and how often it has asked. See [`crate::indirect`].
-    pub(crate) indirect_probe_at: Instant,
-    pub(crate) indirect_probe_count: usize,
-    /// The messages that are ready to be sent, each with its receiver's index.
-    pub(crate) outgoing: Vec<(usize, Gossip<T>)>,
+/// One node of a star.
+pub(crate) struct Star<T> {
+    me: usize,
+    node_count: usize,
+    /// The interval between rounds.
+    interval: Duration,
+    started_at: Instant,
+    /// The links that this node has used. A leaf normally has one, and a root has one for every later node.
+    links: BTreeMap<usize, Link>,
+    /// The round trips of all links, which stand in for a link that has no samples.
+    rtt: Rtt,
+    rounds: Rounds,
+    uplink: Uplink,
+    failover: Failover,
+    indirect_probes: IndirectProbes,
+    incarnations: Incarnations,
+    outbox: Vec<(usize, Message<T>)>,
 }
 
-/// The state of this node's link to its hub.
-#[derive(Default)]
-pub(crate) struct Uplink {
-    /// The time of the next message to the hub, or `None` if none is scheduled.
-    pub(crate) send_at: Option<Instant>,
-    /// The time at which the oldest unsent item arrived at this node.
-    pub(crate) waiting_since: Option<Instant>,
-    /// The hub's schedule of rounds, if it is known.
-    pub(crate) timetable: Option<Timetable>,
+/// The result of receiving a message.
+pub(crate) struct Arrival<T> {
+    /// The items that are new to this node, in the order of their logs.
+    pub(crate) items: Vec<(Origin, T)>,
+    /// How long the items have waited at other nodes.
+    pub(crate) waited: Duration,
 }
 
-/// The state of the rounds that this node sends as a hub.
-#[derive(Default)]
-pub(crate) struct RoundState {
-    /// The time at which the last scheduled round was sent. Extra rounds for late items do not count.
-    pub(crate) last_round_at: Option<Instant>,
-    /// The number of scheduled rounds sent so far.
-    pub(crate) round_count: u32,
-    /// When to send an extra round for items that missed the last round, or `None` if there are no such items.
-    pub(crate) extra_round_at: Option<Instant>,
-    /// A log version at which no peer needed a round. The peers need not be checked again until the version changes. If
-    /// some other event makes a round necessary, this field is reset to `None`.
-    pub(crate) idle_at_version: Option<u64>,
-}
-
-/// The state of the *exchange*, in which a hub sends its group's items to the other hubs. See [`crate::exchange`].
-#[derive(Default)]
-pub(crate) struct ExchangeState {
-    /// The log version up to which this group's items have been sent directly to the other hubs.
-    pub(crate) sent_version: u64,
-    /// The nodes that have become the hub of their group through a failover. By default, a group's hub is the first
-    /// node in the group.
-    pub(crate) failover_hubs: Vec<usize>,
-}
-
-/// The recipients of a round. A large cluster has two levels: within a group, and between the hubs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Level {
-    /// The members of this node's group.
-    Group,
-    /// The hubs of other groups.
-    Hubs,
-}
-
-impl<T: Item> StarNode<T> {
+impl<T: Item> Star<T> {
     pub(crate) fn new(
         me: usize,
         node_count: usize,
         incarnation: u32,
-        windows: Windows,
+        interval: Duration,
         now: Instant,
     ) -> Self {
-        let groups = Groups::new(node_count, windows);
-        Self {
+        let mut star = Self {
             me,
-            origin: Origin {
-                node: me,
-                incarnation,
-            },
-            windows,
-            logs: Logs::new(node_count),
-            groups,
-            links: Links::default(),
-            timers: Timers::default(),
-            hub: groups.default_hub(me),
-            start: now,
+            node_count,
+            interval,
+            started_at: now,
+            links: BTreeMap::new(),
             rtt: Rtt::default(),
+            rounds: Rounds::new(interval, now),
             uplink: Uplink::default(),
-            group_rounds: RoundState::default(),
-            inter_hub_rounds: RoundState::default(),
-            exchange: ExchangeState::default(),
-            direct_send_at: None,
-            direct_sent_upto: 0,
-            hello_at: (node_count > 1).then(|| now + HELLO_DELAY),
-            has_new_neighbors: node_count > 1,
-            consecutive_hub_failures: 0,
-            indirect_probe_at: now,
-            indirect_probe_count: 0,
-            outgoing: Vec::new(),
-        }
-    }
-
-    /// Returns when to probe silent neighbors, or `None` if the neighbors have not changed since they were last probed.
-    /// The result is always [`NEIGHBOR_PROBE_DELAY`] after startup. If that time has passed, the probes are due
-    /// immediately.
-    pub(crate) fn neighbor_probe_at(&self) -> Option<Instant> {
-        self.has_new_neighbors
-            .then(|| self.start + NEIGHBOR_PROBE_DELAY)
-    }
-
-    /// Returns all nodes but this one.
-    pub(crate) fn peers(&self) -> impl Iterator<Item = usize> + use<T> {
-        let me = self.me;
-        (0..self.groups.node_count()).filter(move |&peer| peer != me)
-    }
-
-    /// Returns the sequence number up to which `peer` will have the items of `origin`, once all messages in flight have
-    /// arrived. These messages include any that other nodes have sent directly to `peer`.
-    pub(crate) fn expected_upto(&self, peer: usize, send_state: &SendState, origin: Origin) -> u64 {
-        let sent_upto = self
-            .logs
-            .highest_item_number_at(origin, send_state.sent_version);
-        let reported_or_in_flight_upto = send_state
-            .reported_items
-            .get(origin)
-            .max(send_state.in_flight.get(origin));
-        let direct_upto =
-            if !send_state.may_have_missed_direct_items && self.is_sent_directly(origin, peer) {
-                self.logs.direct_upto(origin)
-            } else {
-                0
-            };
-        sent_upto.max(reported_or_in_flight_upto).max(direct_upto)
-    }
-
-    /// Returns whether the items from `origin` reach `peer` without this node's help. That is normally the case in
-    /// direct mode. It is also the case if `origin`, `peer` and this node belong to three different groups.
-    fn is_sent_directly(&self, origin: Origin, peer: usize) -> bool {
-        if self.windows.direct.is_some() {
-            // In direct mode, all items are sent directly, with one exception: this node sends its own items to its hub
-            // in ordinary protocol messages.
-            return (origin, peer) != (self.origin, self.hub);
-        }
-        let in_same_group = |a, b| self.groups.in_same_group(a, b);
-        !in_same_group(peer, self.me)
-            && !in_same_group(origin.node, self.me)
-            && !in_same_group(origin.node, peer)
-    }
-
-    /// Returns the round state for a level.
-    pub(crate) fn rounds(&self, level: Level) -> &RoundState {
-        match level {
-            Level::Group => &self.group_rounds,
-            Level::Hubs => &self.inter_hub_rounds,
-        }
-    }
-
-    /// Returns the mutable round state for a level.
-    pub(crate) fn rounds_mut(&mut self, level: Level) -> &mut RoundState {
-        match level {
-            Level::Group => &mut self.group_rounds,
-            Level::Hubs => &mut self.inter_hub_rounds,
-        }
-    }
-
-    /// Returns the level of the rounds that this node would send to `peer`.
-    pub(crate) fn level_of(&self, peer: usize) -> Level {
-        if self.groups.in_same_group(peer, self.me) {
-            Level::Group
-        } else {
-            Level::Hubs
-        }
-    }
-
-    /// Returns the hub that `node` follows, as far as this node knows.
-    pub(crate) fn hub_of(&self, node: usize) -> usize {
-        let default_hub = || self.groups.default_hub(node);
-        self.links[node].hub.unwrap_or_else(default_hub)
-    }
-
-    /// Returns the number of items that `peer` is missing from each origin, omitting any zeros. Items in flight do not
-    /// count as missing.
-    pub(crate) fn missing_item_counts(&self, peer: usize) -> impl Iterator<Item = u64> {
-        let send_state = &self.links[peer].outgoing;
-        let changed_origins = self
-            .logs
-            .changed_since(send_state.sent_version.max(send_state.scanned_version));
-        let missing_count = move |origin| {
-            let upto = self.logs.highest_item_number(origin);
-            upto.saturating_sub(self.expected_upto(peer, send_state, origin))
+            failover: Failover::new(me),
+            indirect_probes: IndirectProbes::new(now),
+            incarnations: Incarnations::new(incarnation),
+            outbox: Vec::new(),
         };
-        changed_origins
-            .map(missing_count)
-            .filter(|&count| count > 0)
+        star.open_links();
+        star
     }
 
-    /// Returns whether this node holds any item that `peer` is missing. Items in flight do not count as missing. If
-    /// nothing is missing, remembers the log version, so that the same changes are not scanned again.
-    pub(crate) fn has_items_for(&mut self, peer: usize) -> bool {
-        let has_items = self.missing_item_counts(peer).next().is_some();
-        if !has_items && let Some(link) = self.links.get_allocated_mut(peer) {
-            link.outgoing.scanned_version = self.logs.version();
+    // Events
+
+    /// Handles a message, and adds its items to `logs`. The caller then passes new items to [`Star::forward`].
+    pub(crate) fn receive(
+        &mut self,
+        from: usize,
+        message: Message<T>,
+        logs: &mut Logs<T>,
+        now: Instant,
+    ) -> Arrival<T> {
+        let Message { news, mut head } = message;
+        let mut items = Vec::new();
+        let mut held_by_sender = std::mem::take(&mut head.have);
+        for run in news {
+            held_by_sender.raise(run.origin, run.upto);
+            logs.merge_run(run, &mut items);
         }
-        has_items
+
+        if self.incarnations.record_sender(from, &head) {
+            self.link(from).reset();
+        }
+        let has_missed_restart = self.incarnations.strip_if_outdated(&mut head);
+
+        let usual_rtt = self.link(from).rtt().shortest();
+        let receipt = self.link(from).receive(&head, held_by_sender, logs, now);
+        if let Some(sample) = receipt.rtt_sample {
+            self.rtt.add(sample);
+            if self.failover.is_follower(from) {
+                self.rounds.record_rtt(sample, usual_rtt.unwrap_or(sample));
+            }
+        }
+        if has_missed_restart {
+            self.probe_once(from, logs, now);
+        }
+
+        let is_stranger = from != self.hub() && !self.failover.is_follower(from);
+        if receipt.is_latest {
+            self.failover.record_report(from, head.hub);
+        }
+        self.update_hub(logs, now);
+        // Only a fault makes a stranger write to this node, so a quiet hub may be down.
+        let is_hub_quiet = self
+            .links
+            .get(&self.hub())
+            .is_some_and(|link| link.is_quiet_for(self.interval, now));
+        if is_stranger && is_hub_quiet {
+            self.probe_hub(logs, now);
+        }
+        if let Some(suspect) = head.check {
+            self.probe_for(from, suspect, logs, now);
+        }
+        if from == self.hub() && receipt.is_latest {
+            self.update_timetable(&head, now);
+        }
+
+        let mut waited = Duration::from_millis(head.waited);
+        if receipt.answers_probe {
+            waited = waited.max(self.wait_of_repaired_items());
+        }
+        Arrival { items, waited }
     }
 
-    /// Returns the round-trip estimate for the link to `peer`. If that link has no samples, returns the estimate over
-    /// all links.
-    pub(crate) fn rtt(&self, peer: usize) -> Rtt {
-        let link_rtt = self.links[peer].rtt;
-        if link_rtt.mean().is_some() {
-            link_rtt
+    /// Schedules the messages that pass new items on. `waited` is how long the items have waited at other nodes.
+    pub(crate) fn forward(&mut self, waited: Duration, logs: &Logs<T>, now: Instant) {
+        self.rounds.hurry(waited, now);
+        if self.has_items_for_hub(logs) {
+            self.uplink.hold(now);
+        }
+    }
+
+    /// Does everything that is due, and returns the outgoing messages with their receivers.
+    pub(crate) fn poll(&mut self, logs: &Logs<T>, now: Instant) -> Vec<(usize, Message<T>)> {
+        let is_due = |deadline: Option<Instant>| deadline.is_some_and(|deadline| deadline <= now);
+        for link in self.links.values_mut() {
+            link.close_gaps(logs);
+        }
+        self.run_links(logs, now);
+        if is_due(self.next_send_to_hub_at()) {
+            self.send_to_hub(logs, now);
+        }
+        if is_due(self.next_round_at(logs)) {
+            self.send_round(logs, now);
+        }
+        if is_due(self.next_indirect_probe_at()) {
+            self.request_indirect_probe(logs, now);
+        }
+        std::mem::take(&mut self.outbox)
+    }
+
+    /// Returns when to poll next if no event occurs, or `None` if this node is idle.
+    pub(crate) fn next_deadline(&self, logs: &Logs<T>) -> Option<Instant> {
+        let link_deadlines = self.link_actions().map(|(at, ..)| at);
+        [
+            self.next_send_to_hub_at(),
+            self.next_round_at(logs),
+            self.next_indirect_probe_at(),
+        ]
+        .into_iter()
+        .flatten()
+        .chain(link_deadlines)
+        .min()
+    }
+
+    // Links
+
+    /// Performs the actions that are due on any link. A change of hub can make more actions due.
+    fn run_links(&mut self, logs: &Logs<T>, now: Instant) {
+        loop {
+            let due = Vec::from_iter(self.link_actions().filter(|&(at, ..)| at <= now));
+            if due.is_empty() {
+                return;
+            }
+            for (_, peer, action) in due {
+                match action {
+                    Action::Send => _ = self.send(peer, Wants::Nothing, logs, now),
+                    Action::Probe => _ = self.probe(peer, logs, now),
+                    Action::Suspect => {
+                        self.link(peer).suspect(now);
+                        self.failover.record_suspicion(peer);
+                    }
+                }
+            }
+            self.update_hub(logs, now);
+        }
+    }
+
+    /// Returns the time, the peer and the kind of each link's next action.
+    fn link_actions(&self) -> impl Iterator<Item = (Instant, usize, Action)> {
+        self.links.iter().filter_map(|(&peer, link)| {
+            let is_hub = peer == self.hub();
+            let needs_hello = link.is_unexplored() && (is_hub || self.failover.is_follower(peer));
+            let hello = needs_hello.then(|| (hello_at(self.started_at, is_hub), Action::Probe));
+            let (at, action) = link
+                .next_action(&self.policy(peer))
+                .into_iter()
+                .chain(hello)
+                .min()?;
+            Some((at, peer, action))
+        })
+    }
+
+    /// Returns the settings of the link to `peer`. A hub acknowledges in its next round. A follower acknowledges with
+    /// its next items, or when the rounds stop. Any other node acknowledges at once, which tells the sender whom it follows.
+    fn policy(&self, peer: usize) -> Policy<'_> {
+        let by_follower = AckDelay {
+            idle: self.idle_timeout(peer),
+            max: MAX_ACK_DELAY,
+        };
+        let (own_ack, peer_ack) = if peer == self.hub() {
+            (Some(by_follower), AckDelay::fixed(self.interval))
+        } else if self.serves(peer) {
+            (None, by_follower)
         } else {
-            self.rtt
+            (Some(AckDelay::fixed(Duration::ZERO)), by_follower)
+        };
+        // A root writes to all later nodes, so its retries are enough to reunite the cluster.
+        Policy {
+            rtt: self.rtt(peer),
+            own_ack,
+            peer_ack,
+            retries_suspect: self.is_root(),
         }
     }
 
-    /// Returns the milliseconds since this node's start.
-    pub(crate) fn elapsed_ms(&self, now: Instant) -> u64 {
-        (now - self.start).as_millis() as u64
+    /// Returns how long after a round the next one must have arrived, unless the rounds have stopped.
+    pub(crate) fn idle_timeout(&self, peer: usize) -> Duration {
+        self.interval + self.rtt(peer).variation() + SLACK / 2
+    }
+
+    /// Returns the round trips to `peer`, or those to all peers if there are none.
+    pub(crate) fn rtt(&self, peer: usize) -> &Rtt {
+        self.links
+            .get(&peer)
+            .map(Link::rtt)
+            .filter(|rtt| rtt.shortest().is_some())
+            .unwrap_or(&self.rtt)
+    }
+
+    fn link(&mut self, peer: usize) -> &mut Link {
+        self.links
+            .entry(peer)
+            .or_insert_with(|| Link::new(self.started_at))
+    }
+
+    /// Sends `peer` the items that it lacks.
+    fn send(&mut self, peer: usize, wants: Wants, logs: &Logs<T>, now: Instant) -> &mut Header {
+        let mut message = self.link(peer).send(wants, logs, now);
+        if peer == self.hub() {
+            message.head.waited = to_ms(self.uplink.release(now));
+        }
+        self.enqueue(peer, message, now)
+    }
+
+    fn probe(&mut self, peer: usize, logs: &Logs<T>, now: Instant) -> &mut Header {
+        let message = self.link(peer).probe(logs, now);
+        self.enqueue(peer, message, now)
+    }
+
+    /// Probes `peer`, unless a probe is already unanswered.
+    fn probe_once(&mut self, peer: usize, logs: &Logs<T>, now: Instant) {
+        if !self.link(peer).is_probing() {
+            self.probe(peer, logs, now);
+        }
+    }
+
+    /// Adds the fields of the upper layers to a message, and queues it. Returns the header of the queued message.
+    fn enqueue(&mut self, peer: usize, mut message: Message<T>, now: Instant) -> &mut Header {
+        message.head.schedule = self.rounds.schedule(now);
+        message.head.hub = self.hub();
+        self.incarnations.stamp(peer, &mut message.head);
+        self.outbox.push((peer, message));
+        &mut self
+            .outbox
+            .last_mut()
+            .expect("a message was just queued")
+            .1
+            .head
+    }
+
+    // Rounds
+
+    /// Returns the time of the next round, or `None` if no follower needs one.
+    fn next_round_at(&self, logs: &Logs<T>) -> Option<Instant> {
+        self.round_recipients(logs)
+            .next()
+            .map(|_| self.rounds.due_at())
+    }
+
+    fn round_recipients(&self, logs: &Logs<T>) -> impl Iterator<Item = usize> {
+        self.followers()
+            .filter(|peer| self.links[peer].has_news(logs))
+    }
+
+    fn send_round(&mut self, logs: &Logs<T>, now: Instant) {
+        // The items of an extra round are overdue, so a follower that has followers of its own must not hold them.
+        let waited = if self.rounds.depart(now) {
+            self.interval
+        } else {
+            Duration::ZERO
+        };
+        for peer in Vec::from_iter(self.round_recipients(logs)) {
+            self.send(peer, Wants::Ack, logs, now).waited = to_ms(waited);
+        }
+    }
+
+    /// Returns when to send the held items. They stay here while the hub may be down, or each would cost a message.
+    fn next_send_to_hub_at(&self) -> Option<Instant> {
+        let is_hub_overdue = self.links.get(&self.hub()).is_some_and(Link::is_overdue);
+        self.uplink.send_at().filter(|_| !is_hub_overdue)
+    }
+
+    /// Sends the hub the items that it lacks, if there are any.
+    pub(crate) fn send_to_hub(&mut self, logs: &Logs<T>, now: Instant) {
+        if self.has_items_for_hub(logs) {
+            self.send(self.hub(), Wants::Ack, logs, now);
+        } else {
+            self.uplink.release(now);
+        }
+    }
+
+    fn has_items_for_hub(&self, logs: &Logs<T>) -> bool {
+        self.links
+            .get(&self.hub())
+            .is_some_and(|link| link.has_unsent_items(logs))
+    }
+
+    fn update_timetable(&mut self, head: &Header, now: Instant) {
+        let rtt = self.rtt(self.hub()).shortest();
+        let timetable = head.schedule.zip(rtt).map(|(schedule, rtt)| Timetable {
+            schedule,
+            received_at: now,
+            interval: self.interval,
+            rtt,
+        });
+        self.uplink.set_timetable(timetable, now);
+    }
+
+    /// Returns how long items count as having waited if a fault has delayed them. At most [`REPAIR_DELAY`] of their
+    /// interval is then left.
+    fn wait_of_repaired_items(&self) -> Duration {
+        self.interval.saturating_sub(REPAIR_DELAY)
+    }
+
+    // Failover
+
+    pub(crate) fn hub(&self) -> usize {
+        self.failover.hub()
+    }
+
+    pub(crate) fn is_root(&self) -> bool {
+        self.failover.is_root()
+    }
+
+    pub(crate) fn is_suspected(&self, peer: usize) -> bool {
+        self.links.get(&peer).is_some_and(Link::is_suspected)
+    }
+
+    /// Returns whether `peer` gets this node's rounds.
+    fn serves(&self, peer: usize) -> bool {
+        self.failover.is_follower(peer) && !self.is_suspected(peer)
+    }
+
+    /// Returns the peers that get this node's rounds.
+    pub(crate) fn followers(&self) -> impl Iterator<Item = usize> {
+        self.links.keys().copied().filter(|&peer| self.serves(peer))
+    }
+
+    /// Chooses the hub again. A new hub gets a probe with the items that it lacks.
+    fn update_hub(&mut self, logs: &Logs<T>, now: Instant) {
+        let is_suspected = |peer| self.links.get(&peer).is_some_and(Link::is_suspected);
+        if !self.failover.choose_hub(is_suspected) {
+            return;
+        }
+        self.open_links();
+        self.uplink = Uplink::default();
+        if self.is_root() {
+            return;
+        }
+        self.send(self.hub(), Wants::Answer, logs, now).waited =
+            to_ms(self.wait_of_repaired_items());
+        for fallback in self.failover.fallbacks() {
+            self.probe_once(fallback, logs, now);
+        }
+    }
+
+    /// Creates the links that this node's role requires.
+    fn open_links(&mut self) {
+        let peers = if self.is_root() {
+            self.me + 1..self.node_count
+        } else {
+            self.hub()..self.hub() + 1
+        };
+        for peer in peers {
+            self.link(peer);
+        }
+    }
+
+    /// Checks whether the hub is still reachable.
+    pub(crate) fn probe_hub(&mut self, logs: &Logs<T>, now: Instant) {
+        if !self.is_root() {
+            self.probe_once(self.hub(), logs, now);
+        }
+    }
+
+    fn next_indirect_probe_at(&self) -> Option<Instant> {
+        let newest_suspicion_at = self
+            .links
+            .values()
+            .filter_map(Link::suspected_since)
+            .max()?;
+        self.is_root()
+            .then(|| self.indirect_probes.due_at(newest_suspicion_at))
+    }
+
+    /// Asks a helper to probe a suspect. The helper's acknowledgement also brings any items that it has for this node.
+    fn request_indirect_probe(&mut self, logs: &Logs<T>, now: Instant) {
+        let (suspects, helpers): (Vec<_>, Vec<_>) = self
+            .links
+            .keys()
+            .partition(|&&peer| self.is_suspected(peer));
+        if let Some(request) = self.indirect_probes.next_request(&suspects, &helpers, now) {
+            self.send(request.helper, Wants::Ack, logs, now).check = Some(request.suspect);
+        }
+    }
+
+    /// Probes `suspect` because `asker` cannot reach it. A request from the hub also goes on to this node's followers,
+    /// which the root may be unable to ask.
+    fn probe_for(&mut self, asker: usize, suspect: usize, logs: &Logs<T>, now: Instant) {
+        if suspect == self.me {
+            return;
+        }
+        self.probe(suspect, logs, now);
+        if asker == self.hub() {
+            for follower in Vec::from_iter(self.followers()) {
+                self.send(follower, Wants::Ack, logs, now).check = Some(suspect);
+            }
+        }
     }
 }
 
-/// Returns whether `deadline` is set and has been reached.
-pub(crate) fn is_due(deadline: Option<Instant>, now: Instant) -> bool {
-    deadline.is_some_and(|deadline| deadline <= now)
-}
+mod controls;

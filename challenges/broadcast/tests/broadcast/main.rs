@@ -14,5 +14,6 @@ mod faults;
 mod outages;
 mod recovery;
 mod simple;
+mod stalls;
 mod steps;
 mod swarm;

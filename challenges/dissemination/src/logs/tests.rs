@@ -1,8 +1,4 @@
 //! Tests how logs are stored and serialized.
-//!
-//! Each *origin* (a node that publishes items) has one log, whose items are numbered from 1. A *run* is a segment of a
-//! log. It covers the item numbers from `after` (exclusive) to `upto` (inclusive). The call
-//! `read_run(origin, after, limit)` returns a run of at most `limit` items.
 
 use std::cell::Cell;
 
@@ -11,8 +7,6 @@ use proptest::test_runner::RngSeed;
 use serde::{Deserialize, Serialize};
 
 use super::*;
-
-const NODE_COUNT: usize = 3;
 
 const ORIGIN: Origin = Origin {
     node: 1,
@@ -33,7 +27,7 @@ impl Item for KeyedItem {
 }
 
 fn logs_with<T: Item>(items: impl IntoIterator<Item = T>) -> Logs<T> {
-    let mut logs = Logs::new(NODE_COUNT);
+    let mut logs = Logs::new();
     for item in items {
         logs.push(ORIGIN, item);
     }
@@ -144,7 +138,7 @@ proptest! {
     #[test]
     fn reordered_runs_yield_a_log_prefix(deliveries in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let sender_logs = logs_with(0..30_i64);
-        let mut receiver_logs = Logs::new(NODE_COUNT);
+        let mut receiver_logs = Logs::new();
         let mut new_items = Vec::new();
         for (after, limit) in deliveries {
             if let Some(run) = sender_logs.read_run(ORIGIN, after, limit) {

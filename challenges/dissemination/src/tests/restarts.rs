@@ -1,10 +1,4 @@
-//! Tests of restarts in an idle cluster. Because no messages are flowing, the other nodes do not notice a restart on
-//! their own.
-//!
-//! Nodes publish *items*, and a node loses all of its items when it restarts. Nodes exchange items through a *hub*,
-//! which is initially node 0. If the hub is down, the next node takes over.
-//!
-//! A `Windows` value specifies how long nodes may delay items in order to batch them.
+//! Tests restarts and dead links in an idle cluster, where no traffic reveals them.
 
 use super::*;
 
@@ -25,10 +19,7 @@ impl Cluster<i64> {
     /// Restarts `restarted_nodes`, and permanently disconnects `down_nodes`.
     fn restart_and_disconnect(&mut self, restarted_nodes: &[usize], down_nodes: &[usize]) {
         for &node in restarted_nodes {
-            let (node_count, windows) = (self.nodes.len(), self.nodes[node].windows);
-            // An incarnation number identifies one lifetime of a node. `Cluster::new` gives every node incarnation 7.
-            let new_incarnation = 8;
-            self.nodes[node] = StarNode::new(node, node_count, new_incarnation, windows, self.now);
+            self.restart(node);
         }
         let down_nodes = down_nodes.to_vec();
         self.is_lost =
@@ -153,8 +144,23 @@ fn acknowledged_item_is_resent_after_hub_restart() {
 }
 
 #[test]
-fn idle_startup_costs_two_messages_per_node() {
+fn idle_startup_costs_two_messages_per_leaf() {
     let mut cluster = Cluster::<i64>::new(25, WINDOWS, 0);
     cluster.run_until(IDLE_AT);
-    assert_eq!(cluster.total_sent, 2 * 25);
+    assert_eq!(cluster.total_sent, 2 * 24);
+}
+
+/// All nodes but the last one restart. From 65 nodes on, the cluster has groups.
+#[test]
+fn restart_bound_holds_in_larger_clusters() {
+    for node_count in [25, 64, 65, 100] {
+        for down_nodes in [&[][..], &[0], &[0, 1, 9, 10]] {
+            let survivor = node_count - 1;
+            let mut cluster = idle_cluster(node_count, WINDOWS);
+            cluster.restart_and_disconnect(&Vec::from_iter(0..survivor), down_nodes);
+            cluster.run_until(IDLE_AT + secs(4) + secs(4) * down_nodes.len() as u32);
+            let case = format!("{node_count} nodes, {down_nodes:?} are down");
+            assert_eq!(cluster.nodes_without_items(down_nodes), NO_NODES, "{case}");
+        }
+    }
 }

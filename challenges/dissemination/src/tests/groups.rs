@@ -1,6 +1,4 @@
-//! Tests of the two-level topology. The cluster has 100 nodes in ten groups of ten. The first node of each group is the
-//! group's *hub*. Nodes publish *items*, which must reach all other nodes. A hub forwards items in periodic batches
-//! called *rounds*. The hubs have a hub of their own, called the *root*, which is initially node 0.
+//! Tests a cluster of 100 nodes in ten groups of ten. Each group's first node is its hub, and node 0 is the root.
 
 use super::*;
 
@@ -27,11 +25,6 @@ impl Cluster<i64> {
             let next_publish_time = self.now - self.start + Duration::from_millis(20);
             self.run_until(next_publish_time);
         }
-    }
-
-    /// Returns the hub that each node uses, indexed by node. A node that is itself a hub uses the root.
-    fn hubs(&self) -> Vec<usize> {
-        self.nodes.iter().map(StarNode::hub).collect()
     }
 }
 
@@ -132,22 +125,25 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
             max_latency <= WINDOWS.round + 3 * HOP + TIMING_MARGIN,
             "{max_latency:?}"
         );
-        // Node 20 is the new root. Nodes 1 and 52 are the new hubs of their groups.
-        let hubs = cluster.hubs();
-        assert_eq!(
-            hubs[1], 20,
-            "the hub of the first group follows the new root"
-        );
-        assert_eq!(hubs[2], 1);
-        assert_eq!([hubs[52], hubs[53]], [20, 52]);
+        // Node 20 has rank 2 and is the new root. Nodes 1 and 52 are the new hubs of their groups.
+        assert_eq!([1, 52].map(|node| cluster.hub_of(node, true)), [2, 2]);
+        assert_eq!([2, 53].map(|node| cluster.hub_of(node, false)), [1, 2]);
         cluster.run_until(reconnected_at + secs(2));
         assert!(
             cluster.has_converged(),
             "two seconds after the dead nodes reconnect"
         );
         cluster.run_until(secs(60));
-        let default_hubs = (0..NODE_COUNT).map(|node| cluster.nodes[0].groups.default_hub(node));
-        assert_eq!(cluster.hubs(), Vec::from_iter(default_hubs));
+        assert!((0..NODE_COUNT).all(|node| cluster.hub_of(node, false) == 0));
+        assert!(
+            (0..NODE_COUNT)
+                .step_by(10)
+                .all(|node| cluster.hub_of(node, true) == 0)
+        );
+        assert!(
+            !cluster.run_until(secs(1000)),
+            "the cluster is silent afterwards"
+        );
     }
 }
 
@@ -158,10 +154,7 @@ fn restarted_hub_receives_the_full_state() {
         cluster.publish_until(secs(5), |_| false);
         cluster.run_until(secs(8));
         let count = cluster.published_at.len();
-        // Restart the hub with empty state and a new incarnation number (8).
-        cluster.nodes[restarted_hub] =
-            StarNode::new(restarted_hub, NODE_COUNT, 8, WINDOWS, cluster.now);
-        cluster.received[restarted_hub].clear();
+        cluster.restart(restarted_hub);
         cluster.run_until(secs(12));
         assert_eq!(
             cluster.received[restarted_hub].len(),
@@ -177,7 +170,7 @@ fn restarted_hub_receives_the_full_state() {
 /// Tries three different partitions. The first divides every group, the second divides one group, and the third divides
 /// seven groups.
 #[test]
-fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
+fn partitioned_sides_deliver_their_items_and_converge_after_healing() {
     let partitions: [fn(usize) -> bool; 3] = [
         |node| node % 2 == 0,
         |node| node < 45,
@@ -189,18 +182,20 @@ fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
         cluster.is_lost = Box::new(move |elapsed, from, to, _| {
             (partition_at..heal_at).contains(&elapsed) && is_left(from) != is_left(to)
         });
-        cluster.publish_until(secs(14), |_| false);
-        let left = (0..NODE_COUNT)
-            .find(|&node| is_left(node))
-            .expect("each side has a node");
-        let right = (0..NODE_COUNT)
-            .find(|&node| !is_left(node))
-            .expect("each side has a node");
-        let roots = [left, right].map(|node| {
-            let hub = cluster.hubs()[node];
-            cluster.hubs()[hub]
-        });
-        assert!(is_left(roots[0]) && !is_left(roots[1]), "{roots:?}");
+        cluster.publish_until(secs(12), |_| false);
+        cluster.run_until(heal_at);
+        // Each side delivers its own items.
+        for (node, other) in
+            (0..NODE_COUNT).flat_map(|node| (0..node).map(move |other| (node, other)))
+        {
+            let origin = cluster.nodes[other].origin;
+            let [held, published] =
+                [node, other].map(|node| cluster.nodes[node].logs.highest_item_number(origin));
+            assert!(
+                is_left(node) != is_left(other) || held == published,
+                "n{node} lacks items of n{other}"
+            );
+        }
         cluster.run_until(heal_at + secs(2));
         assert!(
             cluster.has_converged(),
@@ -217,5 +212,20 @@ fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
             max_latency <= WINDOWS.round + 3 * HOP + TIMING_MARGIN,
             "{max_latency:?}"
         );
+    }
+}
+
+/// Rounds that are 1.4 s apart leave the least time for the recovery.
+#[test]
+fn frugal_cluster_converges_within_two_seconds_after_a_partition_heals() {
+    let partitions: [fn(usize) -> bool; 2] = [|node| node % 2 == 0, |node| node < 50];
+    for (is_left, heal_at) in partitions.into_iter().zip([ms(12_000), ms(12_400)]) {
+        let mut cluster = Cluster::new(NODE_COUNT, Windows::frugal(), 0);
+        cluster.is_lost = Box::new(move |elapsed, from, to, _| {
+            (secs(4)..heal_at).contains(&elapsed) && is_left(from) != is_left(to)
+        });
+        cluster.publish_until(secs(8), |_| false);
+        cluster.run_until(heal_at + secs(2));
+        assert!(cluster.has_converged(), "healed at {heal_at:?}");
     }
 }

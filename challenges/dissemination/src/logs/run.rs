@@ -1,16 +1,9 @@
-//! Defines the items that nodes publish, and the log segments that carry these items between nodes.
-//!
-//! An *origin* is a node that publishes items. It gives its items consecutive sequence numbers, starting at 1, and
-//! these items form its *log*. Every node holds a prefix of each origin's log, but drops an item once later items from
-//! the same origin supersede it.
-//!
-//! A *run* is a log segment. It covers a range of sequence numbers. Superseded items are left out, so the sequence
-//! numbers in a run may have gaps.
+//! The items that nodes publish, and the *runs* of consecutive items in which they travel.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::vector::Origin;
+use super::Origin;
 
 /// A value that is delivered to all nodes.
 pub trait Item: Clone + Serialize + DeserializeOwned + 'static {

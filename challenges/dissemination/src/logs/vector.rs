@@ -1,6 +1,4 @@
-//! Version vectors. Each node publishes items in a log of its own, and numbers them consecutively from 1. The publisher
-//! of a log is called its *origin*. A version vector records how much of each origin's log a node has received. A node
-//! always holds a prefix of each log, so one number per origin is enough.
+//! Origins, and version vectors, which say how much of each origin's log a node holds.
 
 use std::collections::BTreeMap;
 

@@ -1,165 +1,9 @@
-//! Tests the broadcast protocol on a minimal simulated network, without the runtime or a workload.
-//!
-//! An *item* is a value that a node publishes. Nodes send their items to a *hub*, which is initially node 0. The hub
-//! forwards the items to all nodes in periodic batches called *rounds*.
-//!
-//! A node's incarnation number changes on every restart. In these tests, the number is 7 at first and 8 after a
-//! restart.
+//! Tests a single star, in which node 0 is the first hub.
 
-mod levels;
-mod restarts;
-
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
-
-use rand::{RngExt, SeedableRng};
-use rand_chacha::ChaCha8Rng;
+use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
 
-use crate::Windows;
-use crate::gossip::{Gossip, Header};
-use crate::log::Item;
-use crate::star::StarNode;
-use crate::vector::Origin;
-
-/// The one-way latency of a message.
-const HOP: Duration = Duration::from_millis(100);
-/// The batching settings of most tests: the hub sends a round every 400 ms.
-const WINDOWS: Windows = Windows::every(Duration::from_millis(400));
-
-/// Decides whether a message is lost. The arguments are the time since the start of the test, the sender, the receiver
-/// and a random number generator.
-type LossPredicate = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
-
-struct Cluster<T: Item> {
-    nodes: Vec<StarNode<T>>,
-    /// The items that each node received from the network, in order of arrival.
-    received: Vec<Vec<(Origin, T)>>,
-    /// The arrival time of each item in `received`.
-    received_at: Vec<Vec<Instant>>,
-    /// The time at which each item was published, in order.
-    published_at: Vec<Instant>,
-    /// The messages in flight, as a map from (arrival time, sequence number) to (sender, receiver, message).
-    in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
-    /// The total number of messages that all nodes have sent.
-    total_sent: u64,
-    /// The number of messages that each node has sent or received.
-    message_counts_by_node: Vec<u64>,
-    start: Instant,
-    now: Instant,
-    is_lost: LossPredicate,
-    /// The maximum random delay that is added to `HOP`.
-    jitter: Duration,
-    /// A fixed delay that is added to `HOP`.
-    extra_delay: Duration,
-    rng: ChaCha8Rng,
-}
-
-impl<T: Item> Cluster<T> {
-    fn new(node_count: usize, windows: Windows, seed: u64) -> Self {
-        let now = Instant::now();
-        let new_node = |me| StarNode::new(me, node_count, 7, windows, now);
-        Self {
-            nodes: (0..node_count).map(new_node).collect(),
-            received: (0..node_count).map(|_| Vec::new()).collect(),
-            received_at: vec![Vec::new(); node_count],
-            published_at: Vec::new(),
-            in_flight: BTreeMap::new(),
-            total_sent: 0,
-            message_counts_by_node: vec![0; node_count],
-            start: now,
-            now,
-            is_lost: Box::new(|_, _, _, _| false),
-            jitter: Duration::ZERO,
-            extra_delay: Duration::ZERO,
-            rng: ChaCha8Rng::seed_from_u64(seed),
-        }
-    }
-
-    fn publish(&mut self, node: usize, item: T) {
-        self.published_at.push(self.now);
-        self.nodes[node].publish(item, self.now);
-    }
-
-    /// Collects the messages that the nodes send now, and puts them on the network.
-    fn send_pending_messages(&mut self) {
-        for node in 0..self.nodes.len() {
-            for (peer, gossip) in self.nodes[node].poll_outgoing(self.now) {
-                self.total_sent += 1;
-                self.message_counts_by_node[node] += 1;
-                let elapsed = self.now - self.start;
-                if (self.is_lost)(elapsed, node, peer, &mut self.rng) {
-                    continue;
-                }
-                let jitter = self.jitter.mul_f64(self.rng.random());
-                let key = (self.now + HOP + self.extra_delay + jitter, self.total_sent);
-                self.in_flight.insert(key, (node, peer, gossip));
-            }
-        }
-    }
-
-    /// Runs the cluster until time `end`, which is relative to the start of the test. Returns whether any message was
-    /// sent.
-    fn run_until(&mut self, end: Duration) -> bool {
-        let end = self.start + end;
-        let sent_before = self.total_sent;
-        loop {
-            self.send_pending_messages();
-            let arrival = self
-                .in_flight
-                .keys()
-                .next()
-                .map(|(arrives_at, _)| *arrives_at);
-            let timer = self.nodes.iter().filter_map(StarNode::next_deadline).min();
-            let next = arrival.into_iter().chain(timer).min();
-            let Some(next) = next.filter(|next| *next <= end) else {
-                self.now = end;
-                return self.total_sent > sent_before;
-            };
-            assert!(
-                next > self.now || Some(next) == arrival,
-                "a timer is still due after it was handled"
-            );
-            self.now = next.max(self.now);
-            while let Some(entry) = self.in_flight.first_entry()
-                && entry.key().0 <= self.now
-            {
-                let (from, to, gossip) = entry.remove();
-                self.message_counts_by_node[to] += 1;
-                let received = self.nodes[to].receive(from, gossip, self.now);
-                self.received_at[to].extend(received.iter().map(|_| self.now));
-                self.received[to].extend(received);
-            }
-        }
-    }
-
-    fn has_converged(&self) -> bool {
-        let first = self.nodes[0].logs.vector();
-        self.nodes.iter().all(|node| node.logs.vector() == first)
-    }
-}
-
-impl Cluster<i64> {
-    /// Returns the maximum delivery latency of the items published at or after `since`. The items must be the numbers
-    /// 1, 2, 3 and so on, in order of publication.
-    fn max_latency_since(&self, since: Instant) -> Duration {
-        let arrivals = self
-            .received
-            .iter()
-            .flatten()
-            .zip(self.received_at.iter().flatten());
-        let latencies = arrivals.filter_map(|((_, item), received_at)| {
-            let published_at = self.published_at[*item as usize - 1];
-            (published_at >= since).then(|| *received_at - published_at)
-        });
-        latencies.max().expect("an item arrived")
-    }
-}
-
-fn secs(count: u64) -> Duration {
-    Duration::from_secs(count)
-}
+use super::*;
 
 #[test]
 fn items_arrive_once_and_in_order_despite_loss_and_reordering() {
@@ -224,7 +68,7 @@ fn partitioned_nodes_agree_on_a_new_hub() {
         cluster.publish((step % 6) as usize, step as i64);
         cluster.run_until(Duration::from_millis(500) * (step as u32 + 1));
     }
-    let hubs: Vec<usize> = cluster.nodes.iter().map(StarNode::hub).collect();
+    let hubs: Vec<usize> = (0..6).map(|node| cluster.hub_of(node, false)).collect();
     assert_eq!(hubs, [0, 0, 0, 3, 3, 3]);
     assert!(!cluster.has_converged());
     cluster.run_until(secs(22));
@@ -233,7 +77,7 @@ fn partitioned_nodes_agree_on_a_new_hub() {
         "no convergence two seconds after the partition healed"
     );
     cluster.run_until(secs(40));
-    let hubs: BTreeSet<usize> = cluster.nodes.iter().map(StarNode::hub).collect();
+    let hubs: BTreeSet<usize> = (0..6).map(|node| cluster.hub_of(node, false)).collect();
     assert_eq!(
         hubs,
         BTreeSet::from([0]),
@@ -255,9 +99,9 @@ fn large_backlog_is_split_into_bounded_messages() {
         let max_size = cluster
             .in_flight
             .values()
-            .map(|(_, _, gossip)| gossip.item_count())
+            .map(|(_, _, gossip)| gossip.news.iter().map(|run| run.items.len()).sum::<usize>())
             .max();
-        assert!(max_size.unwrap_or(0) <= crate::send::MAX_ITEMS);
+        assert!(max_size.unwrap_or(0) <= crate::delta::MAX_ITEMS);
         let elapsed = cluster.now - cluster.start + Duration::from_millis(10);
         cluster.run_until(elapsed);
         assert!(elapsed < secs(20), "the backlog takes too long");
@@ -303,9 +147,7 @@ fn restarted_node_receives_the_full_state() {
         }
         cluster.run_until(secs(5));
         assert!(cluster.has_converged());
-        let now = cluster.now;
-        cluster.nodes[restarted_node] = StarNode::new(restarted_node, 4, 8, WINDOWS, now);
-        cluster.received[restarted_node].clear();
+        cluster.restart(restarted_node);
         cluster.run_until(secs(10));
         assert_eq!(
             cluster.received[restarted_node].len(),
@@ -337,8 +179,7 @@ fn restarted_node_recovers_items_omitted_from_hub_messages() {
         cluster.publish(2, item);
     }
     cluster.run_until(secs(3));
-    cluster.nodes[2] = StarNode::new(2, 3, 8, WINDOWS, cluster.now);
-    cluster.received[2].clear();
+    cluster.restart(2);
     cluster.run_until(secs(20));
     assert!(cluster.has_converged());
     assert_eq!(cluster.received[2].len(), 5);
@@ -359,7 +200,7 @@ fn delayed_pre_restart_message_does_not_block_delivery() {
     let (.., delayed_message) = delayed_message
         .expect("node 1 sends its item to the hub")
         .clone();
-    cluster.nodes[1] = StarNode::new(1, 3, 8, WINDOWS, cluster.now);
+    cluster.restart(1);
     for item in 1..5 {
         cluster.publish(1, item);
         cluster.publish(2, item);
@@ -441,27 +282,74 @@ fn late_items_wait_at_most_one_round_interval() {
     assert!(max_latency < bound, "{max_latency:?}");
 }
 
-/// A node confirms a message by echoing the message's timestamp. The echo also names the incarnation of the original
-/// sender. Node 1 is in incarnation 7, so it must ignore an echo that names incarnation 6.
+/// Takes random links down for good, but leaves a path between any two nodes. Then one node publishes, or all nodes but
+/// that one restart.
 #[test]
-fn echo_for_an_earlier_incarnation_is_ignored() {
-    let mut cluster = Cluster::<i64>::new(2, WINDOWS, 0);
-    cluster.is_lost = Box::new(|_, _, _, _| true);
-    cluster.publish(1, 5);
-    cluster.run_until(Duration::from_millis(500));
-    let (node, now) = (&mut cluster.nodes[1], cluster.now);
-    let echo = |receiver_incarnation, timestamp| Gossip {
-        news: Vec::new(),
-        head: Some(Header {
-            incarnation: 7,
-            peer: Some(receiver_incarnation),
-            echo: Some((timestamp, 0)),
-            ..Header::default()
-        }),
-    };
-    let timestamp = node.links[0].last_sent_timestamp;
-    node.receive(0, echo(6, timestamp), now);
-    assert!(node.links[0].unconfirmed.is_some());
-    node.receive(0, echo(7, timestamp), now);
-    assert!(node.links[0].unconfirmed.is_none());
+fn items_reach_every_node_over_any_connected_network() {
+    for seed in 0..200 {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let node_count = rng.random_range(3..8);
+        let mut order = Vec::from_iter(0..node_count);
+        order.shuffle(&mut rng);
+        let mut links = BTreeSet::new();
+        for index in 1..node_count {
+            for _ in 0..rng.random_range(1..3) {
+                let (a, b) = (order[index], order[rng.random_range(0..index)]);
+                links.extend([(a, b), (b, a)]);
+            }
+        }
+        let case = format!("seed {seed}: {links:?}");
+        let mut cluster = Cluster::<i64>::new(node_count, WINDOWS, seed);
+        cluster.publish(0, 1);
+        cluster.run_until(secs(10));
+        cluster.is_lost = Box::new(move |_, from, to, _| !links.contains(&(from, to)));
+        for step in 1..4 {
+            let source = rng.random_range(0..node_count);
+            if rng.random() {
+                cluster.publish(source, 1 + step);
+            } else {
+                (0..node_count)
+                    .filter(|&node| node != source)
+                    .for_each(|node| cluster.restart(node));
+            }
+            cluster.run_until(secs(10) + secs(300) * step as u32);
+            assert!(cluster.has_converged(), "step {step} of {case}");
+        }
+    }
+}
+
+/// Messages are lost, reordered and cut off at random, and nodes restart, with every kind of topology.
+#[test]
+fn cluster_converges_and_falls_silent_after_random_faults() {
+    let topologies = [
+        (5, WINDOWS, 60),
+        (5, Windows::swift(), 30),
+        (5, Windows::every(ms(20)), 10),
+        (66, WINDOWS, 2),
+    ];
+    for (node_count, windows, seed_count) in topologies {
+        for seed in 0..seed_count {
+            let mut cluster = Cluster::<i64>::new(node_count, windows, seed);
+            cluster.jitter = ms(500);
+            for step in 1..=20 {
+                let side: Vec<bool> = (0..node_count).map(|_| cluster.rng.random()).collect();
+                if step % 5 == 1 {
+                    cluster.is_lost = Box::new(move |_, from, to, rng| {
+                        side[from] != side[to] || rng.random_bool(0.2)
+                    });
+                }
+                let node = cluster.rng.random_range(0..node_count);
+                if cluster.rng.random_bool(0.2) {
+                    cluster.restart(node);
+                }
+                cluster.publish(node, step);
+                cluster.run_until(secs(step as u64));
+            }
+            cluster.is_lost = Box::new(|_, _, _, _| false);
+            cluster.run_until(secs(60));
+            let case = format!("{node_count} nodes, {windows:?}, seed {seed}");
+            assert!(cluster.has_converged(), "{case}");
+            assert!(!cluster.run_until(secs(1000)), "not silent: {case}");
+        }
+    }
 }

@@ -1,0 +1,99 @@
+//! Direct mode, built on a [`Star`]. A node sends its items straight to all other nodes, so they arrive in one hop.
+//!
+//! Only the hub gets them over a reliable link. Its rounds list the items without carrying them, so a node that has
+//! missed an item asks the hub for it.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::gossip::Gossip;
+use crate::logs::{Item, Logs, Origin};
+use crate::protocol::Protocol;
+use crate::star::Star;
+
+/// One node in direct mode.
+pub(crate) struct Direct<T> {
+    star: Star<T>,
+    origin: Origin,
+    node_count: usize,
+    /// How long to collect items before sending them.
+    window: Duration,
+    send_at: Option<Instant>,
+    /// The version up to which this node has sent its own items.
+    sent_version: u64,
+}
+
+impl<T: Item> Direct<T> {
+    pub(crate) fn new(star: Star<T>, origin: Origin, node_count: usize, window: Duration) -> Self {
+        Self {
+            star,
+            origin,
+            node_count,
+            window,
+            send_at: None,
+            sent_version: 0,
+        }
+    }
+
+    /// Sends this node's new items to the hub, and returns the messages for all other nodes that are not suspected.
+    fn send_own_items(&mut self, logs: &Logs<T>, now: Instant) -> Vec<(usize, Gossip<T>)> {
+        let hub = self.star.hub();
+        let messages = Gossip::bypassing(logs, self.sent_version, |origin| origin == self.origin);
+        self.sent_version = logs.version();
+        self.star
+            .assume_sent(self.origin, logs.highest_item_number(self.origin), |peer| {
+                peer != hub
+            });
+        self.star.send_to_hub(logs, now);
+        (0..self.node_count)
+            .filter(|&peer| {
+                peer != self.origin.node && peer != hub && !self.star.is_suspected(peer)
+            })
+            .flat_map(|peer| messages.iter().map(move |message| (peer, message.clone())))
+            .collect()
+    }
+}
+
+impl<T: Item> Protocol<T> for Direct<T> {
+    fn on_publish(&mut self, _logs: &Logs<T>, now: Instant) {
+        self.send_at.get_or_insert(now + self.window);
+    }
+
+    fn on_gossip(
+        &mut self,
+        from: usize,
+        gossip: Gossip<T>,
+        logs: &mut Logs<T>,
+        now: Instant,
+    ) -> Vec<(Origin, T)> {
+        // The sender has sent its own items to all other nodes as well.
+        for run in gossip.news.iter().filter(|run| run.origin.node == from) {
+            self.star.assume_sent(run.origin, run.upto, |_| true);
+        }
+        if gossip.head.is_some() {
+            return self.star.on_gossip(from, gossip, logs, now);
+        }
+        let mut items = Vec::new();
+        for run in gossip.news {
+            logs.merge_run(run, &mut items);
+        }
+        items
+    }
+
+    fn poll_gossip(&mut self, logs: &Logs<T>, now: Instant) -> Vec<(usize, Gossip<T>)> {
+        let mut outgoing = Vec::new();
+        if self.send_at.take_if(|at| *at <= now).is_some() {
+            outgoing = self.send_own_items(logs, now);
+        }
+        outgoing.extend(self.star.poll_gossip(logs, now));
+        outgoing
+    }
+
+    fn next_poll_at(&self, logs: &Logs<T>) -> Option<Instant> {
+        self.send_at
+            .into_iter()
+            .chain(self.star.next_deadline(logs))
+            .min()
+    }
+}

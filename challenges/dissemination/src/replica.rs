@@ -1,0 +1,73 @@
+//! One node's logs, and the protocol that replicates them.
+
+use tokio::time::Instant;
+
+use crate::direct::Direct;
+use crate::gossip::Gossip;
+use crate::groups::{Grouped, MAX_STAR_SIZE};
+use crate::logs::{Item, Logs, Origin};
+use crate::protocol::Protocol;
+use crate::star::Star;
+use crate::windows::Windows;
+
+/// The whole state of a node. It has no clock and no network, so a test can drive it directly.
+pub(crate) struct Replica<T: Item> {
+    pub(crate) origin: Origin,
+    pub(crate) logs: Logs<T>,
+    node_count: usize,
+    protocol: Box<dyn Protocol<T>>,
+}
+
+impl<T: Item> Replica<T> {
+    pub(crate) fn new(origin: Origin, node_count: usize, windows: Windows, now: Instant) -> Self {
+        let star = || {
+            Star::new(
+                origin.node,
+                node_count,
+                origin.incarnation,
+                windows.round,
+                now,
+            )
+        };
+        let protocol: Box<dyn Protocol<T>> = match windows.direct {
+            None if node_count <= MAX_STAR_SIZE => Box::new(star()),
+            None => Box::new(Grouped::new(origin, node_count, windows.round, now)),
+            Some(window) => Box::new(Direct::new(star(), origin, node_count, window)),
+        };
+        Self {
+            origin,
+            logs: Logs::new(),
+            node_count,
+            protocol,
+        }
+    }
+
+    pub(crate) fn publish(&mut self, item: T, now: Instant) {
+        self.logs.push(self.origin, item);
+        self.protocol.on_publish(&self.logs, now);
+    }
+
+    /// Handles a message, and returns the items that are new to this node. Ignores items from outside the cluster.
+    pub(crate) fn receive(
+        &mut self,
+        from: usize,
+        mut gossip: Gossip<T>,
+        now: Instant,
+    ) -> Vec<(Origin, T)> {
+        gossip.news.retain(|run| run.origin.node < self.node_count);
+        self.protocol.on_gossip(from, gossip, &mut self.logs, now)
+    }
+
+    /// Does everything that is due, and returns the outgoing messages with their receivers.
+    pub(crate) fn poll(&mut self, now: Instant) -> Vec<(usize, Gossip<T>)> {
+        let mut outgoing = self.protocol.poll_gossip(&self.logs, now);
+        // A malformed message can name a node that does not exist.
+        outgoing.retain(|&(peer, _)| peer < self.node_count);
+        outgoing
+    }
+
+    /// Returns when to poll next if no event occurs, or `None` if the node is idle.
+    pub(crate) fn next_deadline(&self) -> Option<Instant> {
+        self.protocol.next_poll_at(&self.logs)
+    }
+}

@@ -1,0 +1,195 @@
+//! Tests whole clusters on a minimal simulated network, without the runtime or a workload.
+
+mod groups;
+mod restarts;
+mod star;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use tokio::time::Instant;
+
+use crate::Windows;
+use crate::gossip::Gossip;
+use crate::logs::{Item, Origin};
+use crate::replica::Replica;
+
+/// The one-way latency of a message.
+const HOP: Duration = Duration::from_millis(100);
+/// The batching settings of most tests: the hub sends a round every 400 ms.
+const WINDOWS: Windows = Windows::every(Duration::from_millis(400));
+
+/// Decides whether a message is lost. The arguments are the time since the start of the test, the sender, the receiver
+/// and a random number generator.
+type LossPredicate = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
+
+struct Cluster<T: Item> {
+    nodes: Vec<Replica<T>>,
+    windows: Windows,
+    /// The items that each node received from the network, in order of arrival.
+    received: Vec<Vec<(Origin, T)>>,
+    /// The arrival time of each item in `received`.
+    received_at: Vec<Vec<Instant>>,
+    /// The time at which each item was published, in order.
+    published_at: Vec<Instant>,
+    /// The messages in flight, as a map from (arrival time, sequence number) to (sender, receiver, message).
+    in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
+    /// The total number of messages that all nodes have sent.
+    total_sent: u64,
+    /// The number of messages that each node has sent or received.
+    message_counts_by_node: Vec<u64>,
+    named_hubs: BTreeMap<(usize, bool), usize>,
+    start: Instant,
+    now: Instant,
+    is_lost: LossPredicate,
+    /// The maximum random delay that is added to `HOP`.
+    jitter: Duration,
+    /// A fixed delay that is added to `HOP`.
+    extra_delay: Duration,
+    rng: ChaCha8Rng,
+}
+
+impl<T: Item> Cluster<T> {
+    fn new(node_count: usize, windows: Windows, seed: u64) -> Self {
+        let now = Instant::now();
+        let new_node = |node| {
+            Replica::new(
+                Origin {
+                    node,
+                    incarnation: 100,
+                },
+                node_count,
+                windows,
+                now,
+            )
+        };
+        Self {
+            nodes: (0..node_count).map(new_node).collect(),
+            windows,
+            received: (0..node_count).map(|_| Vec::new()).collect(),
+            received_at: vec![Vec::new(); node_count],
+            published_at: Vec::new(),
+            in_flight: BTreeMap::new(),
+            total_sent: 0,
+            message_counts_by_node: vec![0; node_count],
+            named_hubs: BTreeMap::new(),
+            start: now,
+            now,
+            is_lost: Box::new(|_, _, _, _| false),
+            jitter: Duration::ZERO,
+            extra_delay: Duration::ZERO,
+            rng: ChaCha8Rng::seed_from_u64(seed),
+        }
+    }
+
+    fn publish(&mut self, node: usize, item: T) {
+        self.published_at.push(self.now);
+        self.nodes[node].publish(item, self.now);
+    }
+
+    /// Replaces a node with an empty one.
+    fn restart(&mut self, node: usize) {
+        let incarnation = self.nodes[node].origin.incarnation + 100;
+        self.nodes[node] = Replica::new(
+            Origin { node, incarnation },
+            self.nodes.len(),
+            self.windows,
+            self.now,
+        );
+        self.received[node].clear();
+        self.received_at[node].clear();
+    }
+
+    /// Returns the hub that a node has named in its last message within its star, or between the groups.
+    fn hub_of(&self, node: usize, is_between_groups: bool) -> usize {
+        self.named_hubs[&(node, is_between_groups)]
+    }
+
+    /// Collects the messages that the nodes send now, and puts them on the network.
+    fn send_pending_messages(&mut self) {
+        for node in 0..self.nodes.len() {
+            for (peer, gossip) in self.nodes[node].poll(self.now) {
+                self.total_sent += 1;
+                self.message_counts_by_node[node] += 1;
+                if let Some(head) = &gossip.head {
+                    self.named_hubs
+                        .insert((node, gossip.between.is_some()), head.hub);
+                }
+                let elapsed = self.now - self.start;
+                if (self.is_lost)(elapsed, node, peer, &mut self.rng) {
+                    continue;
+                }
+                let jitter = self.jitter.mul_f64(self.rng.random());
+                let key = (self.now + HOP + self.extra_delay + jitter, self.total_sent);
+                self.in_flight.insert(key, (node, peer, gossip));
+            }
+        }
+    }
+
+    /// Runs the cluster until time `end`, which is relative to the start of the test. Returns whether any message was
+    /// sent.
+    fn run_until(&mut self, end: Duration) -> bool {
+        let end = self.start + end;
+        let sent_before = self.total_sent;
+        loop {
+            self.send_pending_messages();
+            let arrival = self
+                .in_flight
+                .keys()
+                .next()
+                .map(|(arrives_at, _)| *arrives_at);
+            let timer = self.nodes.iter().filter_map(Replica::next_deadline).min();
+            let next = arrival.into_iter().chain(timer).min();
+            let Some(next) = next.filter(|next| *next <= end) else {
+                self.now = end;
+                return self.total_sent > sent_before;
+            };
+            assert!(
+                next > self.now || Some(next) == arrival,
+                "a timer is still due after it was handled"
+            );
+            self.now = next.max(self.now);
+            while let Some(entry) = self.in_flight.first_entry()
+                && entry.key().0 <= self.now
+            {
+                let (from, to, gossip) = entry.remove();
+                self.message_counts_by_node[to] += 1;
+                let received = self.nodes[to].receive(from, gossip, self.now);
+                self.received_at[to].extend(received.iter().map(|_| self.now));
+                self.received[to].extend(received);
+            }
+        }
+    }
+
+    fn has_converged(&self) -> bool {
+        let first = self.nodes[0].logs.vector();
+        self.nodes.iter().all(|node| node.logs.vector() == first)
+    }
+}
+
+impl Cluster<i64> {
+    /// Returns the maximum delivery latency of the items published at or after `since`. The items must be the numbers
+    /// 1, 2, 3 and so on, in order of publication.
+    fn max_latency_since(&self, since: Instant) -> Duration {
+        let arrivals = self
+            .received
+            .iter()
+            .flatten()
+            .zip(self.received_at.iter().flatten());
+        let latencies = arrivals.filter_map(|((_, item), received_at)| {
+            let published_at = self.published_at[*item as usize - 1];
+            (published_at >= since).then(|| *received_at - published_at)
+        });
+        latencies.max().expect("an item arrived")
+    }
+}
+
+fn secs(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+pub(crate) const fn ms(count: u64) -> Duration {
+    Duration::from_millis(count)
+}

@@ -1,0 +1,53 @@
+//! The protocol's durations. All others are derived from these, from the round interval, or from measured round trips.
+
+use std::time::Duration;
+
+/// How late a process on an idle machine may run. A leaf sends its items at least this long before it has to.
+///
+/// With less, items miss their round. With more, fewer items share a message.
+pub(crate) const MARGIN: Duration = Duration::from_millis(8);
+
+/// How late a process on a busy machine may run. No reply counts as overdue before it is this late.
+///
+/// With less, a busy machine causes needless probes. With more, failover is slower.
+pub(crate) const SLACK: Duration = Duration::from_millis(150);
+
+/// How long a node may take to hear from its hub when a whole cluster starts. The hub allows twice as long for the reply.
+///
+/// With less, a busy cluster sends needless hellos. With more, a restarted node stays empty for longer.
+pub(crate) const STARTUP: Duration = Duration::from_millis(600);
+
+/// How long to wait for a reply if no round trip has been measured yet. It allows for 1 s per hop.
+pub(crate) const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The longest time that a node may delay an acknowledgement on a busy link.
+///
+/// With less, leaves that publish little send more standalone acknowledgements. With more, the hub notices a dead leaf
+/// later.
+pub(crate) const MAX_ACK_DELAY: Duration = Duration::from_millis(2500);
+
+/// The shortest interval between the probes of a suspect. The rest of the 2 s recovery bound is needed for
+/// [`REPAIR_DELAY`] and for the messages that exchange the missing items.
+const MIN_RETRY: Duration = Duration::from_millis(800);
+
+/// The longest interval between the probes of a suspect, which bounds the recovery from a long outage.
+const MAX_RETRY: Duration = Duration::from_secs(10);
+
+/// The longest round interval that counts as short. An item that misses a short round loses so little time that no
+/// message is spent to prevent it.
+pub(crate) const SHORT_ROUND: Duration = Duration::from_millis(100);
+
+/// The longest time that repaired items wait for a round. The repairs after a partition arrive one by one, and they
+/// should share a round even on a busy machine.
+pub(crate) const REPAIR_DELAY: Duration = SLACK.saturating_mul(2);
+
+/// Returns how long to wait before retrying a peer that has been silent for `silence`. A short outage is thus noticed
+/// soon after it ends, and a dead peer costs few messages.
+pub(crate) fn backoff(silence: Duration) -> Duration {
+    (silence / 20).clamp(MIN_RETRY, MAX_RETRY)
+}
+
+/// Returns `duration` in whole milliseconds, the unit of all times in a message.
+pub(crate) fn to_ms(duration: Duration) -> u64 {
+    duration.as_millis() as u64
+}

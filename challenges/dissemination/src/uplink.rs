@@ -1,0 +1,104 @@
+//! Layer 3b: when a follower sends its items to the hub.
+//!
+//! An item that reaches the hub early waits there for the next round. It might as well wait at its origin, where later
+//! items can share its message. A follower therefore sends as late as it safely can, which adds no latency.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::message::Schedule;
+use crate::timing::{MARGIN, SHORT_ROUND};
+
+/// The resolution of the times in a message, and of timers.
+const TICK: Duration = Duration::from_millis(1);
+
+/// The items that a follower is holding back, and what it knows about the hub's rounds.
+#[derive(Default)]
+pub(crate) struct Uplink {
+    timetable: Option<Timetable>,
+    held: Option<Held>,
+}
+
+struct Held {
+    since: Instant,
+    send_at: Instant,
+}
+
+impl Uplink {
+    /// Records new items for the hub. They join any items that are already held.
+    pub(crate) fn hold(&mut self, now: Instant) {
+        let send_at = self
+            .timetable
+            .map_or(now, |timetable| timetable.send_at(now));
+        self.held.get_or_insert(Held {
+            since: now,
+            send_at,
+        });
+    }
+
+    /// Replaces the timetable, and reschedules the held items unless they have waited for a whole interval.
+    pub(crate) fn set_timetable(&mut self, timetable: Option<Timetable>, now: Instant) {
+        self.timetable = timetable;
+        if let Some(held) = self.held.as_mut().filter(|held| held.send_at > now) {
+            held.send_at = timetable
+                .filter(|timetable| now < held.since + timetable.interval)
+                .map_or(now, |timetable| timetable.send_at(now));
+        }
+    }
+
+    /// Returns when to send the held items, or `None` if there are none.
+    pub(crate) fn send_at(&self) -> Option<Instant> {
+        self.held.as_ref().map(|held| held.send_at)
+    }
+
+    /// Records that the held items are being sent, and returns how long they have waited.
+    pub(crate) fn release(&mut self, now: Instant) -> Duration {
+        self.held
+            .take()
+            .map_or(Duration::ZERO, |held| now - held.since)
+    }
+}
+
+/// A hub's schedule, as one follower sees it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timetable {
+    pub(crate) schedule: Schedule,
+    /// When the schedule arrived. The next round therefore arrives `schedule.next` after this time.
+    pub(crate) received_at: Instant,
+    pub(crate) interval: Duration,
+    pub(crate) rtt: Duration,
+}
+
+impl Timetable {
+    /// Returns when to send an item that is published now.
+    ///
+    /// A message catches a round if it is sent one round trip before that round arrives here. The item aims for the
+    /// first round that it might still catch, and leaves early enough to be safe. If that time has passed, it
+    /// leaves at once. If rounds are short, it aims for the following round instead, to save a message.
+    fn send_at(&self, now: Instant) -> Instant {
+        let jitter = Duration::from_millis(self.schedule.jitter);
+        // The next stall may be longer than the last one, and it may also delay this node's timer.
+        let safe_lead = self.rtt + MARGIN + 2 * jitter;
+        let min_lead = if self.interval <= SHORT_ROUND {
+            safe_lead
+        } else {
+            (self.rtt + TICK).saturating_sub(jitter)
+        };
+        // All of these times count from `received_at`.
+        let elapsed = now - self.received_at;
+        // If no round has arrived by this time, the hub is idle, and will send the item on at once.
+        let expiry = self.interval + MARGIN + jitter;
+        if elapsed >= expiry {
+            return now;
+        }
+        let mut arrival = Duration::from_millis(self.schedule.next);
+        while arrival < elapsed + min_lead {
+            arrival += self.interval.max(TICK);
+        }
+        self.received_at + arrival.saturating_sub(safe_lead).clamp(elapsed, expiry)
+    }
+}
+
+#[cfg(test)]
+mod tests;
