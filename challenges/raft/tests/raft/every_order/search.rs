@@ -216,6 +216,7 @@ impl Search {
                     }
                     continue;
                 }
+                // Skip the event if it could as well come before the silent one, because that order is searched too.
                 if let Some((previous, silent_event)) = origin {
                     let first = self.transition(previous, event)?;
                     let second = self.transition(first.next, silent_event)?;
