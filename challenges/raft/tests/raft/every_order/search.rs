@@ -9,7 +9,7 @@
 //!   therefore tried only directly before another event at the same server, and only if their order matters.
 //! - A state is skipped if the same servers have been seen with a superset of its messages.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
@@ -39,7 +39,7 @@ type ServerStateId = usize;
 /// An index into `Search::messages`.
 type MessageId = usize;
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Event {
     Receive(MessageId),
     TimeOut,
@@ -66,7 +66,7 @@ struct Transition {
 }
 
 /// The state of a cluster, apart from its network.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Servers {
     running: [ServerStateId; SERVER_COUNT],
     lost_disk: Option<Rc<Promises>>,
@@ -99,11 +99,11 @@ struct State {
 #[derive(Default)]
 struct Search {
     server_states: Vec<ServerState>,
-    server_state_ids: HashMap<String, ServerStateId>,
+    server_state_ids: BTreeMap<String, ServerStateId>,
     messages: Vec<Message>,
-    message_ids: HashMap<String, MessageId>,
+    message_ids: BTreeMap<String, MessageId>,
     /// The largest networks with which each combination of servers has been reached.
-    visited: HashMap<Servers, Vec<Network>>,
+    visited: BTreeMap<Servers, Vec<Network>>,
     queue: VecDeque<State>,
 }
 

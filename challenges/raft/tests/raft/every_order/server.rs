@@ -30,7 +30,7 @@ pub struct Start {
 }
 
 /// What a disk's server has done that no other server may contradict, even after the disk is lost.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Promises {
     pub led_terms: BTreeSet<Term>,
     /// The terms of the entries that the server has applied.
