@@ -78,7 +78,7 @@ fn print_costs() {
         let worst_ms = |time: &dyn Fn(&DeliveryTimes) -> std::time::Duration| {
             times.iter().map(time).max().unwrap_or_default().as_millis()
         };
-        println!(
+        eprintln!(
             "{name:20} {cost:.3} msgs/op, delivery: median {} ms, max {} ms, after 12 s {} ms",
             worst_ms(&|times| times.quantile(0.5)),
             worst_ms(&DeliveryTimes::max),
