@@ -6,7 +6,8 @@
 //! If only some links are down, a node may follow a node that is not a root. That node then serves it, and keeps
 //! following its own hub. A node can also follow a later node, a *bridge*, that reaches an earlier one. For example, if
 //! only the link between n0 and n1 is down, n1 follows n2. Either way, a chain of hubs leads to an earlier node within
-//! two steps, so it ends at a root.
+//! two steps, so it ends at a root. A bridge's report may be out of date, so two nodes can follow each other until their
+//! next messages arrive.
 
 use std::collections::BTreeMap;
 

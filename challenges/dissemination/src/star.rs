@@ -380,7 +380,7 @@ impl<T: Item> Star<T> {
         self.links.keys().copied().filter(|&peer| self.serves(peer))
     }
 
-    /// Chooses the hub again. A new hub gets a probe with the items that it lacks.
+    /// Chooses the hub again. A new hub is asked for an answer. If it may lack many items, the message only lists them.
     fn update_hub(&mut self, logs: &Logs<T>, now: Instant) {
         let is_suspected = |peer| self.links.get(&peer).is_some_and(Link::is_suspected);
         if !self.failover.choose_hub(is_suspected) {
