@@ -110,6 +110,9 @@ impl Node for LeaderElection {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        if !matches!(request, Request::Leader) {
+            cx.refuse_clients()?;
+        }
         match (request, self) {
             // There must be no `.await` between the lookup and the reply, because a lease could expire in the meantime.
             (Request::Leader, _) => {
