@@ -58,7 +58,12 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
         options.idle
     );
     let (disks, files) = (Disks::new(sync_time), MemoryFiles::new(SYNC_TIME));
-    let node_disk_loss = disk_loss.clone();
+    // If one of two initial nodes loses its disk at once and may only rejoin, the other cannot found the cluster.
+    let node_disk_loss = if config.nodes == options.spares + 2 {
+        disk_loss.clone().without_start_modes()
+    } else {
+        disk_loss.clone()
+    };
     let make_node = move |cx: &Context| {
         let storage = || {
             let disk = node_disk_loss.open(cx, &disks);

@@ -20,6 +20,9 @@
 //!
 //! The server votes only in terms after the one in which it rejoins.
 //!
+//! A server that is not among the leader's voters may be in a later term than the leader. The leader's response then
+//! still counts, and the server rejoins in the term after the highest one.
+//!
 //! Sometimes the voters that have data are too few to elect a leader, for example in a two-server cluster. The server
 //! then waits for responses from all servers instead.
 
@@ -131,7 +134,8 @@ impl RollCall {
         let best_report = self.reports().max_by_key(|report| report.log)?;
         let leader_report = self
             .reports()
-            .find(|report| report.leads && report.term == highest_term);
+            .filter(|report| report.leads && !self.is_deposed(report))
+            .max_by_key(|report| report.term);
         let voters = &leader_report.unwrap_or(best_report).voters;
 
         let has_data = |voter: &&NodeId| matches!(self.responses.get(*voter), Some(Some(_)));
@@ -150,7 +154,9 @@ impl RollCall {
             (needs_this_server && all_responded).then_some(highest_term + 1)?
         } else if !has_quorum && !all_voters_responded {
             return None;
-        } else if !voters.contains(id) || all_voters_responded && voters == initial_voters {
+        } else if leader_report.is_some_and(|leader| leader.term == highest_term)
+            && (!voters.contains(id) || all_voters_responded && voters == initial_voters)
+        {
             // No candidate in the next term can count on a vote from the lost disk.
             highest_term
         } else if now >= self.due_at {
@@ -165,6 +171,16 @@ impl RollCall {
             log: best_report.log,
         };
         Some((term, floor))
+    }
+
+    /// Returns whether one of a leader's voters has reported a later term. Other servers do not count. A removed server
+    /// may stay in a later term for good, because no voter listens to it.
+    fn is_deposed(&self, leader: &Report) -> bool {
+        let reports = leader
+            .voters
+            .iter()
+            .filter_map(|voter| self.responses.get(voter));
+        reports.flatten().any(|report| report.term > leader.term)
     }
 
     fn reports(&self) -> impl Iterator<Item = &Report> {

@@ -7,7 +7,9 @@
 //! each other. `sim.run_with(ms, filter)` delivers only the messages that `filter` accepts. `sim.replace_disk(i)`
 //! restarts server `i` with an empty disk. Server 0 has the ID `n1`, server 1 has the ID `n2`, and so on.
 
-use raft::{Config, Note, Rpc, StartMode};
+use std::time::Duration;
+
+use raft::{Config, Note, Participant, Rpc, StartMode};
 
 use crate::cluster::{Cluster, TimedCluster};
 
@@ -172,6 +174,21 @@ fn replacement_reports_that_it_has_joined_only_when_it_has_the_data() {
     sim.restart(2, StartMode::Rejoin);
     sim.run(300, THREE_SERVERS);
     assert!(sim.take_log(2).contains("this node joins its cluster"));
+}
+
+/// Server 3 is not a voter, so the others never learn of its term.
+#[test]
+fn later_term_of_a_non_voter_does_not_block_a_replacement() {
+    let all_servers = &[0, 1, 2, 3];
+    let mut sim = TimedCluster::new(4, Config::default());
+    sim.cluster = Cluster::new(4, 3, Config::default(), 0).with_admission();
+    sim.run(1000, all_servers);
+    sim.write("a");
+    sim.cluster.raft(3).rejoin(Duration::ZERO, 5);
+    sim.run(200, all_servers);
+    sim.replace_disk(2);
+    sim.run(3000, all_servers);
+    sim.assert_applied(THREE_SERVERS, &["a"]);
 }
 
 /// An empty server 0 takes itself for the only voter, so it needs no message to win an election.

@@ -193,7 +193,8 @@ impl Schedule {
     /// Crashes a random server. The server loses any output that the test has not taken yet.
     ///
     /// With `DiskFaults::DiskLoss`, the server also loses its disk, provided that every other server that has lost one is
-    /// *repaired*, which means that it has been admitted and has caught up. The only voter never loses its disk.
+    /// *repaired*, which means that it has been admitted and has caught up.
+    /// A cluster that can grow loses no disk until it has three voters. `change_voters` explains why.
     fn crash(&mut self) -> usize {
         let i = self.random_server();
         let server = &self.cluster.servers[i];
@@ -202,9 +203,9 @@ impl Schedule {
         let write_completes = self.rng.random_bool(0.5);
         self.cluster.crash(i, write_completes);
         let is_repaired = |other: usize| other == i || self.cluster.servers[other].is_repaired();
-        let has_other_replica = self.voters().len() > 1;
+        let has_grown = self.voters().len() >= self.cluster.servers.len().min(3);
         if self.disk_faults == DiskFaults::DiskLoss
-            && has_other_replica
+            && has_grown
             && self.last_lost_disk.is_none_or(is_repaired)
         {
             self.counts.lost_disks += usize::from(self.cluster.servers[i].is_admitted());

@@ -45,6 +45,15 @@ impl DiskLoss {
         }
     }
 
+    /// Leaves the choice between founding and rejoining to the nodes.
+    #[allow(dead_code, reason = "only the tests of orders call this")]
+    pub fn without_start_modes(self) -> Self {
+        Self {
+            has_start_modes: false,
+            ..self
+        }
+    }
+
     /// Returns the simulation of `config`, with the victim's kills in addition to its faults.
     pub fn simulation(&self, config: &Configuration) -> Simulation {
         let kills = self
