@@ -82,3 +82,25 @@ fn first_node_of_a_grown_cluster_recovers_from_disk_loss() {
         run.assert_valid();
     });
 }
+
+/// Every shard grows from n0 to n0 and n1. Without its disk, n1 does not know that it is a voter, and n0 cannot be elected
+/// to tell it.
+#[test]
+fn spare_that_the_quorum_needs_recovers_from_disk_loss() {
+    for_seeds(1, |seed| {
+        let make_node = |cx: &Context| {
+            let disk = Disks::default().open(cx.id(), &mut cx.rng());
+            let options = Options {
+                spares: 1,
+                ..Options::default()
+            };
+            Orders::sharded(cx, disk, MemoryFiles::default().of(cx.id()), &options)
+        };
+        let run = Simulation::new(seed)
+            .nodes(2, make_node)
+            .nemesis(Kill::of(Target::Node(1)).between(secs(4), secs(7)))
+            .run(load().rate(30.0).time_limit(secs(11)));
+        assert_eq!(run.kills(), 1);
+        run.assert_valid();
+    });
+}

@@ -187,15 +187,16 @@ impl Groups {
 
     /// Creates any replicas that this node needs in order to handle `message`. A leader may send a packet for a shard
     /// that this node does not hold yet. Such a packet means that the leader is adding this node as a learner (a
-    /// non-voting member).
+    /// non-voting member). A pre-vote for such a shard means that this node has lost its replica with its disk, and the
+    /// group may be unable to elect a leader without it.
     fn add_missing_replicas(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
             let has_replica = self.groups.borrow().contains_key(shard);
-            let is_from_leader = matches!(
+            let expects_replica = matches!(
                 packet.rpc,
-                Rpc::AppendEntries { .. } | Rpc::InstallSnapshot { .. }
+                Rpc::AppendEntries { .. } | Rpc::InstallSnapshot { .. } | Rpc::PreVote { .. }
             );
-            if is_from_leader && !has_replica {
+            if expects_replica && !has_replica {
                 self.add_replica(cx, *shard, Persistent::default(), None);
             }
         }
