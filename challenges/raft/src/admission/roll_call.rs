@@ -131,7 +131,7 @@ impl RollCall {
         initial_voters: &Voters,
     ) -> Option<(Term, Floor)> {
         let highest_term = self.highest_term();
-        let best_report = self.reports().max_by_key(|report| report.log)?;
+        let best_report = self.best_report()?;
         let leader_report = self
             .reports()
             .filter(|report| report.leads && !self.is_deposed(report))
@@ -149,7 +149,8 @@ impl RollCall {
             // This server may itself have been the leader. Its last entries may then be in flight, so that no response
             // shows them, and a follower can still commit them. If the others can elect a leader, wait until they have.
             // Otherwise hear from every server, because a lagging one may report voters that have since changed.
-            let needs_this_server = highest_term > 0 && voters_with_data > 0 && !has_quorum;
+            let needs_this_server =
+                highest_term > 0 && voters.contains(id) && voters_with_data > 0 && !has_quorum;
             let all_responded = all_voters_responded && self.missing_peers().next().is_none();
             (needs_this_server && all_responded).then_some(highest_term + 1)?
         } else if !has_quorum && !all_voters_responded {
@@ -171,6 +172,16 @@ impl RollCall {
             log: best_report.log,
         };
         Some((term, floor))
+    }
+
+    /// Returns the report with the most up-to-date log. A voter wins a tie, because a server that is catching up reports
+    /// the log that it will have, but the voters of the log that it has.
+    fn best_report(&self) -> Option<&Report> {
+        self.responses
+            .iter()
+            .filter_map(|(server, report)| Some((server, report.as_ref()?)))
+            .max_by_key(|(server, report)| (report.log, report.voters.contains(server)))
+            .map(|(_, report)| report)
     }
 
     /// Returns whether one of a leader's voters has reported a later term. Other servers do not count. A removed server
