@@ -14,27 +14,27 @@ use serde::{Deserialize, Serialize};
 pub const CHALLENGES: [(&str, &str); 6] = [
     (
         "echo",
-        "maelstrom/bench/src/running/workload/echo/protocol.md",
+        "maelstrom/bench/src/workload/echo/protocol.md",
     ),
     (
         "unique-ids",
-        "maelstrom/bench/src/running/workload/unique_ids/protocol.md",
+        "maelstrom/bench/src/workload/unique_ids/protocol.md",
     ),
     (
         "broadcast",
-        "maelstrom/bench/src/running/workload/broadcast/protocol.md",
+        "maelstrom/bench/src/workload/broadcast/protocol.md",
     ),
     (
         "g-counter",
-        "maelstrom/bench/src/running/workload/counter/g_counter.md",
+        "maelstrom/bench/src/workload/counter/g_counter.md",
     ),
     (
         "kafka",
-        "maelstrom/bench/src/running/workload/kafka/protocol.md",
+        "maelstrom/bench/src/workload/kafka/protocol.md",
     ),
     (
         "txn-rw-register",
-        "maelstrom/bench/src/running/workload/txn/rw_register.md",
+        "maelstrom/bench/src/workload/txn/rw_register.md",
     ),
 ];
 

@@ -64,41 +64,71 @@
 
 #![deny(clippy::print_stderr)]
 
-// The five modules below are layers, listed from lowest to highest. A layer may import only from lower layers, and
-// `tests/bench/layers.rs` enforces this rule. Each layer's submodules are re-exported at the crate root, so write
-// `crate::net` instead of `crate::cluster::net`.
+// The modules are grouped in layers, from lowest to highest. A module imports nothing from a higher layer, and
+// `tests/bench/layers.rs` enforces this rule.
 
-mod support;
+// Small tools that know nothing about clusters or runs.
+mod clock;
+mod decisions;
+#[doc(hidden)]
+pub mod limits;
+#[doc(hidden)]
+pub mod names;
+mod panics;
+#[doc(hidden)]
+pub mod progress;
+pub mod seed;
+#[doc(hidden)]
+pub mod skip;
+#[doc(hidden)]
+pub mod stderr;
+#[doc(hidden)]
+pub mod svg;
+#[doc(hidden)]
+pub mod terminal;
+#[doc(hidden)]
+pub mod text;
+#[doc(hidden)]
+pub mod time_limit;
 
-mod cluster;
+// The cluster under test.
+pub mod generator;
+#[doc(hidden)]
+pub mod host;
+pub mod nemesis;
+pub mod net;
+pub mod service;
+pub mod steering;
+#[doc(hidden)]
+pub mod trace;
 
-mod running;
+// One run.
+pub mod check;
+#[doc(hidden)]
+pub mod metrics;
+#[doc(hidden)]
+pub mod runner;
+#[doc(hidden)]
+pub mod store;
+pub mod workload;
 
-mod analysis;
+// The analysis of a recorded run.
+#[doc(hidden)]
+pub mod drawing;
+#[doc(hidden)]
+pub mod explanation;
+#[doc(hidden)]
+pub mod recording;
+#[doc(hidden)]
+pub mod traffic;
+mod values;
 
-mod search;
+// The search for failures across many runs.
+pub mod simulation;
 
 mod compat;
 
-pub use support::seed;
-use support::{clock, decisions, panics};
-#[doc(hidden)]
-pub use support::{limits, names, progress, skip, stderr, svg, terminal, text, time_limit};
-
-pub use cluster::{generator, nemesis, net, service, steering};
-#[doc(hidden)]
-pub use cluster::{host, trace};
-
-pub use running::{check, workload};
-#[doc(hidden)]
-pub use running::{metrics, runner, store};
-
-use analysis::values;
-#[doc(hidden)]
-pub use analysis::{drawing, explanation, recording, traffic};
-
-pub use search::simulation;
 #[cfg(unix)]
-pub use search::simulation::Test;
+pub use simulation::Test;
 
 pub use eddy_judge::{chart, edn, history};

@@ -1,11 +1,23 @@
-//! Tests the layering of the crate. Each directory directly under `src/` is a *group* of modules. The groups form
-//! layers, and a group must not import from a higher layer.
+//! Tests that no module of the crate imports from a higher layer.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The groups, from the lowest layer to the highest.
-const GROUPS: [&str; 5] = ["support", "cluster", "running", "analysis", "search"];
+/// The modules of each layer, from the lowest layer to the highest.
+const LAYERS: [&str; 6] = [
+    "clock decisions limits names panics progress seed skip stderr svg terminal text time_limit",
+    "generator host nemesis net service steering trace",
+    "check metrics runner store workload",
+    "drawing explanation recording traffic values",
+    "simulation",
+    "compat lib",
+];
+
+fn layer_of(module: &str) -> Option<usize> {
+    LAYERS
+        .iter()
+        .position(|layer| layer.split(' ').any(|name| name == module))
+}
 
 fn list_directory(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).unwrap();
@@ -52,37 +64,18 @@ fn paths_in_comments_are_not_imports() {
 }
 
 #[test]
-fn no_group_imports_from_a_higher_one() {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+fn no_module_imports_from_a_higher_layer() {
     let mut upward_imports = Vec::new();
-    for (level, group) in GROUPS.iter().enumerate() {
-        // The crate root re-exports the modules of the groups, so an import can name either a group or a module in it.
-        let higher_modules: Vec<PathBuf> = GROUPS[level + 1..]
-            .iter()
-            .flat_map(|group| [list_directory(&src.join(group)), vec![src.join(group)]].concat())
-            .collect();
-        for file in source_files(&src.join(group)) {
+    for path in list_directory(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
+        let module = path.file_stem().unwrap().to_str().unwrap();
+        for file in source_files(&path) {
+            let layer = layer_of(module).unwrap_or_else(|| panic!("{module} is in no layer"));
             for name in imported_names(&fs::read_to_string(&file).unwrap()) {
-                if higher_modules
-                    .iter()
-                    .any(|module| module.file_stem().unwrap() == &*name)
-                {
+                if layer_of(&name) > Some(layer) {
                     upward_imports.push(format!("{} imports {name}", file.display()));
                 }
             }
         }
     }
     assert!(upward_imports.is_empty(), "{upward_imports:#?}");
-}
-
-#[test]
-fn every_module_belongs_to_a_group() {
-    for path in list_directory(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
-        let name = path.file_name().unwrap().to_str().unwrap();
-        // The deprecated names in `compat.rs` belong to items of every group.
-        let is_known = GROUPS.contains(&name)
-            || ["lib.rs", "compat.rs"].contains(&name)
-            || name.starts_with('.');
-        assert!(is_known, "{name} is in no group");
-    }
 }

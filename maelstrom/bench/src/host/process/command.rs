@@ -16,7 +16,7 @@ const SOURCE_EXTENSIONS: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp"
 pub(super) const SHELL: &str = "/bin/sh";
 
 /// If [`SHELL`] ran a node's program and the node exits, this hint is added to the message that reports the exit.
-pub(in crate::cluster::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
+pub(in crate::host) const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
      language, begin it with a line such as #!/usr/bin/env python3.";
 
 /// The environment variable that holds the path of a node's data directory. The directory is empty when the run starts,
@@ -87,7 +87,7 @@ impl Command {
     }
 
     /// Explains why the program could not be started. The program's file is known to exist.
-    pub(in crate::cluster::host) fn explain_spawn_error(
+    pub(in crate::host) fn explain_spawn_error(
         &self,
         error: std::io::Error,
     ) -> anyhow::Error {
@@ -112,7 +112,7 @@ impl Command {
 
     /// Returns whether the program is a text file without a `#!` line. The kernel refuses to execute such a file, but a
     /// shell can run it.
-    pub(in crate::cluster::host) fn lacks_shebang(&self) -> bool {
+    pub(in crate::host) fn lacks_shebang(&self) -> bool {
         let Ok(mut file) = std::fs::File::open(&self.program) else {
             return false;
         };
@@ -125,7 +125,7 @@ impl Command {
 
 /// Returns a command that runs `program` with the environment variables that a node needs. If `should_report_state` is
 /// true, these variables ask the node to report its state.
-pub(in crate::cluster::host) fn node_command(
+pub(in crate::host) fn node_command(
     program: &Path,
     data_dir: &Path,
     should_report_state: bool,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use eddy_supervisor::Error;
 
 use super::container;
-use crate::support::limits::Limit;
+use crate::limits::Limit;
 
 /// The error for a run that cannot be simulated. This error does not mean that the nodes are incorrect.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// The nodes that received a value from a client. Maps each node's endpoint index to the earliest arrival time, in
 /// microseconds.
-pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
+pub(crate) type Origins = BTreeMap<usize, i64>;
 
 /// Returns the values that a request writes, encoded as strings. Each value is a set element or a key-value entry.
 fn written_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {

@@ -102,7 +102,7 @@ fn failed_write_symptom(operation: &Operation) -> Option<Symptom<'_>> {
 
 /// Returns a draft explanation that lists the first few operations and faults of a run. The run does not need to have
 /// an anomaly.
-pub(in crate::analysis::explanation) fn draft_from_first_operations<'a>(
+pub(in crate::explanation) fn draft_from_first_operations<'a>(
     records: &'a Records<'a>,
 ) -> Draft<'a> {
     let mut draft = Draft::new(records);

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::cluster::host::process::go_arch;
+use crate::host::process::go_arch;
 
 /// Returns the instructions for running a simulation in a container on this machine.
 pub(super) fn instructions() -> String {

@@ -10,7 +10,7 @@ use crate::history::{Kind, Operation};
 
 /// The messages that one operation sent to a key, or polled from that key.
 #[derive(Clone)]
-pub(in crate::analysis::explanation) struct LogView<'a> {
+pub(in crate::explanation) struct LogView<'a> {
     pub operation: &'a Operation,
     /// `true` if the operation sent the messages, and `false` if it polled them.
     pub is_send: bool,
@@ -79,7 +79,7 @@ impl<'a> LogView<'a> {
 }
 
 /// Returns the keys of all successful sends.
-pub(in crate::analysis::explanation) fn sent_keys<'a>(
+pub(in crate::explanation) fn sent_keys<'a>(
     records: &Records<'a>,
 ) -> BTreeSet<&'a Value> {
     let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);

@@ -42,7 +42,7 @@ pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
 
 /// Returns the name that Go and Docker use for this machine's architecture. The result is the hardware's architecture
 /// even if this test harness runs under emulation.
-pub(in crate::cluster::host) fn go_arch() -> &'static str {
+pub(in crate::host) fn go_arch() -> &'static str {
     match native_arch().unwrap_or(ARCH) {
         "x86_64" => "amd64",
         "aarch64" => "arm64",

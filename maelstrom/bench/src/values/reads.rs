@@ -19,10 +19,10 @@ use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
 /// The time of the first sighting in microseconds, by value and then by node. A node is identified by its index in
 /// `MessageTable::endpoints`.
-pub(in crate::analysis) type Sightings = BTreeMap<String, BTreeMap<usize, i64>>;
+pub(crate) type Sightings = BTreeMap<String, BTreeMap<usize, i64>>;
 
 /// Returns whether a message is a reply.
-pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> bool {
+pub(crate) fn is_reply(table: &MessageTable, row: &MessageRow) -> bool {
     // Many nodes omit `in_reply_to` from their acknowledgements, so also recognize message types such as `gossip_ok`
     // and `ack`.
     let last_word = table.kinds[row.kind]
@@ -34,7 +34,7 @@ pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> b
 
 impl ValueFields<'_> {
     /// Returns the sightings in the rows `..end` of the message table.
-    pub(in crate::analysis) fn sightings(&self, end: usize) -> Sightings {
+    pub(crate) fn sightings(&self, end: usize) -> Sightings {
         let table = self.table;
         let mut sightings = Sightings::new();
         for row in &table.rows[..end] {
@@ -67,7 +67,7 @@ impl ValueFields<'_> {
 
     /// Narrows the candidate fields in `self.trusted_fields` to the confirmed fields. Does nothing if there are no
     /// sightings.
-    pub(in crate::analysis) fn retain_confirmed_fields(&mut self, sightings: &Sightings) {
+    pub(crate) fn retain_confirmed_fields(&mut self, sightings: &Sightings) {
         if sightings.is_empty() {
             return;
         }
