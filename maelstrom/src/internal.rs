@@ -6,4 +6,5 @@ pub use crate::report::{RunSummary, write};
 pub use crate::results::{Reference, ReferenceRun};
 pub use eddy_bench::host::{Command, ProcessHost};
 pub use eddy_bench::net::{MessageLog, Recording};
-pub use eddy_bench::runner::{NoopObserver, Outcome, Plan, run};
+pub use eddy_bench::observer::NoopObserver;
+pub use eddy_bench::phases::{Outcome, Plan, run};

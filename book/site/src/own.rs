@@ -12,10 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// The workloads of the Gossip Glomers challenges, in order, with the paths of their protocol descriptions.
 pub const CHALLENGES: [(&str, &str); 6] = [
-    (
-        "echo",
-        "maelstrom/bench/src/workload/echo/protocol.md",
-    ),
+    ("echo", "maelstrom/bench/src/workload/echo/protocol.md"),
     (
         "unique-ids",
         "maelstrom/bench/src/workload/unique_ids/protocol.md",
@@ -28,10 +25,7 @@ pub const CHALLENGES: [(&str, &str); 6] = [
         "g-counter",
         "maelstrom/bench/src/workload/counter/g_counter.md",
     ),
-    (
-        "kafka",
-        "maelstrom/bench/src/workload/kafka/protocol.md",
-    ),
+    ("kafka", "maelstrom/bench/src/workload/kafka/protocol.md"),
     (
         "txn-rw-register",
         "maelstrom/bench/src/workload/txn/rw_register.md",

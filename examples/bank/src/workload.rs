@@ -3,11 +3,11 @@
 use eddy::check::findings::{Example, Findings, cite_without_process, to_edn};
 use eddy::check::{Analysis, Finding, Verdict};
 use eddy::edn::Value;
-use eddy::generator::{AnyThread, Invocation, Stagger};
+use eddy::generator::{Access, AnyThread, Invocation, Stagger};
 use eddy::history::{History, Kind};
 use eddy::seed::ChaCha8Rng;
 use eddy::workload::{
-    Client, Fields, Malformed, OptionSpec, Phases, Rules, Settings, Step, Workload,
+    Client, DataModel, Fields, Malformed, OptionSpec, Phases, Rules, Settings, Step, Workload,
 };
 use rand::RngExt;
 use serde_json::{Value as Json, json};
@@ -54,15 +54,22 @@ impl Workload for Bank {
             false => {
                 let from = rng.random_range(0..accounts);
                 let to = rng.random_range(0..accounts);
-                let amount = rng.random_range(1..=10_u64);
-                let transfer = [("from", from), ("to", to), ("amount", amount)];
-                Invocation::new(
-                    "transfer",
-                    Value::map(transfer.map(|(name, n)| (name, n.into()))),
-                )
+                transfer(from, to, rng.random_range(1..=10))
             }
         };
         Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
+    }
+
+    fn probe(&self, access: Access, _: &str, settings: &Settings) -> Vec<Invocation> {
+        let accounts: u64 = settings.options.get("accounts");
+        vec![match access {
+            Access::Read(_) => Invocation::new("balances", Value::Nil),
+            Access::Write(key, _) => transfer(key % accounts, (key + 1) % accounts, 1),
+        }]
+    }
+
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Other)
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
@@ -108,6 +115,12 @@ impl Workload for Bank {
             reads: count,
         })
     }
+}
+
+fn transfer(from: u64, to: u64, amount: u64) -> Invocation {
+    let fields = [("from", from), ("to", to), ("amount", amount)];
+    let value = Value::map(fields.map(|(name, number)| (name, number.into())));
+    Invocation::new("transfer", value)
 }
 
 struct BankClient;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::runner::WarningKind;
 use crate::seed::Seed;
 use crate::simulation::explore::Scope;
 use crate::simulation::{Configuration, Swarm};
 use crate::steering::Schedule;
+use crate::warning::WarningKind;
 use crate::workload::{JobsAnalysis, Settings, Topology, Workload};
 
 impl Schedule {

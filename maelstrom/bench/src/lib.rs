@@ -103,13 +103,16 @@ pub mod steering;
 pub mod trace;
 
 // One run.
+pub mod audits;
 pub mod check;
 #[doc(hidden)]
 pub mod metrics;
-#[doc(hidden)]
-pub mod runner;
+pub mod observer;
+pub mod phases;
+mod runner;
 #[doc(hidden)]
 pub mod store;
+pub mod warning;
 pub mod workload;
 
 // The analysis of a recorded run.

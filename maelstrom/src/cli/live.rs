@@ -19,7 +19,7 @@ use crate::report::RunDirectory;
 use crate::run::{CheckedRun, LiveSession, run_and_check};
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec};
-use eddy_bench::runner::RecordedPrefix;
+use eddy_bench::phases::RecordedPrefix;
 
 /// The text that `eddy live --help` prints after the options.
 pub(super) const EXAMPLES: &str = "\

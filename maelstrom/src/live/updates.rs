@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use crate::history::Operation;
-use crate::steering::{Command, ScheduledCommand};
-use eddy_bench::runner::Observer;
+use crate::steering::ScheduledCommand;
+use eddy_bench::observer::{Event, Observer};
 use eddy_bench::trace::NodeState;
 
 /// The minimum interval between flushes of the message log to its file.
@@ -62,31 +62,24 @@ pub(super) fn now() -> Instant {
 }
 
 impl Observer for Reporter {
-    fn operation(&mut self, operation: &Operation) {
-        self.updates().operations.push(operation.clone());
-    }
-
-    fn command(&mut self, at: Duration, command: &Command) {
-        let command = command.clone();
-        self.updates()
-            .commands
-            .push(ScheduledCommand { at, command });
-    }
-
-    fn state(&mut self, state: &NodeState) {
-        self.updates().states.push(state.clone());
-    }
-
-    fn milestone(&mut self, text: &str) {
-        self.updates().notes.push(text.to_owned());
-    }
-
-    fn warning(&mut self, text: &str) {
-        self.updates().notes.push(text.to_owned());
-    }
-
-    fn progress(&mut self, elapsed: Duration, _: Duration) {
-        self.updates().progress_report = Some((elapsed, now()));
+    fn observe(&mut self, event: Event<'_>) {
+        match event {
+            Event::Entry(operation) => self.updates().operations.push(operation.clone()),
+            Event::Command { at, command } => {
+                let command = command.clone();
+                self.updates()
+                    .commands
+                    .push(ScheduledCommand { at, command });
+            }
+            Event::StateRecorded { state, .. } => self.updates().states.push(state.clone()),
+            Event::Milestone(text) | Event::Warning(text) => {
+                self.updates().notes.push(text.to_owned())
+            }
+            Event::Progress { elapsed, .. } => {
+                self.updates().progress_report = Some((elapsed, now()))
+            }
+            _ => {}
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 //! faults end. The check can find that the cluster is slow, is stuck, or has lost values. It reports each finding as a
 //! `Warning`. The field `Warning::first` describes the first occurrence of the problem.
 
-use eddy_bench::runner::{RecoveryStatus, WarningKind};
+use eddy_bench::warning::{RecoveryStatus, WarningKind};
 
 use super::run::first_problem;
 use super::{Outcome, RunResult};
@@ -72,7 +72,7 @@ impl RunResult {
 
 #[cfg(test)]
 mod tests {
-    use eddy_bench::runner::Warning;
+    use eddy_bench::warning::Warning;
 
     use super::*;
     use crate::results::{RunTermination, SuiteResult};

@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use eddy_bench::runner::{Recovery, Warning, WarningKind};
+use eddy_bench::phases::Recovery;
 use eddy_bench::text::cut_off;
+use eddy_bench::warning::{Warning, WarningKind};
 
 use super::{MachineLoad, Metrics};
 use crate::check::{VALID_IN_EDDY, Verdict};

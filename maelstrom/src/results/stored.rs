@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
-use eddy_bench::runner::{Warning, audit_history};
+use eddy_bench::audits::audit_history;
 use eddy_bench::store::{
     MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
+use eddy_bench::warning::Warning;
 
 use super::{Metric, Metrics, RunResult, first_problem, is_valid_in_eddy};
 use crate::check::Verdict;
@@ -150,9 +151,13 @@ fn read_warnings(
         |record| record.settings(&*workload),
     );
     warnings.extend(if history.is_empty() {
-        audit_history(name, &directory.history().unwrap_or_default(), &settings)
+        audit_history(
+            &*workload,
+            &directory.history().unwrap_or_default(),
+            &settings,
+        )
     } else {
-        audit_history(name, history, &settings)
+        audit_history(&*workload, history, &settings)
     });
     warnings
 }

@@ -13,8 +13,8 @@ use crate::report::LineStream;
 use crate::spec::Verbosity;
 use anyhow::Result;
 use eddy_bench::limits::RUN_LOG_BYTES;
+use eddy_bench::observer::{Event, Observer};
 use eddy_bench::progress;
-use eddy_bench::runner::Observer;
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{is_copied_link, warnings_for_failed_writes};
 use eddy_bench::terminal::escaped;
@@ -189,6 +189,18 @@ pub fn timestamp() -> String {
 }
 
 impl Observer for Console {
+    fn observe(&mut self, event: Event<'_>) {
+        match event {
+            Event::Entry(operation) => self.operation(operation),
+            Event::Milestone(text) => self.milestone(text),
+            Event::Warning(text) => self.warning(text),
+            Event::Progress { elapsed, total } => self.progress(elapsed, total),
+            _ => {}
+        }
+    }
+}
+
+impl Console {
     fn operation(&mut self, operation: &Operation) {
         if as_maelstrom::is_enabled() {
             let mut line = String::new();
@@ -212,7 +224,8 @@ impl Observer for Console {
         }
     }
 
-    fn warning(&mut self, text: &str) {
+    /// Prints and logs a warning.
+    pub fn warning(&mut self, text: &str) {
         self.emit("WARN", text, self.verbosity != Verbosity::Quiet);
     }
 

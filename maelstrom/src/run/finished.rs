@@ -10,7 +10,8 @@ use crate::net::Journal;
 use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunSummary};
 use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
-use eddy_bench::runner::{Recovery, Warning, WarningKind};
+use eddy_bench::phases::Recovery;
+use eddy_bench::warning::{Warning, WarningKind};
 
 /// If an interrupted run has more messages than this and shows no anomaly, its report omits the messages. Reading and
 /// rendering 100,000 messages takes about half a second, and a node that floods the network can send twenty times that

@@ -18,7 +18,7 @@ use crate::seed::Seed;
 use crate::spec::{Output, RunPlan, TestSpec, Verbosity, build_record, is_fatal_to_all_runs};
 use crate::steering::InteractiveSteering;
 use eddy_bench::host::{Interrupted, Interrupts, SupervisedHost};
-use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
+use eddy_bench::phases::{self, Outcome, Plan, RecordedPrefix};
 
 /// Connects a run in progress to the browsers in which users watch and control it.
 pub struct LiveSession<'a> {
@@ -243,15 +243,13 @@ fn run_cluster(
     let log_dir = directory.file("node-logs");
     let mut runner_plan = Plan {
         message_log: recorder.take_message_log(),
-        log_sent: config.log_net_send,
-        log_received: config.log_net_recv,
         ..run_plan.runner_plan()
     };
     if config.is_simulated() {
         let mut host = run_plan
             .supervised_host(Some(&log_dir))?
             .echo_stderr(config.log_stderr);
-        return Ok(runner::run(runner_plan, &mut host, recorder));
+        return Ok(phases::run(runner_plan, &mut host, recorder));
     }
     let mut host = run_plan
         .process_host(&log_dir)?
@@ -265,7 +263,7 @@ fn run_cluster(
         runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
         runner_plan.steering = Some(Box::new(session.commands));
     }
-    Ok(runner::run(runner_plan, &mut host, recorder))
+    Ok(phases::run(runner_plan, &mut host, recorder))
 }
 
 /// Writes the failure reason and the report for a run that aborted.

@@ -3,7 +3,6 @@
 
 use std::fs::File;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 use eddy_bench::store::warnings_for_failed_writes;
@@ -14,9 +13,9 @@ use crate::live::Reporter;
 use crate::net::MessageLog;
 use crate::report::{LineStream, MESSAGES_FILE, RunDirectory};
 use crate::spec::{TestSpec, Verbosity};
-use crate::steering::{Command, ScheduledCommand};
-use eddy_bench::runner::Observer;
-use eddy_bench::trace::{LogLine, NodeState, StateReport};
+use crate::steering::ScheduledCommand;
+use eddy_bench::observer::{Event, Observer, Transit};
+use eddy_bench::trace::{LogLine, StateReport};
 
 /// The name of the file that records the commands given during a run, with their times. For example, a viewer can give
 /// a command to inject a fault.
@@ -39,6 +38,10 @@ pub struct Recorder {
     node_log: Option<Result<LineStream<LogLine>>>,
     /// Sends events to the viewers. This is `None` outside of `eddy live`.
     reporter: Option<Reporter>,
+    /// Whether to log each message when it is sent.
+    logs_sent: bool,
+    /// Whether to log each message when it is received.
+    logs_received: bool,
 }
 
 impl Recorder {
@@ -73,13 +76,20 @@ impl Recorder {
             states: None,
             node_log: None,
             reporter,
+            logs_sent: spec.config.log_net_send,
+            logs_received: spec.config.log_net_recv,
         }
     }
 
-    /// Returns the observers to which events are forwarded.
-    fn observers(&mut self) -> impl Iterator<Item = &mut dyn Observer> {
-        let reporter = self.reporter.as_mut().map(|reporter| reporter as _);
-        [&mut self.console as _].into_iter().chain(reporter)
+    fn log_message(
+        &mut self,
+        verb: &str,
+        Transit {
+            src, dest, body, ..
+        }: Transit<'_>,
+    ) {
+        let text = format!("{verb} {} → {} {body}", src.name, dest.name);
+        self.observe(Event::Milestone(&text));
     }
 
     /// Takes the message log out of the recorder. The test runner then writes to the log directly.
@@ -103,57 +113,49 @@ impl Recorder {
 }
 
 impl Observer for Recorder {
-    fn operation(&mut self, operation: &Operation) {
-        if let Ok(history) = &self.history {
-            history.push(operation.clone());
+    fn observe(&mut self, event: Event<'_>) {
+        let directory = || RunDirectory::open(&self.directory);
+        match event {
+            Event::Entry(operation) => {
+                if let Ok(history) = &self.history {
+                    history.push(operation.clone());
+                }
+            }
+            Event::Command { at, command } => {
+                if let Some(Ok(commands)) = &self.commands {
+                    let command = command.clone();
+                    commands.push(ScheduledCommand { at, command });
+                }
+            }
+            Event::StateRecorded { report, .. } => {
+                if let Ok(states) = self
+                    .states
+                    .get_or_insert_with(|| directory().state_stream())
+                {
+                    states.push(report.clone());
+                }
+            }
+            Event::Logged(line) => {
+                if let Ok(lines) = self
+                    .node_log
+                    .get_or_insert_with(|| directory().node_log_stream())
+                {
+                    lines.push(line.clone());
+                }
+            }
+            Event::Sent(message) if self.logs_sent => self.log_message("sent", message),
+            Event::Delivered(message) if self.logs_received => {
+                self.log_message("received", message)
+            }
+            _ => {}
         }
-        self.observers()
-            .for_each(|observer| observer.operation(operation));
-    }
-
-    fn command(&mut self, at: Duration, command: &Command) {
-        if let Some(Ok(commands)) = &self.commands {
-            let command = command.clone();
-            commands.push(ScheduledCommand { at, command });
-        }
-        self.observers()
-            .for_each(|observer| observer.command(at, command));
-    }
-
-    fn state(&mut self, state: &NodeState) {
-        self.observers().for_each(|observer| observer.state(state));
-    }
-
-    fn state_report(&mut self, report: StateReport) {
-        let directory = &self.directory;
-        let open_stream = || RunDirectory::open(directory).state_stream();
-        if let Ok(states) = self.states.get_or_insert_with(open_stream) {
-            states.push(report);
-        }
-    }
-
-    fn log_line(&mut self, line: &LogLine) {
-        let directory = &self.directory;
-        let open_stream = || RunDirectory::open(directory).node_log_stream();
-        if let Ok(lines) = self.node_log.get_or_insert_with(open_stream) {
-            lines.push(line.clone());
-        }
-    }
-
-    fn milestone(&mut self, text: &str) {
-        self.observers()
-            .for_each(|observer| observer.milestone(text));
-    }
-
-    fn warning(&mut self, text: &str) {
-        self.observers().for_each(|observer| observer.warning(text));
-    }
-
-    fn progress(&mut self, elapsed: Duration, total: Duration) {
-        match &mut self.reporter {
+        if let Some(reporter) = &mut self.reporter {
+            reporter.observe(event);
             // A live session has no known length, so the console shows no progress bar for it.
-            Some(reporter) => reporter.progress(elapsed, total),
-            None => self.console.progress(elapsed, total),
+            if matches!(event, Event::Progress { .. }) {
+                return;
+            }
         }
+        self.console.observe(event);
     }
 }

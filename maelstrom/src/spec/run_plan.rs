@@ -30,7 +30,7 @@ use eddy_bench::generator::PinnedOperation;
 use eddy_bench::host::{
     CannotSimulate, Host, Interrupted, ProcessHost, SupervisedHost, scratch_directory,
 };
-use eddy_bench::runner::Plan;
+use eddy_bench::phases::Plan;
 use eddy_bench::text::counted;
 
 /// A run should test both partitions and the recovery from them. This range therefore bounds the fraction of the run

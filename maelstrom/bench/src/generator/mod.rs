@@ -34,7 +34,7 @@ pub(crate) use retimed::TimeScaled;
 pub use threads::Threads;
 
 use crate::edn::{self, Value};
-use crate::history::Operation;
+use crate::history::{Kind, Operation, Process};
 use crate::seed::ChaCha8Rng;
 
 /// An operation for a client to perform.
@@ -49,6 +49,21 @@ pub struct Invocation {
 }
 
 impl Invocation {
+    /// Returns a history entry for this operation, with time zero and no error.
+    pub(crate) fn to_entry(&self, process: Process, kind: Kind) -> Operation {
+        Operation {
+            index: 0,
+            time: Duration::ZERO,
+            kind,
+            process,
+            f: self.f.clone(),
+            value: self.value.clone(),
+            error: None,
+            exception: None,
+            extra: self.extra.clone(),
+        }
+    }
+
     /// Creates an invocation of `f` with `value`.
     pub fn new(f: impl Into<Cow<'static, str>>, value: impl Into<Value>) -> Invocation {
         Invocation {

@@ -3,17 +3,15 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use anyhow::Result;
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
-use super::adversary::PROBE_TIMEOUT;
-use super::{Run, WarningKind};
+use super::Runner;
 use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
-use crate::steering::Response;
+use crate::warning::WarningKind;
 
 /// A request that is waiting for its reply.
 struct Call {
@@ -28,7 +26,7 @@ struct Call {
 
 /// The pending calls, at most one per client.
 #[derive(Default)]
-pub(super) struct Calls {
+pub(crate) struct Calls {
     by_client: BTreeMap<EndpointId, Call>,
     /// The calls, sorted by deadline. The event loop looks up the earliest deadline on every event, so that lookup must
     /// be fast.
@@ -38,6 +36,8 @@ pub(super) struct Calls {
     init_clients: BTreeMap<usize, EndpointId>,
     /// The client and `msg_id` of each call that timed out. This set is used to recognize late replies.
     timed_out: BTreeSet<(EndpointId, u64)>,
+    /// The number in the name of the next client, such as 3 for `c3`.
+    pub next_client_number: usize,
 }
 
 impl Calls {
@@ -83,6 +83,39 @@ impl Calls {
         self.init_clients.get(&node).copied()
     }
 
+    /// Cancels the pending `init` request of a node, and returns the client that sent it.
+    pub(super) fn cancel_init(&mut self, node: usize) -> Option<EndpointId> {
+        let client = self.init_client(node)?;
+        self.close(client);
+        Some(client)
+    }
+
+    /// Moves the deadline of a node's pending `init` request, if it has one.
+    pub(super) fn set_init_deadline(&mut self, node: usize, deadline: Duration) {
+        if let Some(client) = self.init_client(node) {
+            self.set_deadline(client, deadline);
+        }
+    }
+
+    /// Makes every pending operation expire by `deadline`, in host time. An earlier deadline stays unchanged.
+    pub fn cap_operation_deadlines(&mut self, deadline: Duration) {
+        let clients: Vec<EndpointId> = self
+            .by_client
+            .iter()
+            .filter(|(_, call)| matches!(call.purpose, Purpose::Operation(_)))
+            .filter(|(_, call)| call.deadline > deadline)
+            .map(|(client, _)| *client)
+            .collect();
+        for client in clients {
+            self.set_deadline(client, deadline);
+        }
+    }
+
+    /// Returns the earliest deadline of any pending call, in host time.
+    pub(super) fn next_deadline(&self) -> Option<Duration> {
+        self.next_to_expire().map(|(deadline, _)| deadline)
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.by_client.is_empty()
     }
@@ -99,13 +132,14 @@ pub(super) enum Purpose {
     /// The call is part of a client operation. The field is the index of the *worker* that executes the operation. A
     /// worker executes one operation at a time.
     Operation(usize),
-    /// The call does not come from the workload, and is not recorded as an operation. The field is an optional channel
-    /// for the response.
-    ManualRequest(Option<Sender<Response>>),
+    /// The call is a phase's own request, which is not an operation.
+    Request { timeout: Duration, on_end: OnEnd },
 }
 
+type OnEnd = Box<dyn FnOnce(&mut Runner<'_>, CallOutcome)>;
+
 /// How a call ended.
-pub(super) enum CallOutcome {
+pub(crate) enum CallOutcome {
     /// The node replied with something other than an error. The field is the body of the reply.
     Reply(Json),
     /// The node replied with an error. The fields are the error's code and text.
@@ -114,18 +148,62 @@ pub(super) enum CallOutcome {
     Timeout,
 }
 
+impl CallOutcome {
+    /// Returns the body of the reply, which may be an error. Returns `None` after a timeout.
+    pub fn body(&self) -> Option<Json> {
+        match self {
+            CallOutcome::Reply(body) => Some(body.clone()),
+            CallOutcome::Error(code, text) => {
+                Some(json!({ "type": "error", "code": code, "text": text }))
+            }
+            CallOutcome::Timeout => None,
+        }
+    }
+}
+
 /// Sets the `msg_id` of a request body, and encodes the body as JSON.
-pub(super) fn encode_request(mut body: Json, msg_id: u64) -> Body {
+fn encode_request(mut body: Json, msg_id: u64) -> Body {
     body["msg_id"] = msg_id.into();
     body_text(&body)
 }
 
-impl Run<'_> {
+impl Runner<'_> {
     /// Registers a new client under the next unused name, such as `c7`.
     pub(super) fn open_client(&mut self) -> EndpointId {
-        let name = format!("c{}", self.next_client_number);
-        self.next_client_number += 1;
+        let name = format!("c{}", self.calls.next_client_number);
+        self.calls.next_client_number += 1;
         self.net.register(&name, Role::Client)
+    }
+
+    /// Sends a request that is not an operation of the workload. `on_end` receives the reply or the timeout.
+    pub fn request(
+        &mut self,
+        node: usize,
+        body: Json,
+        timeout: Duration,
+        on_end: impl FnOnce(&mut Runner<'_>, CallOutcome) + 'static,
+    ) {
+        let on_end = Box::new(on_end);
+        self.call_once(node, body, Purpose::Request { timeout, on_end });
+    }
+
+    /// Opens a client for each node, and sends the workload's setup requests, such as `topology`.
+    pub fn send_setup_requests(&mut self) {
+        let has_common_setup = self.workload.has_common_set_up();
+        let mut setup: Option<(Body, Cow<'static, str>)> = None;
+        for node in 0..self.settings.nodes.len() {
+            let client = self.open_client();
+            // If the workload uses the same setup request for all nodes, encode the request only once.
+            if setup.is_none() || !has_common_setup {
+                setup = self
+                    .workload
+                    .set_up(&self.settings, &self.settings.nodes[node])
+                    .map(|setup| (encode_request(setup.request, 1), setup.reply_type));
+            }
+            if let Some((request, reply_type)) = setup.clone() {
+                self.call_encoded(client, node, request, 1, Purpose::Setup(reply_type));
+            }
+        }
     }
 
     /// Sends one request from a newly registered client.
@@ -134,7 +212,7 @@ impl Run<'_> {
         self.call(client, node, body, 1, purpose);
     }
 
-    /// Sends a request. [`Run::end_call`] later handles the reply or the timeout.
+    /// Sends a request. [`Runner::end_call`] later handles the reply or the timeout.
     pub(super) fn call(
         &mut self,
         client: EndpointId,
@@ -158,19 +236,13 @@ impl Run<'_> {
     ) {
         let now = self.host.now();
         let (operation, timeout) = match purpose {
-            Purpose::Operation(worker) => {
-                let worker = &self.workers[worker];
-                // The *adversary* is a nemesis that sends its own reads and writes, called *probes*. Probes get a long
-                // timeout, because their replies may arrive only after a partition heals.
-                let timeout = if worker.probe.is_some() && self.attack.is_some() {
-                    self.rules.timeout.max(PROBE_TIMEOUT)
-                } else {
-                    self.rules.timeout
-                };
-                (Some(worker.invocation_index), timeout)
-            }
-            Purpose::Init => (None, self.plan.init_timeout),
-            _ => (None, self.rules.timeout),
+            Purpose::Operation(worker) => (
+                Some(self.workers.invocation_index(worker)),
+                self.workers.timeout(worker),
+            ),
+            Purpose::Init => (None, self.nodes.init_timeout),
+            Purpose::Request { timeout, .. } => (None, timeout),
+            Purpose::Setup(_) | Purpose::Notification => (None, self.request_timeout()),
         };
         let call = Call {
             purpose,
@@ -180,28 +252,22 @@ impl Run<'_> {
         };
         self.calls.open(client, call);
         let dest = EndpointId::of_node(node);
-        self.send_for_operation(operation, client, dest, body);
+        self.send(operation, client, dest, body);
         // Enabling delivery releases any messages that were queued while the client was idle, so the call must be
         // registered first.
         self.net.set_receiving(now, client, true);
     }
 
-    /// Returns whether a *manual request* is still waiting for its reply. A manual request comes from a user or from
-    /// the adversary, not from the workload.
-    pub(super) fn has_pending_manual_requests(&self) -> bool {
+    /// Returns whether an operation or a [request](Runner::request) is still waiting for a reply.
+    pub fn has_pending_requests(&self) -> bool {
         let mut calls = self.calls.by_client.values();
-        calls.any(|call| match call.purpose {
-            // A manual request can also be an operation. It then runs on an extra worker. The first
-            // `self.threads.len()` workers belong to the workload, and the rest are extra.
-            Purpose::Operation(worker) => worker >= self.threads.len(),
-            Purpose::ManualRequest(_) => true,
-            _ => false,
-        })
-    }
-
-    /// Returns the earliest deadline of any pending call, in host time.
-    pub(super) fn next_expiry(&self) -> Option<Duration> {
-        self.calls.next_to_expire().map(|(deadline, _)| deadline)
+        !self.threads.all_free()
+            || calls.any(|call| {
+                matches!(
+                    call.purpose,
+                    Purpose::Operation(_) | Purpose::Request { .. }
+                )
+            })
     }
 
     /// Ends the call that has the earliest deadline, if that deadline has passed. Returns whether a call timed out.
@@ -242,7 +308,7 @@ impl Run<'_> {
         }
         // A reply from a different node (a *foreign reply*) is accepted, but causes a warning.
         if message.src != EndpointId::of_node(node) {
-            let requested_node = &self.plan.settings.nodes[node];
+            let requested_node = &self.settings.nodes[node];
             let text = format!("the reply to a request that was sent to {requested_node}");
             self.warn_about(message.src, WarningKind::ForeignReply, &text);
         }
@@ -318,69 +384,26 @@ impl Run<'_> {
         CallOutcome::Error(code, text)
     }
 
-    /// Cancels the pending `init` request of a node that was killed. The node gets a new `init` request when it
-    /// restarts.
-    pub(super) fn cancel_init(&mut self, node: usize) {
-        if let Some(client) = self.calls.init_client(node) {
-            self.calls.close(client);
-            self.net.unregister(client);
-        }
-    }
-
-    /// Restarts the timer of a node's pending `init` request, so that the request expires after `timeout`.
-    pub(super) fn reset_init_deadline(&mut self, node: usize, timeout: Duration) {
-        if let Some(client) = self.calls.init_client(node) {
-            let deadline = self.host.now() + timeout;
-            self.calls.set_deadline(client, deadline);
-        }
-    }
-
-    /// Makes every pending operation expire within `timeout` from now. An earlier deadline stays unchanged.
-    pub(super) fn cap_operation_timeouts(&mut self, timeout: Duration) {
-        let deadline = self.host.now() + timeout;
-        let clients: Vec<EndpointId> = self
-            .calls
-            .by_client
-            .iter()
-            .filter(|(_, call)| matches!(call.purpose, Purpose::Operation(_)))
-            .filter(|(_, call)| call.deadline > deadline)
-            .map(|(client, _)| *client)
-            .collect();
-        for client in clients {
-            self.calls.set_deadline(client, deadline);
-        }
-    }
-
     fn end_call(&mut self, client: EndpointId, outcome: CallOutcome) -> Result<()> {
         let Call { purpose, node, .. } = self.calls.close(client);
         self.net.set_receiving(self.host.now(), client, false);
         match purpose {
             Purpose::Init => {
                 self.net.unregister(client);
-                if let Err(problem) = self.check_init_reply(node, outcome) {
-                    self.end_restart_if_waiting_on(node, client);
-                    return if self.is_interactive() {
-                        self.observer.warning(&format!("{problem:#}"));
-                        Ok(())
-                    } else {
-                        Err(problem)
-                    };
-                }
-                if self.is_setup_complete {
-                    self.resend_setup_request(node);
-                }
-                Ok(())
+                self.end_init(node, client, outcome)
             }
             Purpose::Notification => {
                 self.end_restart_if_waiting_on(node, client);
                 self.net.unregister(client);
                 Ok(())
             }
-            Purpose::Setup(reply_type) => self.check_setup_reply(node, &reply_type, outcome),
+            Purpose::Setup(reply_type) => {
+                self.suspect(node).check_setup_reply(&reply_type, outcome)
+            }
             Purpose::Operation(worker) => self.continue_operation(worker, outcome),
-            Purpose::ManualRequest(response_sender) => {
+            Purpose::Request { on_end, .. } => {
                 self.net.unregister(client);
-                self.end_manual_request(node, response_sender, &outcome);
+                on_end(self, outcome);
                 Ok(())
             }
         }

@@ -1,352 +1,277 @@
-//! Starts the nodes of a run, routes their messages, and applies the nemesis's actions to the nodes.
+//! Starts, sets up, kills, pauses and restarts the nodes.
 //!
-//! A *call* is a request that a client has sent to a node. The call is pending until it gets a reply or times out.
+//! Some workloads send each node a *setup request*, such as `topology`, right after `init`. At the start of a run, no
+//! other request reaches a node until the node has replied to the setup request. Nodes rely on that order. After a
+//! restart, the runner therefore holds back other requests until the node has completed its setup again.
 
-use std::borrow::Cow;
-use std::io::{self, Write};
 use std::time::Duration;
 
 use anyhow::Result;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::calls::{Purpose, encode_request};
-use super::{Run, WarningKind};
-use crate::edn::{json_text, parse_json};
-use crate::nemesis::Action;
-use crate::net::{Body, EndpointId, Message, Role, SendError, body_text, parse_line, with_escapes};
-
-/// The maximum time that a node may take to reply to `init`.
-pub(super) const INIT_TIMEOUT: Duration = Duration::from_secs(10);
+use super::Runner;
+use super::calls::{CallOutcome, Purpose};
+use super::diagnosis::{Suspect, Symptoms};
+use crate::edn::{Value, json_text};
+use crate::nemesis::{Action, FaultContext, FaultRecord};
+use crate::net::{EndpointId, Message};
+use crate::observer::Event;
+use crate::warning::WarningKind;
+use crate::workload::SetUp;
 
 /// The timeout for `init` while a node is paused. It is longer than any run, so a paused node never times out.
 const PAUSED_INIT_TIMEOUT: Duration = Duration::from_secs(365 * 86_400);
 
-/// How many warnings of each kind are printed for each node. Further warnings are counted but not printed.
-const MAX_PRINTED_WARNINGS: u64 = 5;
+/// The state of all nodes.
+pub(crate) struct Nodes {
+    pub(super) states: Vec<Node>,
+    /// The list of names as JSON. It is long in a large cluster, so it is encoded only once.
+    names_json: String,
+    pub(super) init_timeout: Duration,
+    /// Whether the initial setup is complete. From then on, only restarted nodes receive `init`.
+    pub is_setup_complete: bool,
+    /// Whether the run continues if a node exits or fails to initialize, because a user can restart the node.
+    pub may_fail: bool,
+    pub kills: usize,
+    pub pauses: usize,
+}
 
-/// If a node does not reply to `init`, the error message lists up to this many of the node's protocol errors, such as
-/// malformed lines on stdout.
-const MAX_PRINTED_PROTOCOL_ERRORS: usize = 3;
+#[derive(Default)]
+pub(super) struct Node {
+    is_down: bool,
+    pub restart: Option<PendingRestart>,
+    pub symptoms: Symptoms,
+}
 
-/// The maximum number of characters that a warning or an error quotes from a line.
-const MAX_EXCERPT_CHARS: usize = 200;
+/// The state of a restarted node whose setup is not complete yet.
+pub(super) struct PendingRestart {
+    /// The client that is waiting for the node's reply to `init` or to the setup request. This client's messages are
+    /// never held back.
+    pub client: EndpointId,
+    pub held_messages: Vec<Message>,
+}
 
-impl Run<'_> {
-    /// Starts and initializes every node.
-    pub(super) async fn start_nodes(&mut self) -> Result<()> {
-        for node in 0..self.plan.settings.nodes.len() {
-            self.host.start(node)?;
-            self.send_init(node);
-        }
-        self.await_calls().await
-    }
-
-    /// Opens a client for each node, and sends the workload's setup requests, such as `topology`.
-    pub(super) async fn set_up_clients(&mut self) -> Result<()> {
-        let has_common_setup = self.plan.workload.has_common_set_up();
-        let mut setup: Option<(Body, Cow<'static, str>)> = None;
-        for node in 0..self.plan.settings.nodes.len() {
-            let client = self.open_client();
-            // If the workload uses the same setup request for all nodes, encode the request only once.
-            if setup.is_none() || !has_common_setup {
-                setup = self.encode_setup_request(node);
-            }
-            if let Some((request, reply_type)) = setup.clone() {
-                self.call_encoded(client, node, request, 1, Purpose::Setup(reply_type));
-            }
-        }
-        self.await_calls().await
-    }
-
-    /// Returns a node's setup request, encoded with `msg_id` 1, and the expected reply type. Returns `None` if the
-    /// workload has no setup request for the node.
-    fn encode_setup_request(&self, node: usize) -> Option<(Body, Cow<'static, str>)> {
-        let name = &self.plan.settings.nodes[node];
-        let setup = self.plan.workload.set_up(&self.plan.settings, name)?;
-        Some((encode_request(setup.request, 1), setup.reply_type))
-    }
-
-    /// Waits until every pending call has received a reply or timed out.
-    pub(super) async fn await_calls(&mut self) -> Result<()> {
-        loop {
-            self.process_due_events()?;
-            if self.calls.is_empty() {
-                return Ok(());
-            }
-            self.wait_for_event(None).await?;
+impl Nodes {
+    pub(super) fn new(names: &[String], init_timeout: Duration) -> Nodes {
+        Nodes {
+            states: names.iter().map(|_| Node::default()).collect(),
+            names_json: json_text(&json!(names)),
+            init_timeout,
+            is_setup_complete: false,
+            may_fail: false,
+            kills: 0,
+            pauses: 0,
         }
     }
 
+    pub fn is_down(&self, node: usize) -> bool {
+        self.states[node].is_down
+    }
+}
+
+impl Runner<'_> {
     /// Opens a new client, which sends `init` to the node.
-    fn send_init(&mut self, node: usize) {
-        self.protocol_errors[node].clear();
-        self.last_delivered[node] = None;
-        let nodes = &self.plan.settings.nodes;
-        // The list of nodes is long in a large cluster, so encode it only once.
-        let node_ids_json = self
-            .node_ids_json
-            .get_or_insert_with(|| json_text(&json!(nodes)));
-        let id = json!(nodes[node]);
-        let body =
-            format!(r#"{{"type":"init","node_id":{id},"node_ids":{node_ids_json},"msg_id":1}}"#);
+    pub fn send_init(&mut self, node: usize) {
+        let (id, names) = (json!(self.settings.nodes[node]), &self.nodes.names_json);
+        let body = format!(r#"{{"type":"init","node_id":{id},"node_ids":{names},"msg_id":1}}"#);
         let client = self.open_client();
-        if self.is_setup_complete {
-            self.begin_restart(node, client);
-        }
+        let needs_setup = self.nodes.is_setup_complete && self.setup_for_restart(node).is_some();
+        self.nodes.states[node] = Node {
+            restart: needs_setup.then(|| PendingRestart {
+                client,
+                held_messages: Vec::new(),
+            }),
+            ..Node::default()
+        };
         self.call_encoded(client, node, body.into(), 1, Purpose::Init);
     }
 
-    /// Sends a request to a node, and ignores the reply.
-    pub(super) fn notify(&mut self, node: usize, request: Value) {
-        self.call_once(node, request, Purpose::Notification);
+    fn setup_for_restart(&self, node: usize) -> Option<SetUp> {
+        let setup = self
+            .workload
+            .set_up(&self.settings, &self.settings.nodes[node]);
+        setup.filter(|setup| setup.after_restart)
     }
 
-    /// Delivers a message to a node, a service or a client. A request to a restarting node may be held back until the
-    /// node has been set up.
-    pub(super) fn deliver(&mut self, receiver: EndpointId, message: Message) -> Result<()> {
-        match self.net.role(receiver) {
-            Role::Node => {
-                self.deliver_or_hold(receiver.index(), message);
-                Ok(())
+    /// Checks a node's reply to `init`, which `client` sent. A restarted node then gets its setup request.
+    pub(super) fn end_init(
+        &mut self,
+        node: usize,
+        client: EndpointId,
+        outcome: CallOutcome,
+    ) -> Result<()> {
+        if let Err(problem) = self.suspect(node).check_init_reply(outcome) {
+            self.end_restart_if_waiting_on(node, client);
+            if !self.nodes.may_fail {
+                return Err(problem);
             }
-            Role::Service => {
-                self.handle_service_request(receiver, &message);
-                Ok(())
-            }
-            Role::Client => self.deliver_to_client(receiver, &message),
-        }
-    }
-
-    /// Writes a message to a node's stdin immediately.
-    pub(super) fn deliver_to_node_now(&mut self, node: usize, message: Message) {
-        let mut line = Vec::with_capacity(message.body.len() + 96);
-        let (src, dest) = (self.net.name(message.src), self.net.name(message.dest));
-        let mut write = || -> io::Result<()> {
-            write!(line, r#"{{"id":{},"src":"#, message.id)?;
-            // Node names come from the command line, so they may need escaping.
-            serde_json::to_writer(&mut line, &**src)?;
-            line.extend_from_slice(br#","dest":"#);
-            serde_json::to_writer(&mut line, &**dest)?;
-            line.extend_from_slice(br#","body":"#);
-            line.extend_from_slice(message.body.as_bytes());
-            line.push(b'}');
-            Ok(())
-        };
-        write().expect("writing to memory cannot fail");
-        self.host.deliver(node, line);
-        self.last_delivered[node] = Some(message);
-    }
-
-    /// Passes a request to a service such as `lin-kv`, and sends the service's reply.
-    fn handle_service_request(&mut self, service: EndpointId, message: &Message) {
-        let name = self.net.name(service).clone();
-        let request = match parse_json(&message.body) {
-            Ok(request) => request,
-            Err(error) => {
-                let text = format!(
-                    "a message to {name} that is not JSON ({error}): {}",
-                    excerpt(&message.body)
-                );
-                self.warn_about(message.src, WarningKind::BadServiceRequest, &text);
-                return;
-            }
-        };
-        let requester = self.net.name(message.src).clone();
-        let handler = self
-            .services
-            .get_mut(&service)
-            .expect("a service has a handler");
-        match handler.handle(&requester, &request, &mut self.service_rng) {
-            Some(mut reply) => {
-                reply["in_reply_to"] = request["msg_id"].clone();
-                self.send(service, message.src, body_text(&reply));
-            }
-            None => {
-                let body = excerpt(&message.body);
-                let text = format!("a request that {name} does not know: {body}");
-                self.warn_about(message.src, WarningKind::BadServiceRequest, &text);
-            }
-        }
-    }
-
-    /// Parses a line from a node's stdout. If the line is a valid message, sends the message.
-    pub(super) fn handle_line(&mut self, node: usize, line: &str) {
-        if line.trim().is_empty() {
-            return;
-        }
-        let parsed = match parse_line(line) {
-            Ok(parsed) => parsed,
-            Err(problem) => {
-                // If the line has raw control characters in its strings, escape them and try again.
-                return match with_escapes(line) {
-                    Some(escaped) => self.handle_line(node, &escaped),
-                    None => self.warn_about_line(node, WarningKind::MalformedLine, &problem, line),
-                };
-            }
-        };
-        if !parsed.rest.is_empty() {
-            let problem = "only the first message of a line counts: a missing line break, or \
-                           threads that write at the same time?";
-            self.warn_about_line(node, WarningKind::TextAfterMessage, problem, line);
-        }
-        if parsed.has_byte_order_mark {
-            let problem = "it begins with a byte order mark";
-            self.warn_about_line(node, WarningKind::MalformedLine, problem, line);
-        }
-        let (src, dest) = (
-            self.net.resolve(&parsed.src),
-            self.net.resolve(&parsed.dest),
-        );
-        let (kind, problem) = match (src, dest) {
-            (Ok(src), Ok(dest)) => {
-                self.warn_if_before_init(node, dest, line);
-                // A node that forwards a request may keep the original `src`, so record the actual sender.
-                self.net.record_author(EndpointId::of_node(node), src);
-                self.send(src, dest, parsed.body.into());
-                return;
-            }
-            (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
-                WarningKind::UnknownSource,
-                format!("\"src\" is {name:?}, which is not a node of this test"),
-            ),
-            (_, Err(SendError::Unknown(name))) => (
-                WarningKind::UnknownDestination,
-                format!("\"dest\" is {name:?}, which does not exist in this test"),
-            ),
-            // The destination is a client that has been closed, for example after a timeout. Such late replies are
-            // common, so count the warning but do not print it.
-            (_, Err(SendError::Gone(name))) => {
-                let text = format!(
-                    "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
-                    excerpt(line)
-                );
-                let node = Some(node);
-                self.warnings
-                    .add(WarningKind::ReplyToGoneClient, node, &text);
-                return;
-            }
-        };
-        self.warn_about_line(node, kind, &problem, line);
-    }
-
-    /// Warns if a node sends a message too early. Until the node has replied to `init`, it may contact only services
-    /// (which are available from the start) and the client that sent `init`.
-    fn warn_if_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
-        if let Some(client) = self.calls.init_client(node)
-            && dest != client
-            && self.net.role(dest) != Role::Service
+            self.show_warning(&format!("{problem:#}"));
+        } else if self.nodes.states[node].restart.is_some()
+            && let Some(setup) = self.setup_for_restart(node)
         {
-            let text = format!(
-                "a message to {}, while {} waits for the answer to init\n  {}",
-                self.net.name(dest),
-                self.net.name(client),
-                excerpt(line)
-            );
-            let src = EndpointId::of_node(node);
-            self.warn_about(src, WarningKind::MessageBeforeInit, &text);
+            let client = self.open_client();
+            if let Some(restart) = &mut self.nodes.states[node].restart {
+                restart.client = client;
+            }
+            self.call(client, node, setup.request, 1, Purpose::Notification);
+        }
+        Ok(())
+    }
+
+    /// Handles the end of a request from `client` to `node`. If the node's restart was waiting for that request, marks
+    /// the restart as complete and delivers the held messages.
+    pub(super) fn end_restart_if_waiting_on(&mut self, node: usize, client: EndpointId) {
+        let restart = &mut self.nodes.states[node].restart;
+        if let Some(restart) = restart.take_if(|restart| restart.client == client) {
+            for message in restart.held_messages {
+                self.write_to_node(node, message);
+            }
         }
     }
 
-    fn warn_about_line(&mut self, node: usize, kind: WarningKind, problem: &str, line: &str) {
-        let text = format!("a bad line on stdout: {problem}:\n  {}", excerpt(line));
-        self.warn_about(EndpointId::of_node(node), kind, &text);
+    /// Handles a node that exited by itself. `report` describes the exit.
+    pub(super) fn handle_exit(&mut self, node: usize, report: &str) -> Result<()> {
+        if !self.nodes.may_fail {
+            return Err(self.exit_error(node, report));
+        }
+        self.mark_node_down(node);
+        let name = Value::from(self.settings.nodes[node].as_str());
+        let value = Value::Map([(name, Value::keyword("exited"))].into_iter().collect());
+        // Record the exit as a kill. Like any fault, it has two history entries: a request and a result.
+        self.record_nemesis_entry("kill", Value::keyword("by-itself"));
+        self.record_nemesis_entry("kill", value);
+        self.warnings
+            .add(WarningKind::NodeExited, Some(node), report);
+        self.show_warning(report);
+        Ok(())
     }
 
-    /// Records a warning about a message or a line from `src`. Only the first few warnings of each kind are printed.
-    pub(super) fn warn_about(&mut self, src: EndpointId, kind: WarningKind, text: &str) {
-        let name = self.net.name(src).clone();
-        let node = (self.net.role(src) == Role::Node).then(|| src.index());
-        if let Some(protocol_errors) = node.and_then(|node| self.protocol_errors.get_mut(node))
-            && protocol_errors.len() < MAX_PRINTED_PROTOCOL_ERRORS
-        {
-            protocol_errors.push(text.to_owned());
-        }
-        let count = self.warnings.add(kind, node, text);
-        if count <= MAX_PRINTED_WARNINGS {
-            let suffix = match count {
-                MAX_PRINTED_WARNINGS => {
-                    format!("\n  (more {} are counted, not shown)", kind.label())
-                }
-                _ => String::new(),
-            };
-            self.observer
-                .warning(&format!("{name} wrote {text}{suffix}"));
+    /// Returns the error for a node that exited unexpectedly. `report` describes the exit.
+    pub fn exit_error(&self, node: usize, report: &str) -> anyhow::Error {
+        self.nodes.states[node]
+            .symptoms
+            .exit_error(report, &self.net)
+    }
+
+    pub(super) fn suspect(&self, node: usize) -> Suspect<'_> {
+        Suspect {
+            index: node,
+            name: &self.settings.nodes[node],
+            symptoms: &self.nodes.states[node].symptoms,
+            host: &*self.host,
         }
     }
 
-    /// Applies an action of the nemesis.
-    pub(super) fn apply_nemesis_action(&mut self, action: Action) -> Result<()> {
+    /// Calls `update`, which starts or ends faults, and carries out the actions that it requests.
+    pub fn update_faults(
+        &mut self,
+        update: impl FnOnce(&mut FaultContext<'_>) -> Vec<FaultRecord>,
+    ) -> Result<()> {
+        let actions = self.record_faults(update);
+        actions
+            .into_iter()
+            .try_for_each(|action| self.apply(action))
+    }
+
+    /// Calls `update`, which starts or ends faults, and adds the returned records to the history. Returns the actions
+    /// that `update` requested, such as killing a node.
+    pub fn record_faults(
+        &mut self,
+        update: impl FnOnce(&mut FaultContext<'_>) -> Vec<FaultRecord>,
+    ) -> Vec<Action> {
+        let mut cx = FaultContext {
+            nodes: &self.settings.nodes,
+            faults: self.net.faults(),
+            rng: &mut self.fault_rng,
+            actions: Vec::new(),
+            warnings: Vec::new(),
+        };
+        let records = update(&mut cx);
+        let FaultContext {
+            actions, warnings, ..
+        } = cx;
+        for text in warnings {
+            let count = self
+                .warnings
+                .add(WarningKind::IneffectiveFault, None, &text);
+            if count == 1 {
+                self.show_warning(&text);
+            }
+        }
+        for FaultRecord { f, request, result } in records {
+            self.record_nemesis_entry(f, request);
+            self.record_nemesis_entry(f, result);
+        }
+        actions
+    }
+
+    /// Applies an action of a fault to a node.
+    pub fn apply(&mut self, action: Action) -> Result<()> {
+        // To find the cause of an anomaly, the harness can replay a run with its faults suspended for a time. Repairs
+        // still apply during that time.
         let is_repair = matches!(
             action,
             Action::Restart(_) | Action::Resume(_) | Action::SetClock(_, 0)
         );
-        // To find the cause of an anomaly, the harness can repeat a run and suspend all faults for part of it. Repairs,
-        // such as restarts, still apply during the suspension. So do the actions that start and stop the adversary (an
-        // adaptive nemesis), because the repeated run must include the client requests that the adversary sends.
-        let is_adversary = matches!(action, Action::StartAdversary(_) | Action::StopAdversary);
-        if !is_repair && !is_adversary && self.net.faults().borrow().are_suspended(self.host.now())
-        {
+        if !is_repair && self.net.faults().borrow().are_suspended(self.host.now()) {
             return Ok(());
         }
         match action {
-            Action::Kill(node) if !self.is_down[node] => {
-                self.kills += 1;
+            Action::Kill(node) if !self.nodes.is_down(node) => {
+                self.nodes.kills += 1;
                 self.mark_node_down(node);
                 self.host.kill(node)
             }
-            Action::Restart(node) if self.is_down[node] => {
-                self.is_down[node] = false;
-                self.clear_reported_state(node);
-                self.host.start(node)?;
-                let now = self.host.now();
-                self.net.bring_up(now, EndpointId::of_node(node));
-                // In a normal run, setup is complete before any node restarts. A replay of recorded messages skips the
-                // setup, and needs no `init` here because the recording already contains one.
-                if self.is_setup_complete {
-                    self.send_init(node);
-                }
-                Ok(())
-            }
-            Action::Pause(node) if !self.is_down[node] => {
-                self.pauses += 1;
-                self.reset_init_deadline(node, PAUSED_INIT_TIMEOUT);
+            Action::Restart(node) if self.nodes.is_down(node) => self.restart(node),
+            Action::Pause(node) if !self.nodes.is_down(node) => {
+                self.nodes.pauses += 1;
+                self.calls
+                    .set_init_deadline(node, self.host.now() + PAUSED_INIT_TIMEOUT);
                 self.host.pause(node)
             }
-            Action::Resume(node) if !self.is_down[node] => {
-                self.reset_init_deadline(node, self.plan.init_timeout);
+            Action::Resume(node) if !self.nodes.is_down(node) => {
+                self.calls
+                    .set_init_deadline(node, self.host.now() + self.nodes.init_timeout);
                 self.host.resume(node)
             }
-            Action::Request(node, request) if !self.is_down[node] => {
-                self.notify(node, request);
+            Action::Request(node, request) if !self.nodes.is_down(node) => {
+                self.call_once(node, request, Purpose::Notification);
                 Ok(())
             }
             Action::SetClock(node, offset_ms) => {
                 self.host.set_clock_offset(node, offset_ms);
                 Ok(())
             }
-            Action::StartAdversary(adversary) => self.start_attack(adversary),
-            Action::StopAdversary => self.stop_attack(),
             // Ignore an action that does not fit the node's state, such as killing a node that is already down. This
             // happens when two faults target the same node.
             _ => Ok(()),
         }
     }
 
-    /// Records that a node is down, cancels its pending `init`, and disconnects it from the network.
-    pub(super) fn mark_node_down(&mut self, node: usize) {
-        self.is_down[node] = true;
-        self.audit.record_kill(node);
-        self.cancel_init(node);
-        self.pending_restarts.remove(&node);
-        self.net.take_down(EndpointId::of_node(node));
+    fn restart(&mut self, node: usize) -> Result<()> {
+        self.nodes.states[node].is_down = false;
+        self.collect_stderr();
+        self.stderr.forget_state(node);
+        self.host.start(node)?;
+        self.net
+            .bring_up(self.host.now(), EndpointId::of_node(node));
+        // In a normal run, setup is complete before any node restarts. A replay of recorded messages skips the setup,
+        // and needs no `init` here because the recording already contains one.
+        if self.nodes.is_setup_complete {
+            self.send_init(node);
+        }
+        Ok(())
     }
-}
 
-/// Returns `text` unchanged if it is short. Otherwise, returns the start of `text`, followed by the original length in
-/// bytes.
-pub(super) fn excerpt(text: &str) -> String {
-    match text.char_indices().nth(MAX_EXCERPT_CHARS) {
-        None => text.to_owned(),
-        Some((end, _)) => format!("{}… ({} bytes)", &text[..end], text.len()),
+    /// Records that a node is down, cancels its pending `init`, and disconnects it from the network.
+    fn mark_node_down(&mut self, node: usize) {
+        let state = &mut self.nodes.states[node];
+        state.is_down = true;
+        state.restart = None;
+        self.observers.notify(Event::NodeDown(node));
+        if let Some(client) = self.calls.cancel_init(node) {
+            self.net.unregister(client);
+        }
+        self.net.take_down(EndpointId::of_node(node));
     }
 }

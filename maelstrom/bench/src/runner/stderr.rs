@@ -1,18 +1,21 @@
 //! Records what nodes write to stderr. Each line is either a report of the node's state or an ordinary log line.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use glomers::state_change::LatestState;
 
-use super::Run;
 use crate::host::StderrLine;
 use crate::limits::{Quota, RECORDED_LOG_LINE_CHARS};
+use crate::observer::{Event, Observers};
 use crate::text::cut_off;
 use crate::trace::{Log, LogLine, NodeState, StateReport, StateUpdate};
 
 /// The data collected from the stderr of all nodes.
-pub(super) struct StderrRecorder {
-    /// The reported states. This list is filled only if the run's configuration (`Run::plan`) sets `keeps_states`.
+pub(crate) struct StderrRecorder {
+    node_names: Vec<String>,
+    keeps_states: bool,
+    /// The reported states, if `keeps_states` is set.
     pub states: Vec<NodeState>,
     /// The number of states that were dropped because `state_quota` was used up.
     pub omitted_states: u64,
@@ -20,120 +23,130 @@ pub(super) struct StderrRecorder {
     /// The latest full state of each running node. If a node reports a delta instead of a full state, the delta is
     /// applied to this state.
     latest_states: BTreeMap<usize, LatestState>,
-    /// The log lines. They are added only if the run's configuration sets `keeps_log`.
+    keeps_log: bool,
+    /// The log lines, if `keeps_log` is set.
     pub log: Log,
     log_quota: Quota,
-    /// The lines that arrived before the history began. They have no timestamp yet, because timestamps are relative to
-    /// the start of the history. Each line is paired with the ID of the next network message, so that lines and
-    /// messages can be ordered.
-    early_lines: Vec<(StderrLine, u64)>,
-    early_lines_quota: Quota,
+    /// The lines that have not been recorded yet. Each is paired with the ID of the next network message, so that lines
+    /// and messages can be ordered.
+    pending_lines: Vec<(StderrLine, u64)>,
+    /// Limits `pending_lines` until they are recorded for the first time.
+    setup_quota: Option<Quota>,
 }
 
-impl Default for StderrRecorder {
-    fn default() -> StderrRecorder {
+impl StderrRecorder {
+    pub(super) fn new(
+        node_names: &[String],
+        keeps_states: bool,
+        keeps_log: bool,
+    ) -> StderrRecorder {
         StderrRecorder {
+            node_names: node_names.to_vec(),
+            keeps_states,
             states: Vec::new(),
             omitted_states: 0,
             state_quota: Quota::STATES,
             latest_states: BTreeMap::new(),
+            keeps_log,
             log: Log::default(),
             log_quota: Quota::LOG,
-            early_lines: Vec::new(),
-            early_lines_quota: Quota::STATES,
+            pending_lines: Vec::new(),
+            setup_quota: Some(Quota::STATES),
         }
     }
-}
 
-impl Run<'_> {
-    /// Fetches new stderr lines from the host that runs the nodes, and records them. Timestamps are relative to the
-    /// *origin*, the time at which the history starts. While the origin is still unknown, this method buffers the lines
-    /// instead.
-    pub(super) fn collect_stderr(&mut self, is_origin_known: bool) {
-        let next_message_id = self.net.next_id();
-        let lines = self
-            .host
-            .take_stderr()
-            .into_iter()
-            .map(|line| (line, next_message_id));
-        let StderrRecorder {
-            early_lines,
-            early_lines_quota,
-            ..
-        } = &mut self.stderr;
-        if !is_origin_known {
-            return early_lines
-                .extend(lines.filter(|(line, _)| early_lines_quota.try_charge(line.text.len())));
+    /// Keeps lines for [`Self::record`]. They were written before the message `next_message_id` was sent.
+    pub(super) fn add(&mut self, lines: Vec<StderrLine>, next_message_id: u64) {
+        for line in lines {
+            let quota = self.setup_quota.as_mut();
+            if quota.is_none_or(|quota| quota.try_charge(line.text.len())) {
+                self.pending_lines.push((line, next_message_id));
+            }
         }
-        for (line, next_message_id) in std::mem::take(early_lines).into_iter().chain(lines) {
+    }
+
+    /// Records the lines that were added. `origin` is the time on the host's clock when the history began.
+    pub fn record(&mut self, origin: Duration, observers: &Observers<'_>) {
+        self.setup_quota = None;
+        for (line, next_message_id) in std::mem::take(&mut self.pending_lines) {
+            let at_us = line.at.as_micros() as i64 - origin.as_micros() as i64;
             match StateUpdate::parse_log_line(&line.text) {
-                Some(update) => self.record_state(&line, update),
-                None => self.record_log_line(&line, next_message_id),
+                Some(update) => self.record_state(line.node, at_us, update, observers),
+                None => self.record_log_line(&line, at_us, next_message_id, observers),
             }
         }
     }
 
     /// Forgets the last reported state of a node that restarts. Otherwise deltas from the node's new process would be
     /// applied to the state of its old process.
-    pub(super) fn clear_reported_state(&mut self, node: usize) {
-        self.collect_stderr(self.is_setup_complete);
-        self.stderr.latest_states.remove(&node);
+    pub(super) fn forget_state(&mut self, node: usize) {
+        self.latest_states.remove(&node);
     }
 
-    fn record_state(&mut self, line: &StderrLine, update: StateUpdate) {
-        let latest_state = self.stderr.latest_states.entry(line.node).or_default();
+    fn record_state(
+        &mut self,
+        node: usize,
+        at_us: i64,
+        update: StateUpdate,
+        observers: &Observers<'_>,
+    ) {
+        let latest_state = self.latest_states.entry(node).or_default();
         // `compact` applies the update to `latest_state`, and returns the update in the form in which it is stored.
         let update = update.compact(latest_state);
-        let state = latest_state.as_str().to_owned();
-        self.audit
-            .record_state(line.at.saturating_sub(self.origin), line.node, &state);
+        let state = latest_state.as_str();
+        let at = Duration::from_micros(at_us.try_into().unwrap_or(0));
+        observers.notify(Event::StateReported { at, node, state });
         // Charge the quota for the data that is actually stored. With `keeps_states`, the full state is stored in
-        // memory. Otherwise only the update is stored: `self.observer` writes it to a file.
-        let stored_text = if self.plan.keeps_states {
-            &state
+        // memory. Otherwise only the update is stored, by an observer that writes it to a file.
+        let stored_text = if self.keeps_states {
+            state
         } else {
             update.json()
         };
-        if !self.stderr.state_quota.try_charge(stored_text.len()) {
-            self.stderr.omitted_states += 1;
+        if !self.state_quota.try_charge(stored_text.len()) {
+            self.omitted_states += 1;
             return;
         }
         let state = NodeState {
-            at_us: self.timestamp_us(line),
-            node: self.plan.settings.nodes[line.node].clone(),
-            state,
+            at_us,
+            node: self.node_names[node].clone(),
+            state: state.to_owned(),
         };
-        self.observer.state(&state);
-        self.observer.state_report(StateReport {
-            at_us: state.at_us,
+        let report = StateReport {
+            at_us,
             node: state.node.clone(),
             update,
+        };
+        observers.notify(Event::StateRecorded {
+            state: &state,
+            report: &report,
         });
-        if self.plan.keeps_states {
-            self.stderr.states.push(state);
+        if self.keeps_states {
+            self.states.push(state);
         }
     }
 
-    fn record_log_line(&mut self, line: &StderrLine, next_message_id: u64) {
+    fn record_log_line(
+        &mut self,
+        line: &StderrLine,
+        at_us: i64,
+        next_message_id: u64,
+        observers: &Observers<'_>,
+    ) {
         let text = cut_off(&line.text, RECORDED_LOG_LINE_CHARS.get() as usize);
-        if !self.stderr.log_quota.try_charge(text.len()) {
-            self.stderr.log.is_truncated = true;
+        if !self.log_quota.try_charge(text.len()) {
+            self.log.is_truncated = true;
             return;
         }
         let line = LogLine {
-            at_us: self.timestamp_us(line),
+            at_us,
             next_message: next_message_id,
-            node: self.plan.settings.nodes[line.node].clone(),
+            node: self.node_names[line.node].clone(),
             text,
         };
-        self.observer.log_line(&line);
-        if self.plan.keeps_log {
-            self.stderr.log.lines.push(line);
+        observers.notify(Event::Logged(&line));
+        if self.keeps_log {
+            self.log.lines.push(line);
         }
-    }
-
-    /// Returns the time at which a line arrived, in microseconds since the history began.
-    fn timestamp_us(&self, line: &StderrLine) -> i64 {
-        line.at.as_micros() as i64 - self.origin.as_micros() as i64
     }
 }

@@ -1,27 +1,24 @@
 //! Executes client operations, and records the outcome of each as `ok`, `fail` or `info`.
 //!
 //! A *worker* executes one operation at a time. Every client thread has its own worker. There are also *extra workers*,
-//! which belong to no thread and send two kinds of requests. *Manual requests* come from an interactive user or from a
-//! file of commands. *Probes* come from the adversary, a nemesis that also acts as a client.
+//! which belong to no thread and execute [tasks](Task).
 
-use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use anyhow::Result;
 use glomers::ErrorCode;
 use serde_json::Value as Json;
 
-use super::adversary::Probe;
+use super::Runner;
 use super::calls::{CallOutcome, Purpose};
-use super::nodes::excerpt;
-use super::steered::respond;
-use super::{Run, WarningKind, history_entry};
+use super::diagnosis::excerpt;
 use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::history::{Kind, Operation, Process};
 use crate::net::EndpointId;
-use crate::steering::Response;
-use crate::workload::{Client, Rules, Step};
+use crate::observer::{Completed, Event};
+use crate::warning::WarningKind;
+use crate::workload::{Client, Rules, Settings, Step};
 
 /// The exception class that Maelstrom reports for any client error.
 const EXCEPTION_CLASS: &str = "clojure.lang.ExceptionInfo";
@@ -29,22 +26,64 @@ const EXCEPTION_CLASS: &str = "clojure.lang.ExceptionInfo";
 /// The placeholder for an error code that is not a 64-bit integer.
 const UNKNOWN_CODE: i64 = -1;
 
-/// A client thread's worker, or an extra worker.
-pub(super) struct Worker {
+/// A series of operations that one client performs outside the workload's generator.
+pub(crate) trait Task {
+    /// Returns the next operation, or `None` if the task is done. The invocation gets this `index` in the history.
+    fn next_operation(&mut self, index: usize) -> Option<Invocation>;
+
+    /// Returns how long a request may wait for its reply, if that is longer than the workload allows.
+    fn min_timeout(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    /// Called when a request gets its reply or times out.
+    fn on_call_ended(&mut self, _outcome: &CallOutcome) {}
+
+    /// Called when an operation has ended.
+    fn on_completion(&mut self, _completion: &Operation) {}
+}
+
+pub(super) struct Workers {
+    /// The workers of the client threads, followed by the extra workers.
+    all: Vec<Worker>,
+    rules: Rules,
+}
+
+impl Workers {
+    pub fn new(settings: &Settings, rules: Rules) -> Workers {
+        Workers {
+            all: (0..settings.concurrency)
+                .map(|thread| Worker::new(thread % settings.nodes.len(), None))
+                .collect(),
+            rules,
+        }
+    }
+
+    /// Returns the history index of the invocation that a worker is executing.
+    pub fn invocation_index(&self, worker: usize) -> usize {
+        self.all[worker].invocation_index
+    }
+
+    /// Returns how long a worker waits for the reply to its next request.
+    pub fn timeout(&self, worker: usize) -> Duration {
+        let task = self.all[worker].task.as_ref();
+        let min_timeout = task.map_or(Duration::ZERO, |task| task.min_timeout());
+        self.rules.timeout.max(min_timeout)
+    }
+}
+
+struct Worker {
     /// The node that receives all of this worker's requests.
     node: usize,
     connection: Option<Connection>,
     /// The operation in progress.
     invocation: Option<Invocation>,
     /// The history index of the current operation's `invoke` entry.
-    pub(super) invocation_index: usize,
+    invocation_index: usize,
     /// The process ID under which an extra worker appears in the history. It is `None` for a client thread's worker,
     /// whose process ID is stored in `Threads`.
     process: Option<u64>,
-    /// If the current operation is a manual request, its response is sent to this channel.
-    pub(super) response_sender: Option<Sender<Response>>,
-    /// The probe that the current operation belongs to, if any.
-    pub(super) probe: Option<Probe>,
+    task: Option<Box<dyn Task>>,
 }
 
 struct Connection {
@@ -64,64 +103,85 @@ struct Completion {
 impl Worker {
     /// Creates a worker that sends its requests to `node`. `process` is the process ID of an extra worker, or `None`
     /// for a client thread's worker.
-    pub fn new(node: usize, process: Option<u64>) -> Worker {
+    fn new(node: usize, process: Option<u64>) -> Worker {
         Worker {
             node,
             connection: None,
             invocation: None,
             invocation_index: 0,
             process,
-            response_sender: None,
-            probe: None,
+            task: None,
         }
     }
 
     /// Returns whether this worker is idle and sends its requests to `node`.
-    pub fn is_idle_for(&self, node: usize) -> bool {
+    fn is_idle_for(&self, node: usize) -> bool {
         self.node == node && self.invocation.is_none()
     }
 }
 
-impl Run<'_> {
-    /// Starts an operation on the worker at `worker_index`. The worker must be idle.
-    pub(super) fn begin_operation(
+impl Runner<'_> {
+    /// Returns how long the workload's clients wait for a reply.
+    pub fn request_timeout(&self) -> Duration {
+        self.workers.rules.timeout
+    }
+
+    /// Starts a task on an idle extra worker for `node`, which is created if necessary.
+    pub fn begin_task(&mut self, node: usize, task: impl Task + 'static) -> Result<()> {
+        let (thread_count, workers) = (self.threads.len(), &mut self.workers.all);
+        let idle_worker =
+            (thread_count..workers.len()).find(|index| workers[*index].is_idle_for(node));
+        let worker_index = idle_worker.unwrap_or_else(|| {
+            let process = self.threads.new_process(node % thread_count);
+            workers.push(Worker::new(node, Some(process)));
+            workers.len() - 1
+        });
+        self.continue_task(worker_index, Box::new(task))
+    }
+
+    fn continue_task(&mut self, worker_index: usize, mut task: Box<dyn Task>) -> Result<()> {
+        let Some(invocation) = task.next_operation(self.history.len()) else {
+            return Ok(());
+        };
+        self.workers.all[worker_index].task = Some(task);
+        self.begin_operation(worker_index, self.now(), invocation)
+    }
+
+    /// Starts an operation on the worker at `worker_index`, which must be idle. A client thread's worker has the
+    /// index of its thread.
+    pub fn begin_operation(
         &mut self,
         worker_index: usize,
         at: Duration,
         invocation: Invocation,
     ) -> Result<()> {
-        // The threads' workers come first in the list, followed by the extra workers.
         if worker_index < self.threads.len() {
             self.threads.dispatch(Some(worker_index));
         }
         self.record_entry(Operation {
             time: at,
-            value: invocation.value.clone(),
-            extra: invocation.extra.clone(),
-            ..history_entry(
-                self.process_of(worker_index),
-                Kind::Invoke,
-                invocation.f.clone(),
-            )
+            ..invocation.to_entry(self.process_of(worker_index), Kind::Invoke)
         });
-        self.workers[worker_index].invocation_index = self.history.len() - 1;
-        self.audit
-            .record_invocation(self.workers[worker_index].node, &self.history);
-        if self.workers[worker_index].connection.is_none() {
+        self.workers.all[worker_index].invocation_index = self.history.len() - 1;
+        self.observers.notify(Event::Invoked {
+            node: self.workers.all[worker_index].node,
+            invocation: self.last_entry(),
+        });
+        if self.workers.all[worker_index].connection.is_none() {
             let endpoint = self.open_client();
-            let client = self.plan.workload.client(&self.plan.settings);
-            self.workers[worker_index].connection = Some(Connection {
+            let client = self.workload.client(&self.settings);
+            self.workers.all[worker_index].connection = Some(Connection {
                 endpoint,
                 client,
                 last_msg_id: 0,
             });
         }
-        let connection = self.workers[worker_index]
+        let connection = self.workers.all[worker_index]
             .connection
             .as_mut()
             .expect("just connected");
         let step = connection.client.invoke(&invocation);
-        self.workers[worker_index].invocation = Some(invocation);
+        self.workers.all[worker_index].invocation = Some(invocation);
         self.execute_step(worker_index, step)
     }
 
@@ -131,10 +191,10 @@ impl Run<'_> {
         worker_index: usize,
         outcome: CallOutcome,
     ) -> Result<()> {
-        let rules = &self.rules;
-        let worker = &mut self.workers[worker_index];
-        if let Some(response_sender) = worker.response_sender.take() {
-            respond(response_sender, Response::from_outcome(&outcome));
+        let rules = &self.workers.rules;
+        let worker = &mut self.workers.all[worker_index];
+        if let Some(task) = &mut worker.task {
+            task.on_call_ended(&outcome);
         }
         let invocation = worker
             .invocation
@@ -188,7 +248,7 @@ impl Run<'_> {
         };
         self.complete_operation(worker_index, completion)?;
         if let Some(error_warning) = error_warning {
-            let node = EndpointId::of_node(self.workers[worker_index].node);
+            let node = EndpointId::of_node(self.workers.all[worker_index].node);
             self.warn_about(node, WarningKind::ErrorReply, &error_warning);
         }
         Ok(())
@@ -196,7 +256,7 @@ impl Run<'_> {
 
     /// Carries out the client's next step, which either sends a request or completes the operation.
     fn execute_step(&mut self, worker_index: usize, step: Step) -> Result<()> {
-        let worker = &mut self.workers[worker_index];
+        let worker = &mut self.workers.all[worker_index];
         let invocation = worker
             .invocation
             .as_ref()
@@ -217,7 +277,7 @@ impl Run<'_> {
     }
 
     fn complete_operation(&mut self, worker_index: usize, completion: Completion) -> Result<()> {
-        let worker = &mut self.workers[worker_index];
+        let worker = &mut self.workers.all[worker_index];
         let invocation = worker.invocation.take().expect("an operation ends once");
         let (node, client_endpoint) = (
             worker.node,
@@ -228,7 +288,7 @@ impl Run<'_> {
         );
         // As in Jepsen, a process counts as crashed after an `info` outcome, and a new process replaces it.
         let crashed = completion.kind == Kind::Info;
-        let closes_connection = crashed && !self.rules.reusable;
+        let closes_connection = crashed && !self.workers.rules.reusable;
         if closes_connection && let Some(connection) = worker.connection.take() {
             self.net.unregister(connection.endpoint);
         }
@@ -237,10 +297,9 @@ impl Run<'_> {
             value: completion.value,
             error: completion.error.map(Box::new),
             exception: completion.exception.map(Box::new),
-            extra: invocation.extra,
-            ..history_entry(self.process_of(worker_index), completion.kind, invocation.f)
+            ..invocation.to_entry(self.process_of(worker_index), completion.kind)
         };
-        let worker = &mut self.workers[worker_index];
+        let worker = &mut self.workers.all[worker_index];
         match &mut worker.process {
             None => self.threads.release(worker_index, crashed),
             Some(process) if crashed => {
@@ -250,17 +309,27 @@ impl Run<'_> {
         }
         self.record_entry(operation);
         if let Some(endpoint) = client_endpoint {
-            self.audit
-                .record_completion(node, &self.history, self.net.causal_past(endpoint));
+            self.observers.notify(Event::Completed(Completed {
+                node,
+                completion: self.last_entry(),
+                history: &self.history,
+                past: self.net.causal_past(endpoint),
+            }));
         }
-        match self.workers[worker_index].probe.take() {
-            Some(probe) => self.end_probe_operation(worker_index, probe),
-            None => Ok(()),
-        }
+        let Some(mut task) = self.workers.all[worker_index].task.take() else {
+            return Ok(());
+        };
+        task.on_completion(self.last_entry());
+        self.continue_task(worker_index, task)
+    }
+
+    fn last_entry(&self) -> &Operation {
+        let entry = self.history.iter().next_back();
+        entry.expect("an entry was just recorded")
     }
 
     fn process_of(&self, worker_index: usize) -> Process {
-        let extra_worker_process = self.workers[worker_index].process;
+        let extra_worker_process = self.workers.all[worker_index].process;
         Process::Client(extra_worker_process.unwrap_or_else(|| self.threads.process(worker_index)))
     }
 }

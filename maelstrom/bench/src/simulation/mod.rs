@@ -67,7 +67,8 @@ use std::time::Duration;
 use anyhow::Result;
 use glomers::{Context, IntoNode};
 
-pub use crate::runner::{Failover, Outage, Recovery, RecoveryStatus, Warning, WarningKind};
+pub use crate::phases::{Failover, Outage, Recovery};
+pub use crate::warning::{RecoveryStatus, Warning, WarningKind};
 pub use control::NetworkControl;
 #[doc(hidden)]
 pub use explain::explain;
@@ -94,7 +95,8 @@ pub use {
 use crate::host::{Host, NodeFactory, SimulatedHost};
 use crate::nemesis::{Nemesis, Schedule};
 use crate::net::{Faults, InFlight, Latency, Recording};
-use crate::runner::{self, NoopObserver, Outcome, Plan};
+use crate::observer::NoopObserver;
+use crate::phases::{self, Outcome, Plan};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
 use crate::steering;
@@ -402,7 +404,7 @@ impl<L> Builder<L> {
     /// here. `SimulatedHost` is responsible for them.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
         let (plan, check_outcome) = self.into_plan(load);
-        let outcome = runner::run(plan, host, &mut NoopObserver);
+        let outcome = phases::run(plan, host, &mut NoopObserver);
         check_outcome(outcome, host.now())
     }
 
@@ -431,7 +433,7 @@ impl<L> Builder<L> {
     #[doc(hidden)]
     pub async fn run_on_async_host<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
         let (plan, check_outcome) = self.node_count(count).into_plan(load);
-        let outcome = runner::run_async(plan, host, &mut NoopObserver).await;
+        let outcome = phases::run_async(plan, host, &mut NoopObserver).await;
         check_outcome(outcome, host.now())
     }
 

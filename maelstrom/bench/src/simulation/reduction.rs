@@ -18,7 +18,7 @@ use crate::decisions::Kept;
 use crate::generator::PinnedOperation;
 use crate::nemesis::Moves;
 use crate::net::Intervention;
-use crate::runner::Plan;
+use crate::phases::Plan;
 use crate::seed::Seed;
 use crate::steering::{Schedule, ScheduledCommand, Steering};
 use crate::workload::Settings;

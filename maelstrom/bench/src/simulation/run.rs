@@ -13,10 +13,12 @@ use crate::check::{self, Analysis, Availability, Results, Verdict};
 use crate::history::{History, Kind};
 use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MessageLog};
-use crate::runner::{self, NoopObserver, Outcome, Plan, Recovery, Warning};
+use crate::observer::NoopObserver;
+use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
 use crate::store::{self, RunDirectory, RunRecord, RunSummary};
 use crate::trace::{MessageTable, NodeState, StateLog};
+use crate::warning::Warning;
 use crate::workload::{AnyWorkload, Settings};
 
 /// A simulated run that has finished and has been checked.
@@ -100,7 +102,7 @@ impl Run {
     #[doc(hidden)]
     pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
         let check_outcome = Run::prepare(&mut plan, description, true);
-        let outcome = runner::run(plan, &mut host, &mut NoopObserver);
+        let outcome = phases::run(plan, &mut host, &mut NoopObserver);
         let virtual_time = host.now();
         // Drop the host before checking, so that the checkers can use all cores. While the host exists, it may keep
         // this thread pinned to one core.

@@ -9,7 +9,7 @@ use super::RunRecord;
 use crate::check::Results;
 use crate::history::History;
 use crate::net::Journal;
-use crate::runner::Warning;
+use crate::warning::Warning;
 
 /// The name of the file to which a run writes its messages.
 pub const MESSAGES_FILE: &str = "messages.jsonl";

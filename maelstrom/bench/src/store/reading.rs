@@ -14,8 +14,8 @@ use super::{
 use crate::edn::{self, Value};
 use crate::history::{self, History};
 use crate::limits::STORED_FILE_BYTES;
-use crate::runner::{Warning, WarningKind};
 use crate::trace::{Log, StateLog};
+use crate::warning::{Warning, WarningKind};
 
 /// The possible names of the history file.
 const HISTORY_FILES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];

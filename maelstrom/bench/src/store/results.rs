@@ -11,7 +11,7 @@ use crate::check::explanation::Explanation;
 use crate::check::{Finding, Results, Verdict};
 use crate::edn::InOrder;
 use crate::metrics::Metrics;
-use crate::runner::Warning;
+use crate::warning::Warning;
 
 /// The latency quantiles to report, as `(JSON key, quantile)` pairs.
 const QUANTILES: [(&str, f64); 5] = [

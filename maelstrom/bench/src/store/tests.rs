@@ -8,8 +8,8 @@ use serde_json::json;
 
 use super::*;
 use crate::check::{self, Availability};
-use crate::runner::{Warning, WarningKind};
 use crate::seed::Seed;
+use crate::warning::{Warning, WarningKind};
 use crate::workload::{Echo, Kafka, Settings, TxnRwRegister};
 use eddy_judge::notation::history;
 

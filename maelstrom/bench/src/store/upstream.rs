@@ -15,8 +15,8 @@ use std::time::Duration;
 use self::failure::strip_class_name;
 use super::{MAELSTROM_LOG_FILE, RunDirectory, RunRecord};
 use crate::edn::{self, Value};
-use crate::runner::{Warning, WarningKind};
 use crate::text::{counted, cut_off};
+use crate::warning::{Warning, WarningKind};
 
 pub use failure::MaelstromFailure;
 pub(super) use failure::exceptions;

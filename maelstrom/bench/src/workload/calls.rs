@@ -4,9 +4,10 @@
 use rand::RngExt;
 use serde_json::{Value as Json, json};
 
-use super::{Client, Fields, FinalPhase, Malformed, Phases, Settings, Step};
+use super::{Client, Effect, EffectKind, Fields, FinalPhase, Malformed, Phases, Settings, Step};
 use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, Stagger, Stream};
+use crate::history::Operation;
 use crate::seed::ChaCha8Rng;
 
 /// A function that extracts the result of an operation from the reply.
@@ -102,6 +103,16 @@ pub(super) struct CallTable(pub &'static [Call]);
 impl CallTable {
     fn find(&self, f: &str) -> Option<&'static Call> {
         self.0.iter().find(|call| call.f == f)
+    }
+
+    /// Returns the effect of an operation on a set or a counter.
+    pub fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        let kind = match self.find(&operation.f) {
+            Some(Call { field: Some(_), .. }) => EffectKind::Write,
+            Some(_) => EffectKind::Read,
+            None => return Vec::new(),
+        };
+        vec![Effect::new(kind, Effect::NO_KEY, &operation.value)]
     }
 
     /// Converts a request into the equivalent operation, or returns `None` if the request matches no table entry.

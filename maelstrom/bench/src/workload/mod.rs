@@ -8,9 +8,11 @@
 //!
 //! Each workload has its own directory. Start with [`echo`](Echo), which is the smallest.
 
+mod audit;
 mod broadcast;
 mod calls;
 mod counter;
+mod data;
 mod echo;
 mod fields;
 mod findings;
@@ -22,6 +24,7 @@ mod lin_kv;
 mod list;
 mod orders;
 mod protocol;
+pub mod read_back;
 mod settings;
 mod txn;
 mod unique_ids;
@@ -36,8 +39,11 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
+pub use audit::{Audit, CompletedRun};
 pub use broadcast::{Broadcast, Topology};
 pub use counter::{GCounter, PnCounter};
+pub(crate) use data::as_integer;
+pub use data::{DataModel, Effect, EffectKind};
 pub use echo::{Echo, EchoAnalysis};
 pub use fields::{Fields, Malformed};
 pub use g_set::GSet;
@@ -57,6 +63,7 @@ use crate::edn::Value;
 use crate::generator::{Access, Generator, Invocation, OncePerThread};
 use crate::history::{History, Operation};
 use crate::nemesis::FaultSpec;
+use read_back::{DependentWrites, KeyWrites, Query};
 
 /// A shared, type-erased workload.
 pub type AnyWorkload = Arc<dyn Workload>;
@@ -129,8 +136,8 @@ pub trait Workload: Send + Sync {
     }
 
     /// Translates `access`, a generic read or write, into this workload's operations on `node`. The
-    /// [adversary](crate::nemesis::Adversary) uses this method. The adversary is a nemesis that injects faults and also
-    /// sends requests of its own.
+    /// [adversary](crate::nemesis::Adversary) and the recovery check send their requests this way. The recovery check
+    /// needs a write to be one request.
     ///
     /// A single client performs the returned operations in order, and stops at the first operation that does not
     /// succeed. The adversary never writes the same value twice. Its keys and values also differ from those in the
@@ -146,6 +153,39 @@ pub trait Workload: Send + Sync {
     /// afterward.
     fn shows_progress(&self, _completion: &Operation) -> bool {
         true
+    }
+
+    /// Returns the kind of data that the nodes store. A workload that has a data model and a [probe](Workload::probe)
+    /// gets the *recovery check*, which tests after the run whether the cluster still works. The default is `None`.
+    fn data_model(&self) -> Option<DataModel> {
+        None
+    }
+
+    /// Returns what an entry of the history writes and reads, in order. The recovery check reads acknowledged writes
+    /// back if their keys and values are integers, and the audits look for reads of impossible values.
+    fn effects<'a>(&self, _operation: &'a Operation) -> Vec<Effect<'a>> {
+        Vec::new()
+    }
+
+    /// Returns the queries with which the recovery check reads `keys` back. The keys are in ascending order. With the
+    /// default, `None`, the check reads the newest keys with the [probe](Workload::probe), one request for each.
+    fn read_back(&self, _keys: &[&KeyWrites], _settings: &Settings) -> Option<Vec<Box<dyn Query>>> {
+        None
+    }
+
+    /// Returns further writes for the recovery check to make on `nodes` and to read back. Each call of `new_key`
+    /// returns a key that has never been written.
+    fn dependent_writes(
+        &self,
+        _nodes: &[usize],
+        _new_key: &mut dyn FnMut() -> u64,
+    ) -> Option<Box<dyn DependentWrites>> {
+        None
+    }
+
+    /// Returns the audits of one run that only this workload needs.
+    fn audits(&self, _settings: &Settings) -> Vec<Box<dyn Audit>> {
+        Vec::new()
     }
 
     /// Returns the rate at which the workload generates operations. The user can change this rate during a run. The

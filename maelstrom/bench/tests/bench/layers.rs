@@ -4,10 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules of each layer, from the lowest layer to the highest.
-const LAYERS: [&str; 6] = [
+const LAYERS: [&str; 9] = [
     "clock decisions limits names panics progress seed skip stderr svg terminal text time_limit",
     "generator host nemesis net service steering trace",
-    "check metrics runner store workload",
+    "observer warning",
+    "check metrics store workload",
+    "audits runner",
+    "phases",
     "drawing explanation recording traffic values",
     "simulation",
     "compat lib",

@@ -75,12 +75,12 @@ pub fn check(history: &History) -> CounterAnalysis {
 
 /// Returns every value that can be formed by adding a subset of `deltas` to `base`. The result is a
 /// list of inclusive ranges in ascending order, with adjacent ranges merged. Returns `None` if
-/// there are more than [`MAX_RANGES`] ranges.
+/// there are more than 2<sup>18</sup> ranges.
 ///
 /// For speed, equal deltas are combined into groups of size 1, 2, 4 and so on, plus one group for
 /// the remainder. Each group then acts as one large delta. This yields the same sums, but *k* equal
 /// deltas take only about log *k* steps.
-fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
+pub fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     let mut deltas: Vec<i128> = deltas.iter().copied().filter(|delta| *delta != 0).collect();
     // Small deltas go first because they fill gaps, which keeps the number of ranges low.
     deltas.sort_by_key(|delta| (delta.unsigned_abs(), *delta));
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn subset_sums_are_merged_into_ranges() {
+    pub fn subset_sums_are_merged_into_ranges() {
         for (base, deltas, expected) in [
             (0, vec![], vec![(0, 0)]),
             (7, vec![0, 0], vec![(7, 7)]),
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn subset_sums_match_brute_force() {
+    pub fn subset_sums_match_brute_force() {
         let deltas = [-5, 4, 4, -1, 9, -3, 30];
         let mut expected: Vec<i128> = (0..1u32 << deltas.len())
             .map(|subset| {
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn subset_sums_fails_on_too_many_ranges_but_not_on_many_deltas() {
+    pub fn subset_sums_fails_on_too_many_ranges_but_not_on_many_deltas() {
         let deltas: Vec<i128> = (0..5000).map(|i| i % 10 - 5).collect();
         assert_eq!(subset_sums(0, &deltas).unwrap().len(), 1);
         let even_sums = subset_sums(0, &vec![2; 200_000]).unwrap();

@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_bench::runner::{Warning, audit_history};
+use eddy_bench::audits::audit_history;
+use eddy_bench::warning::Warning;
 
 use super::AnalyzeOptions;
 use crate::Workbench;
@@ -104,7 +105,7 @@ impl Input {
             .run
             .as_ref()
             .map_or_else(Vec::new, RunDirectory::warnings);
-        let mut derived_warnings = audit_history(self.workload.name(), history, &self.settings);
+        let mut derived_warnings = audit_history(&*self.workload, history, &self.settings);
         derived_warnings.retain(|warning| {
             stored_warnings
                 .iter()

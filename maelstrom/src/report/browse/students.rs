@@ -269,7 +269,7 @@ mod tests {
     use crate::history::History;
     use crate::report::RunRecord;
     use crate::results::{Metrics, RunResult, StoredRun};
-    use eddy_bench::runner::{Warning, WarningKind};
+    use eddy_bench::warning::{Warning, WarningKind};
 
     fn record(label: &str, node_count: usize) -> RunRecord {
         RunRecord {

@@ -87,10 +87,7 @@ impl Command {
     }
 
     /// Explains why the program could not be started. The program's file is known to exist.
-    pub(in crate::host) fn explain_spawn_error(
-        &self,
-        error: std::io::Error,
-    ) -> anyhow::Error {
+    pub(in crate::host) fn explain_spawn_error(&self, error: std::io::Error) -> anyhow::Error {
         let display_path = self.program.display();
         let interpreter = shebang_interpreter(&self.program);
         match interpreter {

@@ -83,7 +83,8 @@ use super::{Load, Run, Simulation, secs};
 use crate::check::Verdict;
 use crate::host::Host;
 use crate::net::InFlight;
-use crate::runner::{self, NoopObserver};
+use crate::observer::NoopObserver;
+use crate::phases;
 use crate::seed::Seed;
 use clocks::Clocks;
 use host::ScheduledHost;
@@ -320,7 +321,7 @@ pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order
         phase_options,
     );
     let (plan, check_outcome) = simulation.into_plan(load);
-    let outcome = runner::run(plan, &mut host, &mut NoopObserver);
+    let outcome = phases::run(plan, &mut host, &mut NoopObserver);
     let now = host.now();
     let trace = host.into_trace();
     let needs_check = matches!(trace.end, None | Some(EndReason::Complete));

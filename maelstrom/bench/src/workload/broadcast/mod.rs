@@ -5,10 +5,13 @@ mod topology;
 use serde_json::{Value as Json, json};
 
 use super::calls::{Call, CallTable, phases_for_set_workload, probe_for_set_workload};
-use super::{Client, OptionSpec, Phases, RequestSpec, Rules, Scale, SetUp, Settings, Workload};
+use super::{
+    Client, DataModel, Effect, OptionSpec, Phases, RequestSpec, Rules, Scale, SetUp, Settings,
+    Workload,
+};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
-use crate::history::History;
+use crate::history::{History, Operation};
 
 pub use topology::Topology;
 
@@ -75,6 +78,13 @@ impl Workload for Broadcast {
             nodes_max: 12,
             ..Scale::SMALL
         }
+    }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Set)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        CALLS.effects(operation)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -4,11 +4,11 @@ use rand::RngExt;
 use serde_json::Value as Json;
 
 use super::calls::{Call, CallTable, phases_with_final_reads};
-use super::{Client, Phases, RequestSpec, Rules, Settings, Workload};
+use super::{Client, DataModel, Effect, Phases, RequestSpec, Rules, Settings, Workload};
 use crate::check::{Analysis, counter};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::seed::ChaCha8Rng;
 
 /// The g-counter workload: a grow-only counter with deltas in `0..=4`.
@@ -49,6 +49,13 @@ impl Workload for GCounter {
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![probe_operation(access)]
+    }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Counter)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        CALLS.effects(operation)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
@@ -99,6 +106,13 @@ impl Workload for PnCounter {
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![probe_operation(access)]
+    }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Counter)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        CALLS.effects(operation)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

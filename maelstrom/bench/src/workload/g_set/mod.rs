@@ -3,10 +3,10 @@
 use serde_json::Value as Json;
 
 use super::calls::{Call, CallTable, phases_for_set_workload, probe_for_set_workload};
-use super::{Client, Phases, RequestSpec, Rules, Scale, Settings, Workload};
+use super::{Client, DataModel, Effect, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
-use crate::history::History;
+use crate::history::{History, Operation};
 
 const CALLS: CallTable = CallTable(&[
     Call::write("add", "element"),
@@ -58,6 +58,14 @@ impl Workload for GSet {
             nodes_max: 12,
             ..Scale::SMALL
         }
+    }
+
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Set)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        CALLS.effects(operation)
     }
 
     /// In the final phase, each client thread reads the set once. Unlike Maelstrom, Eddy marks these reads as final,

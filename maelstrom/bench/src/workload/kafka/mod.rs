@@ -6,7 +6,10 @@
 //! logs from the beginning.
 
 mod client;
+mod commits;
 mod final_phase;
+mod log_query;
+mod lost_commits;
 mod offsets;
 mod traffic;
 
@@ -16,16 +19,21 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
+use super::read_back::{DependentWrites, KeyWrites, Query};
 use super::{
-    Client, FinalPhase, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings, Workload,
+    Audit, Client, DataModel, Effect, EffectKind, FinalPhase, OptionSpec, Phases, RequestSpec,
+    Rules, Scale, Settings, Workload,
 };
 use crate::check::{Analysis, log};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
+use commits::Commits;
 use final_phase::FinalReads;
+use log_query::LogQuery;
+use lost_commits::LostCommits;
 use offsets::{Key, OffsetTracker};
 use traffic::TrafficGenerator;
 
@@ -94,6 +102,37 @@ impl Workload for Kafka {
             ..Scale::SMALL
         }
     }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Logs)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
+        micro_ops
+            .filter_map(Value::as_seq)
+            .flat_map(effects_of_micro_op)
+            .collect()
+    }
+
+    fn read_back(&self, keys: &[&KeyWrites], _: &Settings) -> Option<Vec<Box<dyn Query>>> {
+        Some(
+            keys.iter()
+                .map(|key| Box::new(LogQuery::new(key)) as Box<dyn Query>)
+                .collect(),
+        )
+    }
+
+    fn dependent_writes(
+        &self,
+        nodes: &[usize],
+        new_key: &mut dyn FnMut() -> u64,
+    ) -> Option<Box<dyn DependentWrites>> {
+        Some(Box::new(Commits::new(nodes, new_key)))
+    }
+
+    fn audits(&self, settings: &Settings) -> Vec<Box<dyn Audit>> {
+        vec![Box::new(LostCommits::new(settings))]
+    }
 
     fn phases(&self, settings: &Settings) -> Phases {
         // The main phase records the offsets that it sees. The final phase then reads each log up to its last recorded
@@ -119,6 +158,26 @@ impl Workload for Kafka {
 
     fn check(&self, history: &History, _: &Settings) -> Box<dyn Analysis> {
         Box::new(log::check(history))
+    }
+}
+
+/// Decodes `[:send key record]` and `[:poll {key [record …]}]`. A record is `[offset message]`, or only the message of a
+/// send whose offset is unknown.
+fn effects_of_micro_op<'a>(micro_op: &'a [Value]) -> Vec<Effect<'a>> {
+    let effect = |kind, key, record: &'a Value| match record.as_seq() {
+        Some([offset, message]) => Effect::new(kind, key, message).at_offset(offset.as_int()),
+        _ => Effect::new(kind, key, record),
+    };
+    match micro_op {
+        [_send, key, record] => vec![effect(EffectKind::Write, key, record)],
+        [_poll, Value::Map(logs)] => logs
+            .iter()
+            .flat_map(|(key, log)| {
+                let records = log.as_seq().unwrap_or_default().iter();
+                records.map(move |record| effect(EffectKind::Read, key, record))
+            })
+            .collect(),
+        _ => Vec::new(),
     }
 }
 

@@ -12,8 +12,8 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings,
-    Step, Workload,
+    Client, DataModel, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules,
+    Scale, Settings, Step, Workload,
 };
 use crate::check::Analysis;
 use crate::edn::Value;
@@ -80,6 +80,9 @@ impl Workload for LeaderElection {
 
     fn scale(&self) -> Scale {
         Scale::WITH_LEADER
+    }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Other)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

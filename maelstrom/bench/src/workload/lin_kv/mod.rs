@@ -15,12 +15,13 @@ use rand::seq::IteratorRandom;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Client, Fields, Malformed, Phases, RequestSpec, Rules, Scale, Settings, Step, Workload,
+    Client, DataModel, Effect, EffectKind, Fields, Malformed, Phases, RequestSpec, Rules, Scale,
+    Settings, Step, Workload,
 };
 use crate::check::{Analysis, linearizable};
 use crate::edn::Value;
 use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Turn};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::seed::ChaCha8Rng;
 
 /// Maelstrom's limit on the number of processes per key. With 11 or more nodes, a group starts with at least 22
@@ -90,6 +91,25 @@ impl Workload for LinKv {
     /// workloads whose nodes elect a leader.
     fn scale(&self) -> Scale {
         Scale::WITH_LEADER
+    }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Registers)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        let Some([key, value]) = operation.value.as_seq() else {
+            return Vec::new();
+        };
+        let effect = |kind, value| Effect::new(kind, key, value);
+        match (&*operation.f, value.as_seq()) {
+            ("read", _) => vec![effect(EffectKind::Read, value)],
+            ("write", _) => vec![effect(EffectKind::Write, value)],
+            ("cas", Some([from, to])) => vec![
+                effect(EffectKind::Compare, from),
+                effect(EffectKind::Write, to),
+            ],
+            _ => Vec::new(),
+        }
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

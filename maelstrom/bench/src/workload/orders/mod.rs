@@ -16,8 +16,8 @@ use serde_json::Value as Json;
 
 use super::calls::{MapClient, ResultFields};
 use super::{
-    Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings,
-    Workload,
+    Client, DataModel, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules,
+    Scale, Settings, Workload,
 };
 use crate::check::Analysis;
 use crate::edn::Value;
@@ -93,6 +93,9 @@ impl Workload for Orders {
 
     fn scale(&self) -> Scale {
         Scale::WITH_LEADER
+    }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Other)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -6,19 +6,22 @@
 //! The node's reply repeats the micro-operations and fills in the value of each read. The history records the reply
 //! unchanged, and the checker decides whether the reply is legal.
 
+mod agreement;
 mod models;
+mod read_back;
 
 use rand::RngExt;
 use serde_json::{Value as Json, json};
 
+use super::read_back::{KeyWrites, Query};
 use super::{
-    Client, Fields, Malformed, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings, Step,
-    Workload,
+    Client, DataModel, Effect, EffectKind, Fields, Malformed, OptionSpec, Phases, RequestSpec,
+    Rules, Scale, Settings, Step, Workload,
 };
 use crate::check::{Analysis, txn};
 use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, KeyPool, Stagger};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::limits::{KEYS, STEPS, WRITES_PER_KEY};
 use crate::seed::ChaCha8Rng;
 use models::{parse_models, validate_models};
@@ -82,19 +85,30 @@ impl Workload for TxnListAppend {
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
-        vec![DataModel::ListAppend.probe(access)]
+        vec![KeyType::List.probe(access)]
     }
 
     fn scale(&self) -> Scale {
         Scale::WITH_LEADER
     }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Lists)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        effects(operation)
+    }
+
+    fn read_back(&self, keys: &[&KeyWrites], settings: &Settings) -> Option<Vec<Box<dyn Query>>> {
+        Some(read_back::list_queries(keys, settings))
+    }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        DataModel::ListAppend.phases(settings)
+        KeyType::List.phases(settings)
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
-        Box::new(TxnClient(DataModel::ListAppend))
+        Box::new(TxnClient(KeyType::List))
     }
 
     fn rules(&self, _: &Settings) -> Rules {
@@ -141,7 +155,7 @@ impl Workload for TxnRwRegister {
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
-        vec![DataModel::RwRegister.probe(access)]
+        vec![KeyType::Register.probe(access)]
     }
 
     fn scale(&self) -> Scale {
@@ -151,13 +165,24 @@ impl Workload for TxnRwRegister {
             ..Scale::SMALL
         }
     }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::TxnRegisters)
+    }
+
+    fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
+        effects(operation)
+    }
+
+    fn read_back(&self, keys: &[&KeyWrites], settings: &Settings) -> Option<Vec<Box<dyn Query>>> {
+        Some(read_back::register_queries(keys, settings))
+    }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        DataModel::RwRegister.phases(settings)
+        KeyType::Register.phases(settings)
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
-        Box::new(TxnClient(DataModel::RwRegister))
+        Box::new(TxnClient(KeyType::Register))
     }
 
     fn rules(&self, settings: &Settings) -> Rules {
@@ -190,6 +215,22 @@ fn invocation_from_request(request: &Json) -> Option<Invocation> {
     (request["type"] == "txn").then_some(Invocation::new("txn", Value::Vector(micro_ops?)))
 }
 
+fn effects(transaction: &Operation) -> Vec<Effect<'_>> {
+    let micro_ops = transaction.value.as_seq().unwrap_or_default().iter();
+    micro_ops
+        .filter_map(|micro_op| {
+            let [f, key, value] = micro_op.as_seq()? else {
+                return None;
+            };
+            let kind = match f.as_keyword()? {
+                "r" => EffectKind::Read,
+                _ => EffectKind::Write,
+            };
+            Some(Effect::new(kind, key, value))
+        })
+        .collect()
+}
+
 /// Converts a micro-operation to EDN, the format of the history.
 fn micro_op_to_edn(f: &str, key: &Json, value: &Json) -> Value {
     Value::vector([
@@ -199,21 +240,21 @@ fn micro_op_to_edn(f: &str, key: &Json, value: &Json) -> Value {
     ])
 }
 
-/// The data model of a transactional workload.
+/// What each key of a transactional workload holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum DataModel {
+enum KeyType {
     /// Each key holds a list.
-    ListAppend,
+    List,
     /// Each key holds a single value.
-    RwRegister,
+    Register,
 }
 
-impl DataModel {
+impl KeyType {
     /// Returns the function name of a write micro-operation.
     fn write_function(self) -> &'static str {
         match self {
-            DataModel::ListAppend => "append",
-            DataModel::RwRegister => "w",
+            KeyType::List => "append",
+            KeyType::Register => "w",
         }
     }
 
@@ -258,9 +299,7 @@ impl DataModel {
             return Err(malformed("a micro-operation must be [f, key, value]"));
         };
         match f.as_str() {
-            Some("r")
-                if self == DataModel::ListAppend && !(value.is_array() || value.is_null()) =>
-            {
+            Some("r") if self == KeyType::List && !(value.is_array() || value.is_null()) => {
                 Err(malformed("a read must yield a list or null"))
             }
             Some(f) if f == "r" || f == self.write_function() => Ok(micro_op_to_edn(f, key, value)),
@@ -269,7 +308,7 @@ impl DataModel {
     }
 }
 
-struct TxnClient(DataModel);
+struct TxnClient(KeyType);
 
 impl Client for TxnClient {
     fn invoke(&mut self, invocation: &Invocation) -> Step {

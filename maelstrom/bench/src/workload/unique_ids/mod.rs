@@ -5,7 +5,7 @@ mod check;
 use serde_json::Value as Json;
 
 use super::calls::{Call, CallTable};
-use super::{Client, Phases, RequestSpec, Rules, Scale, Settings, Workload};
+use super::{Client, DataModel, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, Stagger};
@@ -62,6 +62,9 @@ impl Workload for UniqueIds {
             seconds: 3,
             has_leader: false,
         }
+    }
+    fn data_model(&self) -> Option<DataModel> {
+        Some(DataModel::Stateless)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -79,9 +79,7 @@ impl<'a> LogView<'a> {
 }
 
 /// Returns the keys of all successful sends.
-pub(in crate::explanation) fn sent_keys<'a>(
-    records: &Records<'a>,
-) -> BTreeSet<&'a Value> {
+pub(in crate::explanation) fn sent_keys<'a>(records: &Records<'a>) -> BTreeSet<&'a Value> {
     let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let micro_ops = completions.flat_map(|op| op.value.as_seq().unwrap_or_default());
     let keys = micro_ops.filter_map(|micro_op| match micro_op.as_seq()? {

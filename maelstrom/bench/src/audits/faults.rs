@@ -1,0 +1,54 @@
+//! Warns if a run injected partitions or message loss, but the fault did not drop any messages. Such a fault is called
+//! *untested*, because the run does not show whether the nodes tolerate it.
+
+use crate::observer::{Event, Observer};
+use crate::warning::{Warning, WarningKind, format_seconds};
+use crate::workload::{Audit, CompletedRun};
+
+#[derive(Default)]
+pub(super) struct UntestedFaults {
+    /// If the nodes never talk to each other, there is nothing to drop, and the warning would be useless.
+    has_peer_traffic: bool,
+}
+
+impl Observer for UntestedFaults {
+    fn observe(&mut self, event: Event<'_>) {
+        self.has_peer_traffic |= matches!(event, Event::Sent(sent) if sent.peers().is_some());
+    }
+}
+
+impl Audit for UntestedFaults {
+    fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+        if self.has_peer_traffic {
+            untested_faults(run)
+        } else {
+            Vec::new()
+        }
+    }
+}
+
+/// Returns one warning for each untested kind of fault.
+fn untested_faults(run: &CompletedRun<'_>) -> Vec<Warning> {
+    let counts = run.fault_counts;
+    // `dropped` counts the messages that partitions dropped, and `lost` counts the messages that were lost at random.
+    let drop_counts = [("partition", counts.dropped), ("loss", counts.lost)];
+    let untested_kinds = drop_counts
+        .into_iter()
+        .filter(|(_, drop_count)| *drop_count == 0);
+    let findings = untested_kinds.filter_map(|(name, _)| {
+        let faults_of_kind = || run.faults.iter().filter(|fault| fault.name == name);
+        Some(Warning {
+            kind: WarningKind::UntestedFault,
+            node: None,
+            count: faults_of_kind().count() as u64,
+            // This text describes the first fault of its kind. In the printed warning, the text follows a label such as
+            // "1 fault that dropped nothing".
+            first: format!(
+                "the {name} at {}. This run does not show that the nodes tolerate this kind of fault. Try another \
+                 seed, or a shorter --nemesis-interval",
+                format_seconds(faults_of_kind().next()?.from)
+            ),
+        })
+    });
+    findings.collect()
+}

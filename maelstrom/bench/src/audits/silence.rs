@@ -1,0 +1,27 @@
+//! Warns about nodes that stopped answering their clients.
+
+use crate::check::silence;
+use crate::observer::Observer;
+use crate::warning::{Warning, WarningKind};
+use crate::workload::{Audit, CompletedRun};
+
+pub(super) struct SilentNodes;
+
+impl Observer for SilentNodes {}
+
+impl Audit for SilentNodes {
+    fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+        silence::find(run.history, run.settings)
+            .into_iter()
+            .map(|silence| {
+                let node = &run.settings.nodes[silence.node];
+                Warning {
+                    kind: WarningKind::SilentNode,
+                    node: Some(node.clone()),
+                    count: 1,
+                    first: silence.describe(node),
+                }
+            })
+            .collect()
+    }
+}

@@ -1,0 +1,98 @@
+//! Sends *manual requests*, which come from a command instead of the workload's generator.
+
+use std::sync::mpsc::Sender;
+
+use anyhow::Result;
+use serde_json::Value as Json;
+
+use crate::edn::Value;
+use crate::generator::Invocation;
+use crate::runner::{CallOutcome, Runner, Task};
+use crate::steering::Response;
+use crate::workload::Step;
+
+/// If a manual request is not one of the workload's operations, the history records it under this function name (`:f`).
+const MANUAL_REQUEST_FUNCTION: &str = "request";
+
+/// Sends a request to a node. If an operation of the workload would send the same body, the history records the request
+/// as that operation. Otherwise the request and its reply become entries of the nemesis.
+pub(super) fn send(
+    runner: &mut Runner<'_>,
+    node: usize,
+    mut body: Json,
+    answer_to: Option<Sender<Response>>,
+) -> Result<()> {
+    // Remove any `msg_id`, because the client assigns its own.
+    if let Some(fields) = body.as_object_mut() {
+        fields.remove("msg_id");
+    }
+    if let invocation @ Some(_) = matching_operation(runner, node, &body) {
+        return runner.begin_task(
+            node,
+            ManualOperation {
+                invocation,
+                answer_to,
+            },
+        );
+    }
+    record(runner, node, "body", &body);
+    runner.request(
+        node,
+        body,
+        runner.request_timeout(),
+        move |runner, outcome| {
+            record(runner, node, "reply", &outcome.body().unwrap_or_default());
+            respond(answer_to, response(&outcome));
+        },
+    );
+    Ok(())
+}
+
+/// Returns the workload operation that would send this request body. Returns `None` if there is no such operation.
+/// A near match causes a warning.
+fn matching_operation(runner: &Runner<'_>, node: usize, body: &Json) -> Option<Invocation> {
+    let (workload, settings) = (&runner.workload, &runner.settings);
+    let invocation = workload.operation(&settings.nodes[node], body)?;
+    let step = workload.client(settings).invoke(&invocation);
+    let is_exact_match = matches!(step, Step::Call(request) if request == *body);
+    if !is_exact_match {
+        runner.show_warning(&format!(
+                "{body} has different fields from the workload's requests, so the checkers do not count it: \
+                 whatever it changes will look like a bug in the node"
+            ));
+    }
+    is_exact_match.then_some(invocation)
+}
+
+fn record(runner: &mut Runner<'_>, node: usize, key: &'static str, body: &Json) {
+    let node = runner.settings.nodes[node].as_str();
+    let value = Value::map([("node", node.into()), (key, Value::from_json(body))]);
+    runner.record_nemesis_entry(MANUAL_REQUEST_FUNCTION, value);
+}
+
+/// A manual request that is an operation of the workload.
+struct ManualOperation {
+    invocation: Option<Invocation>,
+    answer_to: Option<Sender<Response>>,
+}
+
+impl Task for ManualOperation {
+    fn next_operation(&mut self, _: usize) -> Option<Invocation> {
+        self.invocation.take()
+    }
+
+    fn on_call_ended(&mut self, outcome: &CallOutcome) {
+        respond(self.answer_to.take(), response(outcome));
+    }
+}
+
+fn response(outcome: &CallOutcome) -> Response {
+    outcome.body().map_or(Response::Timeout, Response::Reply)
+}
+
+/// Sends a command's response. Does nothing if the issuer of the command does not wait for one.
+pub(super) fn respond(answer_to: Option<Sender<Response>>, response: Response) {
+    if let Some(sender) = answer_to {
+        let _ = sender.send(response);
+    }
+}

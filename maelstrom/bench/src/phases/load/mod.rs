@@ -1,0 +1,200 @@
+//! The load phase executes the workload's operations and injects faults until the time limit. A user or a schedule may
+//! also steer it with commands.
+
+mod adversary;
+mod commands;
+mod faults;
+mod manual_request;
+mod message_control;
+
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::operations::Operations;
+use super::{Plan, SharedState};
+use crate::decisions::Kept;
+use crate::generator::{Generator, Next, PinnedGenerator};
+use crate::host::Interrupted;
+use crate::observer::Event;
+use crate::runner::{Runner, earliest};
+use crate::workload::{FinalPhase, Phases};
+
+use adversary::Attacks;
+use faults::FaultInjector;
+
+pub(super) use commands::Commands;
+
+/// Returns the generators of the load phase and of the final reads. The plan may replace those of the workload.
+pub(super) fn generators(plan: &mut Plan, commands: Option<&mut Commands>) -> Phases {
+    let mut generators = match (plan.generator.take(), commands) {
+        (Some(main), _) => Phases { main, last: None },
+        (None, Some(commands)) => commands.generators(&*plan.workload, &plan.settings),
+        (None, None) => plan.workload.phases(&plan.settings),
+    };
+    if !plan.pinned_operations.is_empty() {
+        let pinned = PinnedGenerator::new(plan.pinned_operations.clone(), generators.main);
+        generators.main = Box::new(pinned);
+    }
+    if let Some(operation) = plan.final_operation.take() {
+        generators.last = Some(FinalPhase::once_per_thread(operation));
+    }
+    generators
+}
+
+/// Runs the phase. Its time limit is measured from the first operation, or from `start` if there is no operation.
+pub(super) async fn run(
+    runner: &mut Runner<'_>,
+    plan: &mut Plan,
+    state: &mut SharedState,
+    commands: Option<&mut Commands>,
+    generator: Box<dyn Generator>,
+    start: Duration,
+) -> Result<()> {
+    let has_traffic = plan.settings.rate > 0.0 || commands.is_some();
+    let generator = match &commands {
+        Some(commands) => commands.with_rate_control(generator),
+        None if has_traffic => generator,
+        // The adversary may still perform operations. The workload's generator keeps observing them, because the final
+        // reads may depend on them.
+        None => Box::new(PinnedGenerator::new(Vec::new(), generator)),
+    };
+    let is_interactive = commands
+        .as_ref()
+        .is_some_and(|commands| commands.is_interactive());
+    let mut load = Load {
+        operations: Operations::attach(runner, generator),
+        faults: FaultInjector {
+            attacks: Attacks::attach(runner, plan, has_traffic),
+            nemesis: &mut plan.nemesis,
+            end: start
+                + plan
+                    .settings
+                    .time_limit
+                    .saturating_sub(plan.fault_free_tail),
+            heals_at_end: !plan.fault_free_tail.is_zero(),
+        },
+        kept_operations: &plan.kept_operations,
+        commands,
+        state,
+        has_traffic,
+        is_interactive,
+    };
+    runner.nodes.may_fail = is_interactive;
+    let result = load.run(runner, start).await;
+    runner.nodes.may_fail = false;
+    plan.moves = load.faults.attacks.into_moves();
+    result
+}
+
+struct Load<'p> {
+    operations: Operations,
+    /// The operations to execute. Shrinking replays a failing run without the others.
+    kept_operations: &'p Kept,
+    faults: FaultInjector<'p>,
+    commands: Option<&'p mut Commands>,
+    state: &'p mut SharedState,
+    /// Whether the workload's clients or commands may send requests.
+    has_traffic: bool,
+    /// Whether a user sends the commands while the run is in progress.
+    is_interactive: bool,
+}
+
+impl Load<'_> {
+    async fn run(&mut self, runner: &mut Runner<'_>, start: Duration) -> Result<()> {
+        self.run_until_time_limit(runner, start).await?;
+        self.faults.attacks.stop(runner)?;
+        // The generator sees the pending operations complete, because the final reads may depend on their results.
+        loop {
+            runner.process_due_events()?;
+            if !runner.has_pending_requests() {
+                break;
+            }
+            self.wait_for_event(runner, None).await?;
+        }
+        if let Some(commands) = &mut self.commands {
+            commands.close(runner);
+        }
+        Ok(())
+    }
+
+    async fn run_until_time_limit(
+        &mut self,
+        runner: &mut Runner<'_>,
+        start: Duration,
+    ) -> Result<()> {
+        let time_limit = runner.settings.time_limit;
+        let mut cutoff = start + time_limit;
+        while runner.now() < cutoff {
+            runner.process_due_events()?;
+            let mut next_command_at = None;
+            if let Some(commands) = &mut self.commands {
+                next_command_at = commands.execute_due(runner, &mut self.faults)?;
+                if commands.is_stopped {
+                    break;
+                }
+            }
+            let next_fault_at = self.faults.run_due(runner)?;
+            let next_operation_at =
+                match self
+                    .operations
+                    .next(runner, &mut self.state.generator_rng, cutoff)
+                {
+                    Next::Invoke {
+                        thread,
+                        at,
+                        invocation,
+                    } => {
+                        let number = self.state.operations_generated;
+                        self.state.operations_generated += 1;
+                        if number == 0 {
+                            cutoff = at + time_limit;
+                        }
+                        if self.kept_operations.contains(number) {
+                            runner.begin_operation(thread, at, invocation)?;
+                        } else {
+                            // Client threads take turns in round-robin order, so use up this thread's turn anyway. Later
+                            // operations then go to the same nodes as in the run that is being shrunk.
+                            runner.threads.dispatch(None);
+                        }
+                        continue;
+                    }
+                    Next::Wait(until) => until,
+                    Next::Done => Some(cutoff),
+                };
+            let next_event_at = earliest([next_fault_at, next_command_at, next_operation_at]);
+            // Like Maelstrom, end the phase early if nothing else is due before the time limit. Never end an
+            // interactive run early, because the user may still send a command. A run that has neither client traffic
+            // nor attacks by the adversary also continues until the time limit.
+            if next_operation_at.is_some_and(|at| at >= cutoff)
+                && next_event_at.is_some_and(|at| at >= cutoff)
+                && (self.has_traffic || self.faults.attacks.count > 0)
+                && !self.is_interactive
+            {
+                break;
+            }
+            runner.observers.notify(Event::Progress {
+                elapsed: runner.now().saturating_sub(start),
+                total: time_limit,
+            });
+            self.wait_for_event(runner, earliest([next_event_at, Some(cutoff)]))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Waits for the next event. In an interactive run, Ctrl-C ends only this phase.
+    async fn wait_for_event(
+        &mut self,
+        runner: &mut Runner<'_>,
+        until: Option<Duration>,
+    ) -> Result<()> {
+        match (runner.wait_for_event(until).await, &mut self.commands) {
+            (Err(error), Some(commands)) if self.is_interactive && error.is::<Interrupted>() => {
+                commands.stop_after_interrupt(runner);
+                Ok(())
+            }
+            (result, _) => result,
+        }
+    }
+}

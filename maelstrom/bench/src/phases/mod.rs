@@ -1,0 +1,162 @@
+//! A run is a sequence of phases.
+//!
+//! ```text
+//! setup ─► load ─► heal ─► final reads ─► recovery ─► outage ─► recovery ─► …
+//! └─────── Maelstrom's history ───────┘
+//! ```
+//!
+//! A phase decides which operations and faults come next, and when it is over. Each is a module with a function that
+//! drives the runner, and [`run`] calls those functions in order.
+
+mod final_reads;
+mod heal;
+mod load;
+mod operations;
+mod outcome;
+mod plan;
+mod recovery;
+mod resume;
+mod setup;
+
+#[cfg(test)]
+mod tests;
+
+use std::pin::pin;
+use std::task::{self, Poll};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use crate::audits::Audits;
+use crate::host::Host;
+use crate::observer::Observer;
+use crate::runner::Runner;
+use crate::seed::ChaCha8Rng;
+
+use load::Commands;
+use recovery::{EarlierPhases, TrafficCounts};
+
+pub use outcome::Outcome;
+pub use plan::Plan;
+pub use recovery::{Failover, Outage, Recovery};
+pub use resume::RecordedPrefix;
+
+/// Runs the test that `plan` describes. `observer` receives the events up to the end of the history.
+///
+/// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts the run.
+/// [`Outcome::failure`] then holds the reason, and the outcome still contains everything recorded so far.
+///
+/// # Panics
+///
+/// Panics if the host's [`poll_wait`](Host::poll_wait) returns `Poll::Pending`.
+pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
+    poll_once(run_async(plan, host, observer))
+}
+
+/// The async version of [`run`]. The future is pending while the host's [`poll_wait`](Host::poll_wait) is pending.
+pub(crate) async fn run_async(
+    mut plan: Plan,
+    host: &mut dyn Host,
+    observer: &mut dyn Observer,
+) -> Outcome {
+    // Commands can hold messages back and leave nodes down, so a run that accepts them might never recover.
+    let checks_recovery = plan.checks_convergence && plan.steering.is_none();
+    // A user can copy a value from one node to another, and a resumed run lacks the earlier messages.
+    let sees_all_communication = plan.steering.is_none() && plan.prefix.is_none();
+
+    let mut runner = Runner::new(plan.take_runner_config(), host);
+    let caller = runner.observers.attach(observer);
+    let audits = Audits::new(&plan.workload, &plan.settings, sees_all_communication);
+    let audits = runner.observers.attach(audits);
+    let traffic = TrafficCounts::new(plan.settings.nodes.len());
+    let traffic = runner.observers.attach(traffic);
+
+    let mut state = SharedState {
+        generator_rng: plan.seed.stream("generator"),
+        operations_generated: 0,
+        healed_at: None,
+    };
+    let failure = record_history(&mut runner, &mut plan, &mut state)
+        .await
+        .err();
+    let mut outcome = Outcome::take(&mut runner, &mut plan, &state, &audits, failure);
+    if !checks_recovery || outcome.failure.is_some() {
+        return outcome;
+    }
+    match recovery::model_to_check(&runner, &outcome) {
+        Ok(model) => {
+            runner.announce("Checking that the cluster recovers...");
+            drop(caller);
+            let earlier = EarlierPhases {
+                healed_at: state.healed_at,
+                audits: &audits,
+                traffic: &traffic,
+            };
+            recovery::run(&mut runner, &mut plan, model, earlier, &mut outcome).await;
+        }
+        Err(reason) => outcome.recovery = Err(reason.to_string()),
+    }
+    outcome
+}
+
+/// What a phase leaves for the later phases and for the outcome.
+struct SharedState {
+    /// The random numbers of the workload's generators.
+    generator_rng: ChaCha8Rng,
+    /// The number of operations that the load phase generated, including those that it skipped to shrink the run.
+    operations_generated: u64,
+    /// The time at which the heal phase ended all faults, if the run has such a phase.
+    healed_at: Option<Duration>,
+}
+
+/// Runs the phases that Maelstrom has too.
+async fn record_history(
+    runner: &mut Runner<'_>,
+    plan: &mut Plan,
+    state: &mut SharedState,
+) -> Result<()> {
+    let mut commands = Commands::attach(runner, plan);
+    let is_resumed = plan.prefix.is_some();
+    match plan.prefix.take() {
+        Some(prefix) => resume::run(runner, &mut plan.nemesis, prefix)?,
+        None => setup::run(runner).await?,
+    }
+    runner.nodes.is_setup_complete = true;
+    runner.announce("Relative time begins now");
+
+    let mut generators = load::generators(plan, commands.as_mut());
+    let mut start = runner.now();
+    // A resumed run continues the earlier run's load phase, which began at time zero.
+    if is_resumed {
+        resume::skip_prefix(runner, &mut *generators.main, &mut state.generator_rng);
+        start = Duration::ZERO;
+    }
+    load::run(
+        runner,
+        plan,
+        state,
+        commands.as_mut(),
+        generators.main,
+        start,
+    )
+    .await?;
+
+    if let Some(final_phase) = generators.last {
+        state.healed_at = Some(heal::run(runner, &mut plan.nemesis).await?);
+        final_reads::run(runner, final_phase, &mut state.generator_rng).await?;
+    }
+    Ok(())
+}
+
+/// Drives a run to completion with a single poll.
+///
+/// # Panics
+///
+/// Panics if the host returns `Poll::Pending`.
+pub(crate) fn poll_once<T>(run: impl Future<Output = T>) -> T {
+    let mut cx = task::Context::from_waker(task::Waker::noop());
+    match pin!(run).poll(&mut cx) {
+        Poll::Ready(output) => output,
+        Poll::Pending => panic!("a host that can be pending was given to a function that blocks"),
+    }
+}

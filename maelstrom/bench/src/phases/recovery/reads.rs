@@ -1,0 +1,188 @@
+//! Waits until reads on every node reflect all acknowledged writes.
+//!
+//! A *query* is a read that is sent to every node. A node's *deficit* is the amount of acknowledged data that is
+//! missing from its replies. A node has answered a query *completely* once its deficit is zero.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+
+use super::wait::{Failure, RequestResult, SuccessTiming, Wait, WaitOutcome};
+use super::{CheckNotNeeded, RecoveryCheck};
+use crate::warning::Warning;
+use crate::workload::read_back::Query;
+
+/// A query, and each node's progress toward answering it completely.
+struct QueryState {
+    query: Box<dyn Query>,
+    /// The lowest deficit seen so far for each node.
+    lowest_deficit: BTreeMap<usize, u64>,
+    /// For each node whose last request failed, the result of that request.
+    failed_requests: BTreeMap<usize, RequestResult>,
+}
+
+impl QueryState {
+    fn is_complete_on(&self, node: usize) -> bool {
+        self.query.deficit(node) == Some(0)
+    }
+
+    /// Returns the nodes that still have to be queried because they have not answered completely.
+    ///
+    /// If `allows_redirects` is true, a node may *redirect*: it refuses the query because another node, such as the
+    /// leader, is responsible. Once any node has answered completely, the redirecting nodes are no longer returned.
+    fn pending_nodes(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
+        let has_any_node_answered = nodes.iter().any(|node| self.query.deficit(*node).is_some());
+        let is_redirecting = |node: usize| {
+            allows_redirects
+                && has_any_node_answered
+                && self
+                    .failed_requests
+                    .get(&node)
+                    .is_some_and(RequestResult::may_be_redirect)
+        };
+        let is_any_answer_complete = nodes.iter().any(|node| self.is_complete_on(*node));
+        nodes
+            .iter()
+            .copied()
+            // Until some node has answered completely, keep querying the redirecting nodes too. One of them may have
+            // become the leader since it refused.
+            .filter(|node| !(is_any_answer_complete && is_redirecting(*node)))
+            .filter(|node| !self.is_complete_on(*node))
+            .collect()
+    }
+
+    /// Records the result of a request. Returns `true` if the node made progress, that is, if its deficit reached a new
+    /// minimum.
+    fn observe(&mut self, result: RequestResult) -> Result<bool> {
+        let node = result.node;
+        let reply = result.reply.as_ref();
+        // `Query::observe` returns whether the reply is usable.
+        if !reply.is_some_and(|reply| self.query.observe(node, reply)) {
+            ensure!(
+                reply.is_none() || result.is_error(),
+                "a node sent a malformed reply"
+            );
+            self.failed_requests.insert(node, result);
+            return Ok(false);
+        }
+        self.failed_requests.remove(&node);
+        let deficit = self
+            .query
+            .deficit(node)
+            .context("an answer has a deficit")?;
+        let is_new_minimum = self
+            .lowest_deficit
+            .get(&node)
+            .is_none_or(|lowest| deficit < *lowest);
+        if is_new_minimum {
+            self.lowest_deficit.insert(node, deficit);
+        }
+        Ok(is_new_minimum)
+    }
+}
+
+impl RecoveryCheck<'_, '_> {
+    /// Repeats the queries until every node has answered them completely. This method sends no writes.
+    pub(super) async fn await_complete_answers(
+        &mut self,
+        queries: Vec<Box<dyn Query>>,
+    ) -> Result<WaitOutcome> {
+        let mut states: Vec<QueryState> = queries
+            .into_iter()
+            .map(|query| QueryState {
+                query,
+                lowest_deficit: BTreeMap::new(),
+                failed_requests: BTreeMap::new(),
+            })
+            .collect();
+        let mut wait = self.begin_wait(self.stall_timeout);
+        let mut is_first_round = true;
+        loop {
+            let mut timing = SuccessTiming {
+                round_started_at: self.runner.now(),
+                duration: Duration::ZERO,
+                is_first_round,
+            };
+            for state in &mut states {
+                let duration = self.send_query(state, &mut wait).await?;
+                timing.duration = timing.duration.max(duration);
+                let now = self.runner.now();
+                if wait.stalled_for(now).is_some() || wait.has_reached_time_limit(now) {
+                    break;
+                }
+            }
+            states.retain(|state| !self.pending_nodes(state).is_empty());
+            let now = self.runner.now();
+            if states.is_empty() {
+                return Ok(WaitOutcome::Succeeded(timing));
+            }
+            if let Some(stall_time) = wait.stalled_for(now) {
+                return Ok(WaitOutcome::Failed(
+                    stall_time,
+                    self.diagnose_failure(states)?,
+                ));
+            }
+            if wait.has_reached_time_limit(now) {
+                return Ok(WaitOutcome::Unfinished);
+            }
+            is_first_round = false;
+            self.pause_between_rounds(&wait).await?;
+        }
+    }
+
+    fn pending_nodes(&self, state: &QueryState) -> Vec<usize> {
+        state.pending_nodes(&self.nodes, self.model.allows_redirects())
+    }
+
+    /// Sends a query to the pending nodes, and returns the latency of the slowest request.
+    async fn send_query(&mut self, state: &mut QueryState, wait: &mut Wait) -> Result<Duration> {
+        let pending = self.pending_nodes(state).into_iter();
+        let requests = pending
+            .map(|node| (node, state.query.request(node)))
+            .collect();
+        let is_sequential = self.model.reads_can_abort_each_other();
+        let results = self.send_requests(wait, requests, is_sequential).await?;
+        let duration = results.iter().map(|result| result.duration).max();
+        for result in results {
+            if state.observe(result)? {
+                wait.record_progress(self.runner.now());
+            }
+        }
+        Ok(duration.unwrap_or_default())
+    }
+
+    /// Explains why some queries were never answered completely. Failed requests take precedence over missing values,
+    /// because an unresponsive node may hold the values that the other nodes lack.
+    fn diagnose_failure(&self, mut states: Vec<QueryState>) -> Result<Failure> {
+        let mut discrepancies: Vec<Warning> = Vec::new();
+        for state in &mut states {
+            let pending = self.pending_nodes(state);
+            // A lagging node replies to the query, but lacks some of the data.
+            let lagging_node = pending.iter().find(|node| {
+                !state.failed_requests.contains_key(node) && state.query.deficit(**node).is_some()
+            });
+            let are_redirects_expected = self.model.allows_redirects() && lagging_node.is_some();
+            let failures: Vec<RequestResult> = pending
+                .iter()
+                .filter_map(|node| state.failed_requests.remove(node))
+                .filter(|result| !(are_redirects_expected && result.may_be_redirect()))
+                .collect();
+            if !failures.is_empty() {
+                return Ok(Failure::RequestsFailed("read", failures));
+            }
+            discrepancies.extend(
+                lagging_node.and_then(|node| state.query.discrepancy(*node, self.node_names())),
+            );
+        }
+        let count = discrepancies
+            .iter()
+            .map(|discrepancy| discrepancy.count)
+            .sum();
+        let first = discrepancies.into_iter().next();
+        // If no query can name the missing data, abandon this check. The workload's checker will explain the problem
+        // instead.
+        let first = first.ok_or(CheckNotNeeded("the nodes agree on a wrong value"))?;
+        Ok(Failure::MissingData(Warning { count, ..first }))
+    }
+}

@@ -1,0 +1,270 @@
+//! Sends the requests of the recovery check. This check takes place after a run, and tests whether the cluster has
+//! recovered.
+//!
+//! The check consists of several *waits*. A wait sends rounds of requests until some condition holds, for example until
+//! the nodes return all acknowledged writes. The wait fails if the cluster makes no progress for a period called
+//! `stall_timeout`.
+
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+use anyhow::Result;
+use glomers::ErrorCode;
+use serde_json::Value as Json;
+
+use super::RecoveryCheck;
+use crate::net::Latency;
+use crate::text::list;
+use crate::warning::{Warning, WarningKind, short_excerpt};
+use crate::workload::read_back::Requests;
+
+/// The bounds on the pause between two rounds of requests. Within these bounds, the pause is a quarter of the time
+/// since the cluster last made progress. If the cluster stalls for a minute, the check sends about 30 rounds.
+const MIN_PAUSE: Duration = Duration::from_millis(100);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
+
+/// The minimum for a wait's initial request timeout. On a slow network, the initial timeout is ten times the mean
+/// latency instead.
+///
+/// The minimum is short because a request may be dropped during an election. That request blocks its round until the
+/// timeout expires. With a long timeout, that one request would dominate the measured recovery time.
+const MIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The maximum request timeout. The timeout doubles whenever a reply is *late*, that is, arrives after its request has
+/// timed out. Doubling keeps the check from mistaking a slow node for an unresponsive one.
+const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The total time limit of a wait, as a multiple of `stall_timeout`. This limit applies even if the cluster is still
+/// making progress.
+const WAIT_LIMIT_FACTOR: u32 = 5;
+
+/// If the cluster makes no progress for this long, the check lowers the network latency to [`LOW_LATENCY`]. This period
+/// is capped at half of `stall_timeout`.
+///
+/// A program's timeouts may be too short for the original latency. Such a program makes progress at the lower latency,
+/// and is then reported as slow instead of stuck.
+const LOWER_LATENCY_AFTER: Duration = Duration::from_secs(30);
+
+/// The network latency after the check has lowered it. The latency is not zero, because two nodes that keep replying to
+/// each other would then prevent virtual time from advancing.
+const LOW_LATENCY: Duration = Duration::from_millis(5);
+
+/// The result of one request to a node.
+pub(super) struct RequestResult {
+    pub node: usize,
+    /// The reply, which may be an error, or `None` after a timeout.
+    pub reply: Option<Json>,
+    /// How long the request took. If several requests were sent concurrently, this is the latency of the slowest one.
+    pub duration: Duration,
+}
+
+impl RequestResult {
+    /// Returns whether the node replied with an error.
+    pub fn is_error(&self) -> bool {
+        self.reply
+            .as_ref()
+            .is_some_and(|reply| reply["type"] == "error")
+    }
+
+    /// Returns whether the reply to this failed request may be a *redirect*. A redirect means that the node refused the
+    /// request because another node, such as the leader, should handle it.
+    ///
+    /// Returns `false` only if there was no reply, or if the node replied with the error code `timeout`.
+    pub fn may_be_redirect(&self) -> bool {
+        self.reply.as_ref().is_some_and(|reply| {
+            reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
+        })
+    }
+}
+
+/// How a wait ended.
+pub(super) enum WaitOutcome {
+    /// The awaited condition was met.
+    Succeeded(SuccessTiming),
+    /// The wait reached its total time limit while the cluster was still making progress.
+    Unfinished,
+    /// The cluster made no progress for the given duration.
+    Failed(Duration, Failure),
+}
+
+/// The timing of a successful wait.
+#[derive(Clone, Copy)]
+pub(super) struct SuccessTiming {
+    /// The start time of the successful round of requests.
+    pub round_started_at: Duration,
+    /// The latency of the slowest request in that round.
+    pub duration: Duration,
+    pub is_first_round: bool,
+}
+
+/// The reason why a wait failed.
+pub(super) enum Failure {
+    /// On some nodes, every read or every write failed. The fields are the kind of request (`read` or `write`), and the
+    /// last attempt on each of those nodes.
+    RequestsFailed(&'static str, Vec<RequestResult>),
+    /// The nodes replied, but their replies lacked acknowledged writes.
+    MissingData(Warning),
+}
+
+impl Failure {
+    /// Describes a failure that persisted for `stall_time`. `when` is a phrase such as `after the faults ended`, and
+    /// `names` holds the names of all nodes.
+    pub fn describe(self, stall_time: Duration, when: &str, names: &[String]) -> Warning {
+        let stall_time = stall_time.as_secs();
+        match self {
+            Failure::MissingData(discrepancy) => Warning {
+                first: format!(
+                    "{}, with no progress for {stall_time} s {when}",
+                    discrepancy.first
+                ),
+                ..discrepancy
+            },
+            Failure::RequestsFailed(request_kind, attempts) => {
+                let mut replies = attempts.iter().filter_map(|attempt| attempt.reply.as_ref());
+                let reply = replies.next();
+                let verb = match reply {
+                    None => "ignored",
+                    Some(_) if attempts.iter().all(|attempt| attempt.reply.is_some()) => "refused",
+                    Some(_) => "refused or ignored",
+                };
+                let nodes = list(attempts.iter().map(|attempt| names[attempt.node].clone()));
+                let reason = reply.map(format_reason).unwrap_or_default();
+                Warning {
+                    node: None,
+                    kind: WarningKind::Stuck,
+                    count: 1,
+                    first: format!(
+                        "{nodes} {verb} every {request_kind} for {stall_time} s {when}{reason}"
+                    ),
+                }
+            }
+        }
+    }
+}
+
+/// Formats the reply to a failed request as a remark in parentheses.
+fn format_reason(reply: &Json) -> String {
+    match (reply.get("code"), reply["text"].as_str()) {
+        (Some(code), None | Some("")) => format!(" (error {code})"),
+        (Some(code), Some(text)) => format!(" (error {code}: {})", short_excerpt(text)),
+        (None, _) => format!(" ({})", short_excerpt(&reply.to_string())),
+    }
+}
+
+/// The timing state of one wait.
+pub(super) struct Wait {
+    started_at: Duration,
+    last_progress_at: Duration,
+    /// The wait fails if the cluster makes no progress for this long.
+    stall_timeout: Duration,
+    request_timeout: Duration,
+    /// The total number of late replies as of the previous round of requests.
+    late_reply_count: u64,
+}
+
+impl Wait {
+    /// Sets the initial request timeout.
+    pub fn with_request_timeout(self, request_timeout: Duration) -> Wait {
+        Wait {
+            request_timeout,
+            ..self
+        }
+    }
+
+    pub fn record_progress(&mut self, now: Duration) {
+        self.last_progress_at = now;
+    }
+
+    /// Returns how long the cluster has gone without progress, or `None` if that time is still below `stall_timeout`.
+    pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
+        Some(now - self.last_progress_at).filter(|stall_time| *stall_time >= self.stall_timeout)
+    }
+
+    pub fn has_reached_time_limit(&self, now: Duration) -> bool {
+        now - self.started_at >= self.stall_timeout * WAIT_LIMIT_FACTOR
+    }
+}
+
+impl RecoveryCheck<'_, '_> {
+    pub(super) fn begin_wait(&self, stall_timeout: Duration) -> Wait {
+        let now = self.runner.now();
+        Wait {
+            started_at: now,
+            last_progress_at: now,
+            stall_timeout,
+            request_timeout: MIN_REQUEST_TIMEOUT.max(self.plan.latency.mean() * 10),
+            late_reply_count: self.late_reply_count(),
+        }
+    }
+
+    /// Returns the number of late replies since the recovery check began.
+    fn late_reply_count(&self) -> u64 {
+        let kinds = [WarningKind::LateReply, WarningKind::ReplyToGoneClient];
+        kinds
+            .map(|kind| self.runner.warnings.count(kind))
+            .iter()
+            .sum()
+    }
+
+    /// Sends each request to its node, concurrently or sequentially, and waits until all requests have completed.
+    pub(super) async fn send_requests(
+        &mut self,
+        wait: &mut Wait,
+        requests: Requests,
+        is_sequential: bool,
+    ) -> Result<Vec<RequestResult>> {
+        let batch_size = if is_sequential { 1 } else { usize::MAX };
+        let mut results = Vec::new();
+        for batch in requests.chunks(batch_size) {
+            let started_at = self.runner.now();
+            let mut responses = Vec::new();
+            for (node, request) in batch {
+                let (sender, response) = channel();
+                self.runner.request(
+                    *node,
+                    request.clone(),
+                    wait.request_timeout,
+                    move |_, outcome| {
+                        // The receiver is gone if the check has aborted.
+                        let _ = sender.send(outcome.body());
+                    },
+                );
+                responses.push((*node, response));
+            }
+            self.runner.await_calls().await?;
+            results.extend(responses.into_iter().map(|(node, response)| RequestResult {
+                node,
+                reply: response.try_recv().ok().flatten(),
+                duration: self.runner.now() - started_at,
+            }));
+        }
+        // A late reply counts as progress: the node is slow, or is working through a backlog.
+        let late_reply_count = self.late_reply_count();
+        if std::mem::replace(&mut wait.late_reply_count, late_reply_count) < late_reply_count {
+            wait.request_timeout = (wait.request_timeout * 2).min(MAX_REQUEST_TIMEOUT);
+            wait.record_progress(self.runner.now());
+        }
+        Ok(results)
+    }
+
+    /// Pauses before the next round of requests, and lowers the latency if there has been no progress for a long time.
+    pub(super) async fn pause_between_rounds(&mut self, wait: &Wait) -> Result<()> {
+        let now = self.runner.now();
+        let stall_time = now - wait.last_progress_at;
+        if stall_time >= LOWER_LATENCY_AFTER.min(self.stall_timeout / 2)
+            && wait.stalled_for(now).is_none()
+        {
+            self.lower_latency();
+        }
+        let pause = (stall_time / 4).clamp(MIN_PAUSE, MAX_PAUSE);
+        self.runner.idle_until(now + pause).await
+    }
+
+    /// Lowers the network latency for the rest of the check.
+    pub(super) fn lower_latency(&mut self) {
+        if self.plan.latency.mean() > LOW_LATENCY {
+            self.runner.net.set_latency(Latency::constant(LOW_LATENCY));
+            self.has_lowered_latency = true;
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Waits until the cluster accepts new writes.
+//!
+//! In some workloads, a correct node may refuse a write because another node, such as the leader, is responsible for
+//! it. This module calls such a refusal a *redirect*. A *round* consists of one write to each node.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use serde_json::Value as Json;
+
+use super::RecoveryCheck;
+use super::wait::{Failure, RequestResult, SuccessTiming, Wait, WaitOutcome};
+use crate::history::{Kind, Operation, Process};
+use crate::workload::Step;
+use crate::workload::read_back::{DependentWrites, Query, Requests};
+
+/// The outcome of one round of writes.
+pub(super) struct WriteRound {
+    /// The nodes that accepted the write.
+    pub accepting_nodes: Vec<usize>,
+    pub failed: Vec<RequestResult>,
+    /// The latency of the slowest write.
+    duration: Duration,
+}
+
+impl RecoveryCheck<'_, '_> {
+    /// Keeps writing to `nodes` until every node has either accepted or redirected a write. The wait fails if there is
+    /// no progress for `stall_timeout`.
+    pub(super) async fn await_accepted_writes(
+        &mut self,
+        nodes: &[usize],
+        stall_timeout: Duration,
+    ) -> Result<WaitOutcome> {
+        let mut wait = self.begin_wait(stall_timeout);
+        let mut accepting_nodes = BTreeSet::new();
+        let mut first_redirect_timing: Option<SuccessTiming> = None;
+        let mut is_first_round = true;
+        loop {
+            let at = self.runner.now();
+            // A node that has already accepted a write can normally be skipped. But if redirects are allowed, write to
+            // all nodes, because a refusal counts as a redirect only if another node accepts a write in the same round.
+            let mut targets = nodes.to_vec();
+            targets.retain(|node| self.model.allows_redirects() || !accepting_nodes.contains(node));
+            let mut round = self.write_to_new_key(&targets, &mut wait).await?;
+            let now = self.runner.now();
+            for node in &round.accepting_nodes {
+                if accepting_nodes.insert(*node) {
+                    wait.record_progress(now);
+                }
+            }
+            let timing = SuccessTiming {
+                round_started_at: at,
+                duration: round.duration,
+                is_first_round,
+            };
+            self.all_nodes_accept_writes |= round.accepting_nodes.len() == self.nodes.len();
+            round
+                .failed
+                .retain(|result| !accepting_nodes.contains(&result.node));
+            if round.failed.is_empty() {
+                return Ok(WaitOutcome::Succeeded(timing));
+            }
+            // Trust redirects only if they occur in two consecutive rounds. The writes of a round are sent one at a
+            // time, so an election may end in the middle of a round. Nodes that refused because there was no leader yet
+            // would then seem to have redirected.
+            if !self.may_be_redirects(&round) {
+                first_redirect_timing = None;
+            } else if let Some(first) = first_redirect_timing.replace(timing) {
+                return Ok(WaitOutcome::Succeeded(first));
+            }
+            if let Some(stall_time) = wait
+                .stalled_for(now)
+                .filter(|_| first_redirect_timing.is_none())
+            {
+                let failure = Failure::RequestsFailed("write", round.failed);
+                return Ok(WaitOutcome::Failed(stall_time, failure));
+            }
+            if wait.has_reached_time_limit(now) {
+                return Ok(WaitOutcome::Unfinished);
+            }
+            is_first_round = false;
+            self.pause_between_rounds(&wait).await?;
+        }
+    }
+
+    /// Returns whether all failures in a round may be redirects. This depends on how many nodes accepted the write:
+    ///
+    /// - If no node accepted it, there is no node to redirect to.
+    /// - If exactly one node accepted it, that node may be the leader.
+    /// - If several nodes accepted it, the answer depends on the cluster's past behavior. If there was ever a time when
+    ///   all nodes accepted writes (`all_nodes_accept_writes`), the failures do not count as redirects.
+    fn may_be_redirects(&self, round: &WriteRound) -> bool {
+        let is_plausible = match round.accepting_nodes.len() {
+            0 => false,
+            1 => true,
+            _ => !self.all_nodes_accept_writes,
+        };
+        self.model.allows_redirects()
+            && is_plausible
+            && round.failed.iter().all(RequestResult::may_be_redirect)
+    }
+
+    /// Performs one round: picks a new key, and asks each of `nodes` to write a new value to that key. In workloads
+    /// that allow redirects, concurrent writes can conflict, so the writes are sent one at a time.
+    pub(super) async fn write_to_new_key(
+        &mut self,
+        nodes: &[usize],
+        wait: &mut Wait,
+    ) -> Result<WriteRound> {
+        let workload = self.plan.workload.clone();
+        let key = self.ledger.reserve_key();
+        let (mut requests, mut operations) = (Vec::new(), Vec::new());
+        for &node in nodes {
+            let (access, settings) = (self.ledger.new_write(key), &self.plan.settings);
+            // A *probe* is a list of the workload's operations that perform this write.
+            let probe = workload.probe(access, &settings.nodes[node], settings);
+            let invocation = probe
+                .into_iter()
+                .next()
+                .context("the workload's `probe` returns no write")?;
+            let mut client = workload.client(settings);
+            let Step::Call(request) = client.invoke(&invocation) else {
+                bail!("the workload's write is not a request");
+            };
+            requests.push((node, request));
+            operations.push((client, invocation));
+        }
+        let results = self
+            .send_requests(wait, requests, self.model.allows_redirects())
+            .await?;
+        let mut round = WriteRound {
+            accepting_nodes: Vec::new(),
+            failed: Vec::new(),
+            duration: results
+                .iter()
+                .map(|result| result.duration)
+                .max()
+                .unwrap_or_default(),
+        };
+        for (result, (mut client, invocation)) in results.into_iter().zip(operations) {
+            let reply = result.reply.as_ref().filter(|_| !result.is_error());
+            let (kind, value) = match reply.map(|reply| client.reply(&invocation, reply)) {
+                None => (Kind::Info, invocation.value.clone()),
+                Some(Ok(Step::Ok(value))) => (Kind::Ok, value),
+                Some(_) => bail!("a node sent a malformed reply"),
+            };
+            let operation = Operation {
+                value,
+                ..invocation.to_entry(Process::Nemesis, kind)
+            };
+            self.record_writes(result.node, &operation);
+            if kind == Kind::Ok && workload.shows_progress(&operation) {
+                round.accepting_nodes.push(result.node);
+            } else {
+                round.failed.push(result);
+            }
+        }
+        Ok(round)
+    }
+
+    /// Sends the requests that prepare the workload's dependent writes, if it has any.
+    pub(super) async fn prepare_dependent_writes(
+        &mut self,
+    ) -> Result<Option<Box<dyn DependentWrites>>> {
+        let new_key = &mut || self.ledger.reserve_key();
+        let Some(mut writes) = self.plan.workload.dependent_writes(&self.nodes, new_key) else {
+            return Ok(None);
+        };
+        let mut wait = self.begin_wait(self.stall_timeout);
+        let mut requests = writes.prepare(&[]);
+        while !requests.is_empty() {
+            requests = writes.prepare(&self.successful_replies(&mut wait, requests).await?);
+        }
+        Ok(Some(writes))
+    }
+
+    /// Makes the prepared writes, and returns the queries that read them back.
+    pub(super) async fn make_dependent_writes(
+        &mut self,
+        writes: Option<Box<dyn DependentWrites>>,
+    ) -> Result<Vec<Box<dyn Query>>> {
+        let Some(writes) = writes else {
+            return Ok(Vec::new());
+        };
+        let mut wait = self.begin_wait(self.stall_timeout);
+        let replies = self.successful_replies(&mut wait, writes.writes()).await?;
+        Ok(writes.queries(&replies))
+    }
+
+    /// Sends the requests concurrently. Returns their replies, with `None` for each error and timeout.
+    async fn successful_replies(
+        &mut self,
+        wait: &mut Wait,
+        requests: Requests,
+    ) -> Result<Vec<Option<Json>>> {
+        let results = self.send_requests(wait, requests, false).await?;
+        Ok(results
+            .into_iter()
+            .map(|result| {
+                if result.is_error() {
+                    None
+                } else {
+                    result.reply
+                }
+            })
+            .collect())
+    }
+}

@@ -1,0 +1,211 @@
+//! Routes messages between the nodes, the services and the clients, and warns about lines that are not valid messages.
+
+use std::io::{self, Write};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::Runner;
+use super::diagnosis::excerpt;
+use crate::net::{
+    Body, EndpointId, Message, Role, SendError, body_text, is_reply, parse_line, with_escapes,
+};
+use crate::observer::{Endpoint, Event, Transit};
+use crate::warning::WarningKind;
+
+/// How many warnings of each kind are printed for each node. Further warnings are counted but not printed.
+const MAX_PRINTED_WARNINGS: u64 = 5;
+
+impl Runner<'_> {
+    /// Puts a message into the network. If the message belongs to a client operation, `operation` is that operation's
+    /// index in the history.
+    pub(super) fn send(
+        &mut self,
+        operation: Option<usize>,
+        src: EndpointId,
+        dest: EndpointId,
+        body: Body,
+    ) {
+        let now = self.host.now();
+        let id = self.net.send_for(operation, now, src, dest, body.clone());
+        self.observers.notify(Event::Sent(Transit {
+            at: now.saturating_sub(self.origin),
+            id,
+            src: self.endpoint(src),
+            dest: self.endpoint(dest),
+            body: &body,
+        }));
+    }
+
+    /// Delivers a message to a node, a service or a client. `now` is the time on the host's clock.
+    pub(super) fn deliver(
+        &mut self,
+        now: Duration,
+        receiver: EndpointId,
+        message: Message,
+    ) -> Result<()> {
+        self.observers.notify(Event::Delivered(Transit {
+            at: now.saturating_sub(self.origin),
+            id: message.id,
+            src: self.endpoint(message.src),
+            dest: self.endpoint(receiver),
+            body: &message.body,
+        }));
+        match self.net.role(receiver) {
+            Role::Node => self.deliver_to_node(receiver.index(), message),
+            Role::Service => match self.services.handle(&message, &self.net) {
+                Ok(reply) => self.send(None, receiver, message.src, body_text(&reply)),
+                Err(text) => self.warn_about(message.src, WarningKind::BadServiceRequest, &text),
+            },
+            Role::Client => return self.deliver_to_client(receiver, &message),
+        }
+        Ok(())
+    }
+
+    fn endpoint(&self, id: EndpointId) -> Endpoint<'_> {
+        Endpoint {
+            id,
+            role: self.net.role(id),
+            name: self.net.name(id),
+        }
+    }
+
+    /// Delivers a message to a node, or holds the message back if the node is restarting. A message is never held back
+    /// if it is a reply or comes from a service such as `lin-kv`. The node may need such a message before it can reply
+    /// to `init`.
+    fn deliver_to_node(&mut self, node: usize, message: Message) {
+        let is_from_service = self.net.role(message.src) == Role::Service;
+        match &mut self.nodes.states[node].restart {
+            Some(restart)
+                if restart.client != message.src
+                    && !is_from_service
+                    && !is_reply(&message.body) =>
+            {
+                restart.held_messages.push(message);
+            }
+            _ => self.write_to_node(node, message),
+        }
+    }
+
+    /// Writes a message to a node's stdin immediately.
+    pub fn write_to_node(&mut self, node: usize, message: Message) {
+        let mut line = Vec::with_capacity(message.body.len() + 96);
+        let (src, dest) = (self.net.name(message.src), self.net.name(message.dest));
+        let mut write = || -> io::Result<()> {
+            write!(line, r#"{{"id":{},"src":"#, message.id)?;
+            // Node names come from the command line, so they may need escaping.
+            serde_json::to_writer(&mut line, &**src)?;
+            line.extend_from_slice(br#","dest":"#);
+            serde_json::to_writer(&mut line, &**dest)?;
+            line.extend_from_slice(br#","body":"#);
+            line.extend_from_slice(message.body.as_bytes());
+            line.push(b'}');
+            Ok(())
+        };
+        write().expect("writing to memory cannot fail");
+        self.host.deliver(node, line);
+        self.nodes.states[node].symptoms.last_delivered = Some(message);
+    }
+
+    /// Parses a line from a node's stdout. If the line is a valid message, sends the message.
+    pub(super) fn handle_line(&mut self, node: usize, line: &str) {
+        if line.trim().is_empty() {
+            return;
+        }
+        let parsed = match parse_line(line) {
+            Ok(parsed) => parsed,
+            Err(problem) => {
+                // If the line has raw control characters in its strings, escape them and try again.
+                return match with_escapes(line) {
+                    Some(escaped) => self.handle_line(node, &escaped),
+                    None => self.warn_about_line(node, WarningKind::MalformedLine, &problem, line),
+                };
+            }
+        };
+        if !parsed.rest.is_empty() {
+            let problem = "only the first message of a line counts: a missing line break, or \
+                           threads that write at the same time?";
+            self.warn_about_line(node, WarningKind::TextAfterMessage, problem, line);
+        }
+        if parsed.has_byte_order_mark {
+            let problem = "it begins with a byte order mark";
+            self.warn_about_line(node, WarningKind::MalformedLine, problem, line);
+        }
+        let (src, dest) = (
+            self.net.resolve(&parsed.src),
+            self.net.resolve(&parsed.dest),
+        );
+        let (kind, problem) = match (src, dest) {
+            (Ok(src), Ok(dest)) => {
+                self.warn_if_before_init(node, dest, line);
+                // A node that forwards a request may keep the original `src`, so record the actual sender.
+                self.net.record_author(EndpointId::of_node(node), src);
+                self.send(None, src, dest, parsed.body.into());
+                return;
+            }
+            (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
+                WarningKind::UnknownSource,
+                format!("\"src\" is {name:?}, which is not a node of this test"),
+            ),
+            (_, Err(SendError::Unknown(name))) => (
+                WarningKind::UnknownDestination,
+                format!("\"dest\" is {name:?}, which does not exist in this test"),
+            ),
+            // The destination is a client that has been closed, for example after a timeout. Such late replies are
+            // common, so count the warning but do not print it.
+            (_, Err(SendError::Gone(name))) => {
+                let text = format!(
+                    "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
+                    excerpt(line)
+                );
+                let node = Some(node);
+                self.warnings
+                    .add(WarningKind::ReplyToGoneClient, node, &text);
+                return;
+            }
+        };
+        self.warn_about_line(node, kind, &problem, line);
+    }
+
+    /// Warns if a node sends a message too early. Until the node has replied to `init`, it may contact only services
+    /// (which are available from the start) and the client that sent `init`.
+    fn warn_if_before_init(&mut self, node: usize, dest: EndpointId, line: &str) {
+        if let Some(client) = self.calls.init_client(node)
+            && dest != client
+            && self.net.role(dest) != Role::Service
+        {
+            let text = format!(
+                "a message to {}, while {} waits for the answer to init\n  {}",
+                self.net.name(dest),
+                self.net.name(client),
+                excerpt(line)
+            );
+            let src = EndpointId::of_node(node);
+            self.warn_about(src, WarningKind::MessageBeforeInit, &text);
+        }
+    }
+
+    fn warn_about_line(&mut self, node: usize, kind: WarningKind, problem: &str, line: &str) {
+        let text = format!("a bad line on stdout: {problem}:\n  {}", excerpt(line));
+        self.warn_about(EndpointId::of_node(node), kind, &text);
+    }
+
+    /// Records a warning about a message or a line from `src`. Only the first few warnings of each kind are printed.
+    pub(super) fn warn_about(&mut self, src: EndpointId, kind: WarningKind, text: &str) {
+        let name = self.net.name(src).clone();
+        let node = (self.net.role(src) == Role::Node).then(|| src.index());
+        if let Some(node) = node {
+            self.nodes.states[node].symptoms.add_protocol_error(text);
+        }
+        let count = self.warnings.add(kind, node, text);
+        if count <= MAX_PRINTED_WARNINGS {
+            let suffix = match count {
+                MAX_PRINTED_WARNINGS => {
+                    format!("\n  (more {} are counted, not shown)", kind.label())
+                }
+                _ => String::new(),
+            };
+            self.show_warning(&format!("{name} wrote {text}{suffix}"));
+        }
+    }
+}

@@ -1,0 +1,307 @@
+//! The kinds of warning, each with its name and its words.
+
+use std::fmt;
+
+use super::RecoveryStatus;
+
+/// Defines [`WarningKind`]. Each variant is followed by its name, its singular label and its plural label.
+macro_rules! warning_kinds {
+    ($($(#[$doc:meta])* $kind:ident $(= $number:literal)? => ($name:literal, $singular:literal, $plural:literal),)+) => {
+        /// The kind of a [`Warning`](super::Warning).
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[non_exhaustive]
+        pub enum WarningKind {
+            $($(#[$doc])* $kind $(= $number)?,)+
+        }
+
+        impl WarningKind {
+            /// Returns every kind.
+            pub fn all() -> impl Iterator<Item = WarningKind> {
+                [$(WarningKind::$kind),+].into_iter()
+            }
+
+            fn labels(self) -> Labels {
+                match self {
+                    $(WarningKind::$kind => Labels { name: $name, singular: $singular, plural: $plural },)+
+                }
+            }
+        }
+    };
+}
+
+warning_kinds! {
+    /// An error reply that the workload does not normally produce.
+    // The discriminants are public, and `MalformedLine` must remain 0. The three kinds that must sort before it
+    // therefore have negative discriminants.
+    ErrorReply = -3 => ("error-reply", "error reply", "error replies"),
+    /// A stack trace on standard error.
+    StackTrace => ("stack-trace", "stack trace on stderr", "stack traces on stderr"),
+    /// A node that stopped answering its clients.
+    SilentNode => ("silent-node", "node that stopped answering", "nodes that stopped answering"),
+    /// A line on standard output that is not a message.
+    MalformedLine => ("malformed-line", "line that is not a message", "lines that are not messages"),
+    /// A message from an endpoint that does not exist.
+    UnknownSource => (
+        "unknown-source",
+        "message from an endpoint that does not exist",
+        "messages from endpoints that do not exist"
+    ),
+    /// A message to an endpoint that does not exist.
+    UnknownDestination => (
+        "unknown-destination",
+        "message to an endpoint that does not exist",
+        "messages to endpoints that do not exist"
+    ),
+    /// A message to a client that no longer exists, because the client had already received its reply or timed out.
+    ReplyToGoneClient => (
+        "reply-to-gone-client",
+        "message to a client that is gone",
+        "messages to clients that are gone"
+    ),
+    /// A malformed or unsupported request to a service.
+    BadServiceRequest => (
+        "bad-service-request",
+        "request that a service does not understand",
+        "requests that a service does not understand"
+    ),
+    /// A line with extra text after the JSON message. The extra text is ignored.
+    TextAfterMessage => (
+        "text-after-message",
+        "line with something after the message",
+        "lines with something after the message"
+    ),
+    /// A reply that has forbidden fields or lacks required fields.
+    MalformedReply => ("malformed-reply", "malformed reply", "malformed replies"),
+    /// A message that a waiting client did not accept as its reply, because `in_reply_to` was missing or wrong.
+    NoReply => (
+        "no-reply",
+        "message to a client that answers no request",
+        "messages to clients that answer no request"
+    ),
+    /// A reply that arrived after the client had stopped waiting.
+    LateReply => ("late-reply", "late reply", "late replies"),
+    /// A second reply to a request.
+    DuplicateReply => ("duplicate-reply", "duplicate reply", "duplicate replies"),
+    /// A reply from the wrong node: the client had sent its request to a different node.
+    ForeignReply => ("foreign-reply", "reply from the wrong node", "replies from the wrong node"),
+    /// A message that a node sent before it replied to `init`.
+    MessageBeforeInit => (
+        "message-before-init",
+        "message before the answer to init",
+        "messages before the answer to init"
+    ),
+    /// Output on standard error that was dropped because the node's log was full.
+    UnloggedOutput => ("unlogged-output", "byte of stderr left out of the log", "bytes of stderr left out of the log"),
+    /// A fault that could not be injected, such as a partition of a one-node cluster.
+    IneffectiveFault => ("ineffective-fault", "fault without effect", "faults without effect"),
+    /// A node that exited by itself during an interactive run (a run that the user controls by hand).
+    NodeExited => ("node-exited", "node that exited", "nodes that exited"),
+    /// Two nodes that claim to lead the same term. A node reports its role and log by printing `state` lines to
+    /// standard error.
+    TwoLeaders => ("two-leaders", "term with two leaders", "terms with two leaders"),
+    /// A log entry that changed after a `state` line had reported it as committed.
+    CommittedEntryChanged => (
+        "committed-entry-changed",
+        "committed entry that changed",
+        "committed entries that changed"
+    ),
+    /// A Kafka offset commit that a node acknowledged and then lost: the same node later returned a lower offset, or
+    /// none.
+    CommittedOffsetLost => (
+        "committed-offset-lost",
+        "committed offset that went back or disappeared",
+        "committed offsets that went back or disappeared"
+    ),
+    /// Acknowledged transactional writes that never became readable on a node.
+    UnreadableWrites => ("unreadable-writes", "read that missed an old write", "reads that missed old writes"),
+    /// Nodes that wait for each other's replies while their clients time out.
+    Deadlock => ("deadlock", "deadlock", "deadlocks"),
+    /// A message that was delivered, but that its sender kept resending until the run ended.
+    EndlessRetry => ("endless-retry", "message retried forever", "messages retried forever"),
+    /// A partition or a period of message loss that was injected but dropped no message. The run therefore did not test
+    /// how the nodes handle that fault.
+    UntestedFault => ("untested-fault", "fault that dropped nothing", "faults that dropped nothing"),
+    /// A simulated run that behaved differently when it was replayed.
+    ReplayDiffers => ("replay-differs", "replay that differs", "replays that differ"),
+    /// Messages or node states that were left out of the run's files because a file reached its size limit.
+    TruncatedRecord => ("truncated-record", "line left out of the record", "lines left out of the record"),
+    /// A read of a value that no client wrote.
+    UnwrittenValue => ("unwritten-value", "read of a value that nobody wrote", "reads of values that nobody wrote"),
+    /// A read that missed an earlier write of its own transaction.
+    OwnWriteMissed => (
+        "own-write-missed",
+        "read that missed its own transaction's write",
+        "reads that missed their own transaction's write"
+    ),
+    /// A key on which the nodes still disagree long after the last write and the last fault.
+    DivergedReplicas => (
+        "diverged-replicas",
+        "key whose replicas never converged",
+        "keys whose replicas never converged"
+    ),
+    /// A Kafka offset that one node committed, but that another node never returned from `list_committed_offsets`.
+    UnreplicatedOffset => (
+        "unreplicated-offset",
+        "committed offset that another node never listed",
+        "committed offsets that another node never listed"
+    ),
+    /// Requests that keep failing, or replicas that keep differing, long after the last fault.
+    Stuck => ("stuck", "stuck request or value", "stuck requests or values"),
+    /// Acknowledged values that are still missing from every node long after the last fault.
+    LostValues => ("lost-values", "lost value", "lost values"),
+    /// A node that refuses or ignores most requests although there are no faults.
+    RefusedRequests => ("refused-requests", "run with mostly refused requests", "runs with mostly refused requests"),
+    /// Acknowledged values that were missing from the run's reads, but became visible later.
+    LateValues => ("late-values", "slow convergence", "slow convergences"),
+    /// A cluster that takes more than 10 s to resume serving requests after a fault.
+    SlowRecovery => ("slow-recovery", "slow recovery", "slow recoveries"),
+    /// A cluster that stops serving requests although only a minority of its nodes is down or partitioned away.
+    UnavailableMajority => (
+        "unavailable-majority",
+        "outage of a minority that stopped the majority",
+        "outages of a minority that stopped the majority"
+    ),
+    /// Traffic between nodes that keeps growing although there are no requests and no faults.
+    GrowingTraffic => ("growing-traffic", "quiet period with growing traffic", "quiet periods with growing traffic"),
+    /// A recovery check that ended without a result, because a node crashed or sent a malformed reply. The recovery
+    /// check follows the run, and tests whether the cluster has recovered from its faults.
+    AbortedCheck => ("aborted-check", "recovery check that aborted", "recovery checks that aborted"),
+    /// A read that returned a value written on another node, although no chain of messages could have carried the
+    /// value. The nodes may be sharing a file, a socket or memory.
+    SideChannel => (
+        "side-channel",
+        "read of a value that no message carried",
+        "reads of values that no message carried"
+    ),
+}
+
+impl WarningKind {
+    /// The kinds that concern the protocol and the node processes. Despite its name, this array omits the other kinds.
+    /// Use [`WarningKind::all`] to get every kind.
+    ///
+    /// Adding the other kinds would be a breaking change, because the array's length is part of its public type.
+    pub const ALL: [WarningKind; 18] = [
+        WarningKind::ErrorReply,
+        WarningKind::StackTrace,
+        WarningKind::SilentNode,
+        WarningKind::MalformedLine,
+        WarningKind::UnknownSource,
+        WarningKind::UnknownDestination,
+        WarningKind::ReplyToGoneClient,
+        WarningKind::BadServiceRequest,
+        WarningKind::TextAfterMessage,
+        WarningKind::MalformedReply,
+        WarningKind::NoReply,
+        WarningKind::LateReply,
+        WarningKind::DuplicateReply,
+        WarningKind::ForeignReply,
+        WarningKind::MessageBeforeInit,
+        WarningKind::UnloggedOutput,
+        WarningKind::IneffectiveFault,
+        WarningKind::NodeExited,
+    ];
+
+    /// Returns the kind that has this [name](WarningKind::name). The file `results.json` uses these names.
+    pub fn from_name(name: &str) -> Option<WarningKind> {
+        WarningKind::all().find(|kind| kind.name() == name)
+    }
+
+    /// Returns the machine-readable name, such as `malformed-line`.
+    pub fn name(self) -> &'static str {
+        self.labels().name
+    }
+
+    /// Returns the plural label, such as `lines that are not messages`.
+    pub fn label(self) -> &'static str {
+        self.labels().plural
+    }
+
+    /// Formats a count with the singular or plural label, as in `1 late reply` or `3 late replies`.
+    pub fn counted(self, count: u64) -> String {
+        let Labels {
+            singular, plural, ..
+        } = self.labels();
+        format!("{count} {}", if count == 1 { singular } else { plural })
+    }
+
+    /// Returns whether a warning of this kind proves that the nodes have a bug. Such a warning means that the challenge
+    /// is not solved, even if the run's verdict is valid.
+    pub fn proves_bug(self) -> bool {
+        // Certain protocol violations make Maelstrom stop reading the node's output, so the run would fail under
+        // Maelstrom.
+        let fails_on_maelstrom = self.is_violation() && self.is_fatal_in_maelstrom();
+        fails_on_maelstrom
+            // The statuses that are worse than `Slow` are `Stuck` and `Lost`.
+            || self.recovery_status() > Some(RecoveryStatus::Slow)
+            || matches!(
+                self,
+                WarningKind::TwoLeaders
+                    | WarningKind::CommittedEntryChanged
+                    | WarningKind::CommittedOffsetLost
+                    | WarningKind::UnreadableWrites
+                    | WarningKind::Deadlock
+                    | WarningKind::UnwrittenValue
+                    | WarningKind::OwnWriteMissed
+                    | WarningKind::SideChannel
+            )
+    }
+
+    /// Returns what this kind of warning says about the cluster's recovery from faults. Returns `None` if the kind is
+    /// unrelated to recovery.
+    pub fn recovery_status(self) -> Option<RecoveryStatus> {
+        match self {
+            WarningKind::LateValues | WarningKind::SlowRecovery => Some(RecoveryStatus::Slow),
+            WarningKind::Stuck
+            | WarningKind::RefusedRequests
+            | WarningKind::DivergedReplicas
+            | WarningKind::UnreplicatedOffset => Some(RecoveryStatus::Stuck),
+            WarningKind::LostValues => Some(RecoveryStatus::Lost),
+            _ => None,
+        }
+    }
+
+    /// An alias for [`proves_bug`](WarningKind::proves_bug).
+    pub fn disproves_solution(self) -> bool {
+        self.proves_bug()
+    }
+
+    /// Returns whether Maelstrom stops reading a node's output after this kind of problem. A run that is valid under
+    /// Eddy (this test harness) would then fail under Maelstrom.
+    pub fn is_fatal_in_maelstrom(self) -> bool {
+        matches!(
+            self,
+            WarningKind::MalformedLine
+                | WarningKind::UnknownSource
+                | WarningKind::UnknownDestination
+                | WarningKind::ReplyToGoneClient
+        )
+    }
+
+    /// Returns whether this kind is a violation of Maelstrom's protocol. `ReplyToGoneClient` is fatal in Maelstrom, but
+    /// the protocol allows a reply to a client that has timed out.
+    pub fn is_violation(self) -> bool {
+        matches!(
+            self,
+            WarningKind::MalformedLine
+                | WarningKind::UnknownSource
+                | WarningKind::UnknownDestination
+                | WarningKind::BadServiceRequest
+                | WarningKind::TextAfterMessage
+                | WarningKind::MalformedReply
+                | WarningKind::MessageBeforeInit
+        )
+    }
+}
+
+/// The name and labels of a kind of warning.
+struct Labels {
+    name: &'static str,
+    singular: &'static str,
+    plural: &'static str,
+}
+
+impl fmt::Display for WarningKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}

@@ -1,0 +1,160 @@
+//! Warnings about a test run. A warning does not change the run's verdict (valid, invalid or unknown).
+
+mod kind;
+mod recovery_status;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+pub use kind::WarningKind;
+pub use recovery_status::RecoveryStatus;
+
+/// A problem that needs the user's attention, and the number of times that it occurred in a run.
+///
+/// An example of the displayed form is `n0: 3 late replies, the first: …`. The last part describes the first
+/// occurrence.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Warning {
+    /// What happened.
+    pub kind: WarningKind,
+    /// The name of the affected node, or `None` if the warning concerns the whole run.
+    pub node: Option<String>,
+    /// The number of occurrences. For `WarningKind::UnloggedOutput`, this is the number of bytes instead.
+    pub count: u64,
+    /// A description of the first occurrence, in one or two sentences.
+    pub first: String,
+}
+
+impl Warning {
+    /// Creates a warning that concerns the whole cluster.
+    pub(crate) fn of_cluster(kind: WarningKind, count: u64, first: String) -> Warning {
+        Warning {
+            kind,
+            node: None,
+            count,
+            first,
+        }
+    }
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let starts_with_node = |node: &str| self.first.split(' ').next() == Some(node);
+        if let Some(node) = self.node.as_deref().filter(|node| !starts_with_node(node)) {
+            write!(f, "{node}: ")?;
+        }
+        let Warning {
+            kind, count, first, ..
+        } = self;
+        let qualifier = if *count == 1 { "" } else { ", the first" };
+        write!(f, "{}{qualifier}: {first}", kind.counted(*count))
+    }
+}
+
+/// The warnings of a run, as a map from `(kind, node index)` to `(count, text of the first occurrence)`.
+#[derive(Debug, Default)]
+pub(crate) struct Warnings(BTreeMap<(WarningKind, Option<usize>), (u64, String)>);
+
+impl Warnings {
+    /// Records a warning about a node, or about the whole run if `node` is `None`. Returns the new total for this kind
+    /// and node.
+    pub(crate) fn add(&mut self, kind: WarningKind, node: Option<usize>, text: &str) -> u64 {
+        self.add_many(kind, node, 1, text)
+    }
+
+    /// Records `count` occurrences of a warning, and returns the new total.
+    pub(crate) fn add_many(
+        &mut self,
+        kind: WarningKind,
+        node: Option<usize>,
+        count: u64,
+        text: &str,
+    ) -> u64 {
+        let entry = self.0.entry((kind, node));
+        let (total, _) = entry.or_insert_with(|| (0, text.to_owned()));
+        *total += count;
+        *total
+    }
+
+    /// Returns the number of warnings of a kind, over all nodes.
+    pub(crate) fn count(&self, kind: WarningKind) -> u64 {
+        let matching_entries = self
+            .0
+            .iter()
+            .filter(|((entry_kind, _), _)| *entry_kind == kind);
+        matching_entries.map(|(_, (count, _))| count).sum()
+    }
+
+    /// Adds warnings that name their nodes. `nodes` holds the names of all nodes.
+    pub(crate) fn extend(&mut self, warnings: Vec<Warning>, nodes: &[String]) {
+        for warning in warnings {
+            let node = nodes
+                .iter()
+                .position(|name| Some(name) == warning.node.as_ref());
+            self.add_many(warning.kind, node, warning.count, &warning.first);
+        }
+    }
+
+    /// Returns all warnings, sorted by kind and node.
+    pub(crate) fn into_list(self, nodes: &[String]) -> Vec<Warning> {
+        let warnings = self.0.into_iter();
+        warnings
+            .map(|((kind, node), (count, first))| Warning {
+                kind,
+                node: node.map(|node| nodes[node].clone()),
+                count,
+                first,
+            })
+            .collect()
+    }
+}
+
+/// Formats a time for a warning, such as `1.204 s`.
+pub(crate) fn format_seconds(at: Duration) -> String {
+    format!("{:.3} s", at.as_secs_f64())
+}
+
+/// Truncates text, such as a message body, so that it fits in a one-line warning.
+pub(crate) fn short_excerpt(text: &str) -> String {
+    crate::text::shortened(text, 70)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn warnings_are_grouped_by_kind_and_node() {
+        let mut warnings = Warnings::default();
+        warnings.add(WarningKind::LateReply, Some(1), "a");
+        warnings.add(WarningKind::LateReply, Some(0), "b");
+        let total = warnings.add(WarningKind::LateReply, Some(1), "c");
+        assert_eq!(total, 2);
+        warnings.add(WarningKind::MalformedLine, Some(1), "d");
+        let nodes = ["n0".to_owned(), "n1".to_owned()];
+        let lines: Vec<String> = warnings
+            .into_list(&nodes)
+            .iter()
+            .map(Warning::to_string)
+            .collect();
+        assert_eq!(
+            lines,
+            [
+                "n1: 1 line that is not a message: d",
+                "n0: 1 late reply: b",
+                "n1: 2 late replies, the first: a",
+            ]
+        );
+    }
+
+    #[test]
+    fn kind_names_and_labels_are_unique() {
+        let names: BTreeSet<_> = WarningKind::all().map(WarningKind::name).collect();
+        let labels: BTreeSet<_> = WarningKind::all().map(WarningKind::label).collect();
+        let count = WarningKind::all().count();
+        assert_eq!((names.len(), labels.len()), (count, count));
+    }
+}

@@ -1,0 +1,27 @@
+//! What a warning says about the recovery of a cluster.
+
+/// Whether a cluster recovered from its faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RecoveryStatus {
+    /// Within 10 s, every node was serving requests and returning all acknowledged values. The limit of 10 s matches
+    /// the time that Maelstrom allows for recovery.
+    Recovered,
+    /// The cluster took longer to recover, or was still making progress when Eddy stopped waiting.
+    Slow,
+    /// The cluster made no progress: requests kept failing, or replicas kept differing.
+    Stuck,
+    /// The nodes answered, but an acknowledged value was missing on every node.
+    Lost,
+}
+
+impl RecoveryStatus {
+    /// Returns the status as one lowercase word.
+    pub fn name(self) -> &'static str {
+        match self {
+            RecoveryStatus::Recovered => "recovered",
+            RecoveryStatus::Slow => "slow",
+            RecoveryStatus::Stuck => "stuck",
+            RecoveryStatus::Lost => "lost",
+        }
+    }
+}

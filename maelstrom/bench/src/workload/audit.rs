@@ -1,0 +1,61 @@
+//! The interface of an audit.
+
+use std::time::Duration;
+
+use super::{Settings, Workload};
+use crate::history::History;
+use crate::net::FaultCounts;
+use crate::observer::Observer;
+use crate::trace::{FaultInterval, fault_intervals};
+use crate::warning::Warning;
+
+/// A check for bugs that the workload's checker cannot see. An audit observes a run and reports warnings, which do not
+/// change the verdict.
+pub trait Audit: Observer {
+    /// Returns the safety violations. They are reported even if the run aborted.
+    fn violations(&self, _run: &CompletedRun<'_>) -> Vec<Warning> {
+        Vec::new()
+    }
+
+    /// Returns warnings about things that should have happened but did not, such as a write that never became readable.
+    /// They are reported only if the run finished normally.
+    fn omissions(&self, _run: &CompletedRun<'_>) -> Vec<Warning> {
+        Vec::new()
+    }
+}
+
+/// A run whose history has ended.
+#[non_exhaustive]
+pub struct CompletedRun<'a> {
+    /// The workload.
+    pub workload: &'a dyn Workload,
+    /// The settings of the run.
+    pub settings: &'a Settings,
+    /// The operations and the faults.
+    pub history: &'a History,
+    /// The periods in which faults were active.
+    pub faults: Vec<FaultInterval>,
+    /// How many messages the network's faults affected.
+    pub fault_counts: FaultCounts,
+    /// The time at which the run ended.
+    pub ended_at: Duration,
+}
+
+impl<'a> CompletedRun<'a> {
+    pub(crate) fn new(
+        workload: &'a dyn Workload,
+        settings: &'a Settings,
+        history: &'a History,
+        fault_counts: FaultCounts,
+        ended_at: Duration,
+    ) -> Self {
+        CompletedRun {
+            workload,
+            settings,
+            history,
+            faults: fault_intervals(history),
+            fault_counts,
+            ended_at,
+        }
+    }
+}

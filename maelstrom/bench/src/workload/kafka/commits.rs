@@ -1,0 +1,167 @@
+//! Tests, for the recovery check, that every node lists the offsets that were committed on one node.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value as Json, json};
+
+use crate::warning::{Warning, WarningKind};
+use crate::workload::read_back::{DependentWrites, Query, Requests, parse_integer};
+
+/// Each node is asked to commit an offset for this many new keys. If the cluster shards its keys, using several keys
+/// makes it likely that the commits reach different shards.
+const COMMITS_PER_NODE: usize = 4;
+
+/// Each key gets this many messages, so that its last offset is above 0. A committed offset of 0 would prove nothing,
+/// because a node may also report 0 for a key that has no commit.
+const MESSAGES_PER_KEY: usize = 2;
+
+/// The maximum number of keys in one `list_committed_offsets` request. The number is small, so that the request does
+/// not time out even if the node calls a key-value service once per key.
+const OFFSETS_PER_REQUEST: usize = 20;
+
+/// Sends messages to new keys, and then commits each key's last offset on the node that returned it.
+pub(super) struct Commits {
+    /// The rounds of sends that are still to come, last first. Each pairs every node with a key.
+    remaining_rounds: Vec<Round>,
+    last_round: Option<Round>,
+    commits: Vec<Commit>,
+}
+
+struct Round {
+    keys_by_node: Vec<(usize, u64)>,
+    message: usize,
+}
+
+#[derive(Clone, Copy)]
+struct Commit {
+    node: usize,
+    key: u64,
+    offset: i64,
+}
+
+impl Commits {
+    pub fn new(nodes: &[usize], new_key: &mut dyn FnMut() -> u64) -> Commits {
+        let mut rounds = Vec::new();
+        for _ in 0..COMMITS_PER_NODE {
+            let keys_by_node: Vec<_> = nodes.iter().map(|node| (*node, new_key())).collect();
+            rounds.extend((1..=MESSAGES_PER_KEY).map(|message| Round {
+                keys_by_node: keys_by_node.clone(),
+                message,
+            }));
+        }
+        rounds.reverse();
+        Commits {
+            remaining_rounds: rounds,
+            last_round: None,
+            commits: Vec::new(),
+        }
+    }
+}
+
+impl DependentWrites for Commits {
+    fn prepare(&mut self, replies: &[Option<Json>]) -> Requests {
+        if let Some(round) = &self.last_round
+            && round.message == MESSAGES_PER_KEY
+        {
+            for (&(node, key), reply) in round.keys_by_node.iter().zip(replies) {
+                let offset = reply.as_ref().and_then(|reply| reply["offset"].as_i64());
+                self.commits
+                    .extend(offset.map(|offset| Commit { node, key, offset }));
+            }
+        }
+        self.last_round = self.remaining_rounds.pop();
+        let Some(round) = &self.last_round else {
+            return Requests::new();
+        };
+        let send =
+            |key: u64| json!({ "type": "send", "key": key.to_string(), "msg": round.message });
+        round
+            .keys_by_node
+            .iter()
+            .map(|&(node, key)| (node, send(key)))
+            .collect()
+    }
+
+    fn writes(&self) -> Requests {
+        let request = |commit: &Commit| {
+            let offsets = json!({ commit.key.to_string(): commit.offset });
+            (
+                commit.node,
+                json!({ "type": "commit_offsets", "offsets": offsets }),
+            )
+        };
+        self.commits.iter().map(request).collect()
+    }
+
+    fn queries(&self, replies: &[Option<Json>]) -> Vec<Box<dyn Query>> {
+        let acknowledged: Vec<Commit> = self
+            .commits
+            .iter()
+            .zip(replies)
+            .filter(|(_, reply)| reply.is_some())
+            .map(|(commit, _)| *commit)
+            .collect();
+        acknowledged
+            .chunks(OFFSETS_PER_REQUEST)
+            .map(|commits| {
+                Box::new(OffsetsQuery {
+                    commits: commits.to_vec(),
+                    missing: BTreeMap::new(),
+                }) as Box<dyn Query>
+            })
+            .collect()
+    }
+}
+
+/// Expects every node to list each committed offset, or a higher one.
+struct OffsetsQuery {
+    commits: Vec<Commit>,
+    /// For each node, the commits that its last reply lacked.
+    missing: BTreeMap<usize, Vec<Commit>>,
+}
+
+impl Query for OffsetsQuery {
+    fn request(&self, _: usize) -> Json {
+        let keys: Vec<String> = self
+            .commits
+            .iter()
+            .map(|commit| commit.key.to_string())
+            .collect();
+        json!({ "type": "list_committed_offsets", "keys": keys })
+    }
+
+    fn observe(&mut self, node: usize, reply: &Json) -> bool {
+        let Some(offsets) = reply.get("offsets") else {
+            return false;
+        };
+        let is_missing =
+            |commit: &Commit| parse_integer(&offsets[commit.key.to_string()]) < Some(commit.offset);
+        self.missing.insert(
+            node,
+            self.commits.iter().copied().filter(is_missing).collect(),
+        );
+        true
+    }
+
+    fn deficit(&self, node: usize) -> Option<u64> {
+        self.missing.get(&node).map(|missing| missing.len() as u64)
+    }
+
+    fn discrepancy(&self, node: usize, names: &[String]) -> Option<Warning> {
+        let missing = self.missing.get(&node)?;
+        let Commit {
+            node: writer,
+            key,
+            offset,
+        } = *missing.first()?;
+        let text = format!(
+            "{} did not list offset {offset} for key {key}, although {} had acknowledged its commit",
+            names[node], names[writer]
+        );
+        Some(Warning::of_cluster(
+            WarningKind::UnreplicatedOffset,
+            missing.len() as u64,
+            text,
+        ))
+    }
+}

@@ -1,0 +1,130 @@
+//! Reads one key back for the recovery check. Each node must eventually return all of the key's acknowledged messages. A
+//! node may need several polls to return them all.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value as Json, json};
+
+use super::Kafka;
+use crate::history::Operation;
+use crate::warning::Warning;
+use crate::workload::Workload;
+use crate::workload::read_back::{KeyWrites, Query, describe_holder, parse_integer};
+
+/// An entry of the key's log, as an `(offset, message)` pair.
+type LogEntry = (i64, i64);
+
+pub(super) struct LogQuery {
+    key: String,
+    acked_messages: BTreeSet<LogEntry>,
+    progress_by_node: BTreeMap<usize, PollProgress>,
+}
+
+/// Tracks how much of the log one node has returned.
+struct PollProgress {
+    /// The acknowledged messages that the node has not returned yet.
+    missing: BTreeSet<LogEntry>,
+    /// The offset at which the next poll starts. A poll starts either at offset 0 or just after a message that the node
+    /// has returned. The workload's own clients follow the same rule.
+    next_offset: i64,
+}
+
+impl LogQuery {
+    pub fn new(KeyWrites { key, writes }: &KeyWrites) -> LogQuery {
+        LogQuery {
+            key: key.to_string(),
+            acked_messages: writes
+                .iter()
+                .filter_map(|write| Some((write.offset?, write.value)))
+                .collect(),
+            progress_by_node: BTreeMap::new(),
+        }
+    }
+
+    fn progress_mut(&mut self, node: usize) -> &mut PollProgress {
+        self.progress_by_node
+            .entry(node)
+            .or_insert_with(|| PollProgress {
+                missing: self.acked_messages.clone(),
+                next_offset: 0,
+            })
+    }
+
+    /// Extracts this key's entries from a poll's reply. Returns `None` if the reply is an error or is malformed.
+    fn entries_in(&self, reply: &Json) -> Option<Vec<LogEntry>> {
+        let pairs = match &reply.get("msgs")?[&self.key] {
+            // Go encodes an empty slice as `null`.
+            Json::Null => &[][..],
+            pairs => pairs.as_array()?,
+        };
+        pairs
+            .iter()
+            .map(|pair| parse_integer(&pair[0]).zip(parse_integer(&pair[1])))
+            .collect()
+    }
+}
+
+impl Query for LogQuery {
+    fn request(&self, node: usize) -> Json {
+        let next_offset = self
+            .progress_by_node
+            .get(&node)
+            .map_or(0, |progress| progress.next_offset);
+        json!({ "type": "poll", "offsets": { &self.key: next_offset } })
+    }
+
+    fn observe(&mut self, node: usize, reply: &Json) -> bool {
+        let Some(entries) = self.entries_in(reply) else {
+            return false;
+        };
+        let progress = self.progress_mut(node);
+        for entry in &entries {
+            progress.missing.remove(entry);
+            progress.next_offset = progress.next_offset.max(entry.0.saturating_add(1));
+        }
+        let first_missing = progress.missing.first();
+        // If the node skipped a message, poll again from the start of the log.
+        if first_missing.is_some_and(|(offset, _)| *offset < progress.next_offset) {
+            progress.next_offset = 0;
+        }
+        true
+    }
+
+    fn observe_history(&mut self, node: usize, poll: &Operation) {
+        if poll.f != "poll" {
+            return;
+        }
+        let mut messages = Kafka.effects(poll);
+        messages.retain(|message| message.key.as_str() == Some(&self.key));
+        let progress = self.progress_mut(node);
+        for entry in messages
+            .iter()
+            .filter_map(|message| message.offset.zip(message.value.as_int()))
+        {
+            progress.missing.remove(&entry);
+        }
+    }
+
+    fn deficit(&self, node: usize) -> Option<u64> {
+        let progress = self.progress_by_node.get(&node)?;
+        Some(progress.missing.len() as u64)
+    }
+
+    fn discrepancy(&self, node: usize, node_names: &[String]) -> Option<Warning> {
+        let missing = &self.progress_by_node.get(&node)?.missing;
+        let first @ (offset, message) = missing.first()?;
+        let mut all_progress = self.progress_by_node.iter();
+        // Look for another node that did return the message.
+        let holder = all_progress.find(|(_, progress)| !progress.missing.contains(first));
+        let (kind, holder_clause) = describe_holder(holder.map(|(holder, _)| &node_names[*holder]));
+        Some(Warning {
+            kind,
+            node: None,
+            count: missing.len() as u64,
+            first: format!(
+                "no poll on {} returned message {message} of key {}, which was acknowledged at offset {offset}, and {holder_clause}",
+                node_names[node], self.key
+            ),
+        })
+    }
+}

@@ -1,0 +1,259 @@
+//! Detects committed offsets that decrease or disappear.
+//!
+//! A node *lists* an offset when it returns the offset in a reply to `list_committed_offsets`. Maelstrom's client
+//! discards the listed offsets, so they are missing from the history. This check therefore reads them from the network
+//! messages.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use crate::net::{Body, Role};
+use crate::observer::{Event, Observer};
+use crate::trace::FaultInterval;
+use crate::warning::{Warning, WarningKind, format_seconds};
+use crate::workload::{Audit, CompletedRun, Settings};
+
+/// A node may acknowledge a commit first, and only then forward it to the node that owns the key. The check allows this
+/// much time for the forwarding, plus two network round trips.
+///
+/// The value cannot be much larger. At the request rate of the Fly.io challenges, the workload uses each key for only
+/// about a second. If the allowed time were that long, every reply about the key would fall within it, and nothing
+/// would be checked.
+const FORWARDING_TIME: Duration = Duration::from_millis(100);
+
+/// The check allows this much time, plus two network round trips, for a commit to reach the other nodes.
+const REPLICATION_TIME: Duration = Duration::from_secs(1);
+
+#[derive(Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Message {
+    CommitOffsets {
+        offsets: BTreeMap<String, i64>,
+        msg_id: u64,
+    },
+    CommitOffsetsOk {
+        in_reply_to: u64,
+    },
+    ListCommittedOffsets {
+        keys: Vec<String>,
+        msg_id: u64,
+    },
+    ListCommittedOffsetsOk {
+        offsets: BTreeMap<String, i64>,
+        in_reply_to: u64,
+    },
+}
+
+impl Message {
+    fn parse(body: &str) -> Option<Message> {
+        body.contains("_offsets")
+            .then(|| serde_json::from_str(body).ok())?
+    }
+}
+
+/// Identifies a request by the client's endpoint index and the request's `msg_id`.
+type RequestId = (usize, u64);
+
+/// A request that has no reply yet.
+struct PendingRequest {
+    /// The time of the request.
+    at: Duration,
+    node: usize,
+    keys: Vec<String>,
+}
+
+/// A request to commit the offset of one key.
+#[derive(Clone)]
+struct Commit {
+    request_id: RequestId,
+    /// The node that received the request, or `None` once that node has been killed.
+    node: Option<usize>,
+    offset: i64,
+    requested_at: Duration,
+    acknowledged_at: Option<Duration>,
+}
+
+/// A `list_committed_offsets` reply that contradicts an acknowledged commit.
+struct Regression {
+    key: String,
+    commit: Commit,
+    /// The offset in the reply, or `None` if the reply omitted the key.
+    listed_offset: Option<i64>,
+    /// The time of the `list_committed_offsets` request.
+    at: Duration,
+}
+
+pub(super) struct LostCommits {
+    /// After a node acknowledges a commit, it may keep listing the previous offset for this long.
+    grace_period: Duration,
+    /// Replication can reorder two commits that are at most this far apart in time. The older commit may then overwrite
+    /// the newer one.
+    reordering_window: Duration,
+    pending: BTreeMap<RequestId, PendingRequest>,
+    commits: BTreeMap<String, Vec<Commit>>,
+    /// For each node, the number of regressions and the first regression.
+    regressions: BTreeMap<usize, (u64, Regression)>,
+}
+
+impl LostCommits {
+    pub fn new(settings: &Settings) -> LostCommits {
+        // A single node neither forwards nor replicates commits, so it needs no time for either. In a larger cluster,
+        // add two round trips (four times the one-way latency).
+        let allowed_time = |time: Duration| match settings.nodes.len() {
+            1 => Duration::ZERO,
+            _ => time.saturating_add(settings.latency.saturating_mul(4)),
+        };
+        LostCommits {
+            grace_period: allowed_time(FORWARDING_TIME),
+            reordering_window: allowed_time(REPLICATION_TIME),
+            pending: BTreeMap::new(),
+            commits: BTreeMap::new(),
+            regressions: BTreeMap::new(),
+        }
+    }
+
+    fn record_request(&mut self, at: Duration, client: usize, node: usize, body: &Body) {
+        let (keys, msg_id) = match Message::parse(body) {
+            Some(Message::CommitOffsets { offsets, msg_id }) => {
+                for (key, &offset) in &offsets {
+                    self.commits.entry(key.clone()).or_default().push(Commit {
+                        request_id: (client, msg_id),
+                        node: Some(node),
+                        offset,
+                        requested_at: at,
+                        acknowledged_at: None,
+                    });
+                }
+                (offsets.into_keys().collect(), msg_id)
+            }
+            Some(Message::ListCommittedOffsets { keys, msg_id }) => (keys, msg_id),
+            _ => return,
+        };
+        self.pending
+            .insert((client, msg_id), PendingRequest { at, node, keys });
+    }
+
+    fn record_reply(&mut self, at: Duration, client: usize, body: &Body) {
+        let (id, listed_offsets) = match Message::parse(body) {
+            Some(Message::CommitOffsetsOk { in_reply_to }) => (in_reply_to, None),
+            Some(Message::ListCommittedOffsetsOk {
+                offsets,
+                in_reply_to,
+            }) => (in_reply_to, Some(offsets)),
+            _ => return,
+        };
+        let Some(request) = self.pending.remove(&(client, id)) else {
+            return;
+        };
+        for key in &request.keys {
+            if let Some(listed_offsets) = &listed_offsets {
+                if let Some(regression) =
+                    self.find_regression(&request, key, listed_offsets.get(key).copied())
+                {
+                    self.regressions
+                        .entry(request.node)
+                        .or_insert((0, regression))
+                        .0 += 1;
+                }
+            } else if let Some(commits) = self.commits.get_mut(key)
+                && let Some(commit) = commits
+                    .iter_mut()
+                    .rfind(|commit| commit.request_id == (client, id))
+            {
+                commit.acknowledged_at = Some(at);
+            }
+        }
+    }
+
+    /// Returns a regression if `listed_offset` is lower than expected. The expected offset for `key` comes from the
+    /// last commit that the same node acknowledged. Commits that are still within their `grace_period` are ignored.
+    fn find_regression(
+        &self,
+        list_request: &PendingRequest,
+        key: &str,
+        listed_offset: Option<i64>,
+    ) -> Option<Regression> {
+        let commits = self.commits.get(key)?;
+        let commit = commits.iter().rfind(|commit| {
+            let is_past_grace_period =
+                |at: Duration| at.saturating_add(self.grace_period) < list_request.at;
+            commit.node == Some(list_request.node)
+                && commit.acknowledged_at.is_some_and(is_past_grace_period)
+        })?;
+        // An unexpectedly low offset is acceptable if it could come from another commit. A client may commit a lower
+        // offset than before, and the node may then keep either the highest offset or the latest offset.
+        let explains_listed_offset = |other: &Commit| {
+            let is_recent =
+                |at: Duration| at.saturating_add(self.reordering_window) >= commit.requested_at;
+            Some(other.offset) == listed_offset && other.acknowledged_at.is_none_or(is_recent)
+        };
+        (listed_offset < Some(commit.offset) && !commits.iter().any(explains_listed_offset)).then(
+            || Regression {
+                key: key.to_owned(),
+                commit: commit.clone(),
+                listed_offset,
+                at: list_request.at,
+            },
+        )
+    }
+
+    /// Excludes a killed node's commits from the check. No challenge requires committed offsets to survive a crash.
+    fn forget_node(&mut self, node: usize) {
+        for commit in self.commits.values_mut().flatten() {
+            commit.node = commit.node.filter(|receiver| *receiver != node);
+        }
+    }
+}
+
+impl Observer for LostCommits {
+    fn observe(&mut self, event: Event<'_>) {
+        match event {
+            Event::Sent(sent) => {
+                let (src, dest) = (sent.src.id.index(), sent.dest.id.index());
+                match sent.roles() {
+                    (Role::Client, Role::Node) => {
+                        self.record_request(sent.at, src, dest, sent.body)
+                    }
+                    (Role::Node, Role::Client) => self.record_reply(sent.at, dest, sent.body),
+                    _ => {}
+                }
+            }
+            Event::NodeDown(node) => self.forget_node(node),
+            _ => {}
+        }
+    }
+}
+
+impl Audit for LostCommits {
+    /// Returns a warning for each node that had a regression.
+    ///
+    /// A node is skipped if a fault could explain its first regression, that is, if a fault was active between the
+    /// commit and the list request. During a fault, the node may get the offset from a stale replica or a deposed
+    /// leader. The check tolerates this, because the only consequence is that consumers read some messages again.
+    fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+        let (nodes, faults) = (&run.settings.nodes, &run.faults);
+        let is_explained_by_fault = move |Regression { commit, at, .. }: &Regression| {
+            let overlaps = |fault: &FaultInterval| fault.overlaps(commit.requested_at, *at);
+            nodes.len() > 1 && faults.iter().any(overlaps)
+        };
+        let regressions = self.regressions.iter();
+        regressions.filter(move |(_, (_, first))| !is_explained_by_fault(first)).map(|(&node, (count, regression))| {
+            let Regression { key, commit, listed_offset, at } = regression;
+            let listed_offset = listed_offset.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
+            Warning {
+                kind: WarningKind::CommittedOffsetLost,
+                node: Some(nodes[node].clone()),
+                count: *count,
+                first: format!(
+                    "{} acknowledged the commit of offset {} for key {key} at {}, but listed {listed_offset} at {}",
+                    nodes[node],
+                    commit.offset,
+                    format_seconds(commit.acknowledged_at.unwrap_or_default()),
+                    format_seconds(*at)
+                ),
+            }
+        }).collect()
+    }
+}
