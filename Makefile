@@ -144,7 +144,7 @@ results: ## Regenerates the tables of README.md and docs/ from the stored result
 
 .PHONY: frontier
 frontier: ## Measures the variants of broadcast and draws the plot
-	$(CARGO) run --release --locked -p broadcast --example frontier
+	$(CARGO) run --release --locked -p glomers-book --example frontier
 
 .PHONY: scale
 scale: ## Measures broadcast in clusters of up to 4,000 nodes

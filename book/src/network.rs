@@ -1,6 +1,6 @@
 //! The two network models that a simulated run can use.
 
-use eddy_bench::steering::Schedule;
+use eddy_harness::steering::Schedule;
 use serde::Deserialize;
 
 /// How messages between servers are delivered.

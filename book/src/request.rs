@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::check::Availability;
-use eddy_bench::nemesis::Faults;
-use eddy_bench::simulation::Reduction;
-use eddy_bench::steering::Schedule;
+use eddy_harness::check::Availability;
+use eddy_harness::nemesis::Faults;
+use eddy_harness::simulation::Reduction;
+use eddy_harness::steering::Schedule;
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{self, Challenge, Setting, Step};
@@ -54,7 +54,7 @@ pub struct RunRequest {
     /// The duration of the main phase, in seconds.
     #[serde(default)]
     pub seconds: Option<u64>,
-    /// A [schedule](eddy_bench::steering) with one timed command per line. For example, a command can kill a node or
+    /// A [schedule](eddy_harness::steering) with one timed command per line. For example, a command can kill a node or
     /// send a client request.
     #[serde(default)]
     pub commands: String,

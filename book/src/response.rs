@@ -4,15 +4,15 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use eddy_bench::check::set_full::SetAnalysis;
-use eddy_bench::drawing;
-use eddy_bench::explanation::Explanation;
-use eddy_bench::nemesis::Faults;
-use eddy_bench::net::Latency;
-use eddy_bench::recording::Recording;
-use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_bench::steering::Steering;
-use eddy_bench::trace::MessageTable;
+use eddy_harness::check::set_full::SetAnalysis;
+use eddy_harness::explanation::Explanation;
+use eddy_harness::nemesis::Faults;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::steering::Steering;
+use eddy_harness::trace::MessageTable;
+use eddy_inspect::drawing;
+use eddy_inspect::recording::Recording;
 use glomers::Context;
 use serde::Serialize;
 use serde_json::{Value as Json, json};

@@ -4,9 +4,9 @@
 //! each implementation is one step. The last step is the final solution.
 
 use book::{Conversation, RunRequest, RunResponse, catalog, respond};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload::Broadcast;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload::Broadcast;
 use serde_json::{Value as Json, json};
 
 /// A schedule that splits the cluster in two from 3 s to 6 s.

@@ -1,15 +1,12 @@
 //! Tests the recovery bounds of each `DESIGN.md` in clusters that are larger than those of the challenge's own test.
 
-#[path = "../../tests/support/outages.rs"]
-mod outages;
-
 use std::time::Duration;
 
 use book::catalog::{self, Challenge};
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use glomers::Context;
 
-use self::outages::{Bounds, assert_recovers};
+use test_support::outages::{Bounds, assert_recovers};
 
 const NODE_COUNTS: [usize; 2] = [9, 25];
 

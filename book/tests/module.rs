@@ -1,16 +1,14 @@
 //! Checks that the book's simulator gives the same responses whether it is compiled to native code or to a WebAssembly
 //! module.
 
-#[path = "rig/module.rs"]
-mod module;
-
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use book::{RunRequest, respond};
-use module::skipped;
+use eddy_harness::skip::skipped;
 use serde_json::Value as Json;
+use test_support::book_module;
 
 /// A Node.js script that runs the WebAssembly module just as the book's web pages do. The script reads one request per
 /// line from standard input, and prints each response.
@@ -79,7 +77,8 @@ fn first_difference(native: &Json, wasm: &Json, location: &str) -> Option<String
 #[test]
 #[ignore = "needs WebAssembly; `make ci` runs it"]
 fn module_gives_the_same_run_as_the_native_program() {
-    let Some(responses) = module::find_or_build().and_then(|module| run_in_nodejs(&module)) else {
+    let Some(responses) = book_module::find_or_build().and_then(|module| run_in_nodejs(&module))
+    else {
         return;
     };
     let responses: Vec<Json> = responses

@@ -6,7 +6,7 @@ import { Marks } from '../../../maelstrom/src/report/assets/player/marks.js';
 /** @typedef {import('./clusters.js').Spec} Spec */
 
 /**
- * A command; see `eddy_bench::steering`.
+ * A command; see `eddy_harness::steering`.
  * @typedef {{ at: number, do: string, node?: string, groups?: string[][], body?: object }} Command
  */
 

@@ -3,15 +3,13 @@
 //!
 //! In this file, `module` means the WebAssembly module that contains the book's simulator.
 
-#[path = "../../tests/rig/module.rs"]
-mod module;
-
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use module::skipped;
+use eddy_harness::skip::skipped;
+use test_support::book_module;
 
 /// The names under which Chromium may be installed.
 const CHROMIUM_NAMES: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
@@ -69,7 +67,7 @@ fn pages_work_in_browsers() {
     if !has_npm_packages() {
         return;
     }
-    let Some(module) = module::find_or_build() else {
+    let Some(module) = book_module::find_or_build() else {
         return;
     };
     // The JavaScript tests skip Firefox or WebKit if that browser is not installed. Look for both browsers here too, so
@@ -100,7 +98,7 @@ fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {
     if !has_npm_packages() {
         return;
     }
-    let Some(module) = module::find_or_build() else {
+    let Some(module) = book_module::find_or_build() else {
         return;
     };
     let repository = tempfile::tempdir().unwrap();

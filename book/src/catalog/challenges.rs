@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ValueEnum;
-use eddy_bench::simulation::ms;
-use eddy_bench::workload::{self, Source, Workload};
+use eddy_harness::simulation::ms;
+use eddy_harness::workload::{self, Source, Workload};
 use glomers::{AnyNode, Context, IntoNode, Result};
 use raft::{Disks, MemoryDisk, Options, StartMode};
 

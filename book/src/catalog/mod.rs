@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
-use eddy_bench::workload::{AnyWorkload, RequestSpec};
+use eddy_harness::workload::{AnyWorkload, RequestSpec};
 use glomers::{AnyNode, Context, Result};
 use serde::Serialize;
 
@@ -46,7 +46,7 @@ pub struct Step {
     /// The default cluster and load for this step.
     pub setting: Setting,
     /// The default commands for this step. Commands control a run while it is in progress, for example by injecting
-    /// faults. The text has one command per line, as in a [schedule](eddy_bench::steering) file.
+    /// faults. The text has one command per line, as in a [schedule](eddy_harness::steering) file.
     pub commands: String,
     /// Creates a node factory. Each run gets its own factory, so that runs do not share durable state.
     #[serde(skip)]

@@ -10,8 +10,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use eddy_bench::host::{Event, Host, StderrLine};
-use eddy_bench::seed::Seed;
+use eddy_harness::host::{Event, Host, StderrLine};
+use eddy_harness::seed::Seed;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of round trips to the caller at one instant of virtual time. If this limit is exceeded, the host

@@ -3,8 +3,8 @@
 
 use std::ops::RangeInclusive;
 
-use eddy_bench::drawing::space_time::{self, Lanes, OnLane, TimeAxis};
-use eddy_bench::svg::Svg;
+use eddy_harness::svg::Svg;
+use eddy_inspect::drawing::space_time::{self, Lanes, OnLane, TimeAxis};
 
 const STYLE: &str = include_str!("picture.css");
 

@@ -9,7 +9,7 @@ use std::convert::identity;
 use std::fs;
 use std::path::Path;
 
-use eddy_bench::simulation::Run;
+use eddy_harness::simulation::Run;
 
 use super::blocks::{self, Command};
 use super::replay::Report;

@@ -3,9 +3,9 @@
 
 use std::ops::Range;
 
-use eddy_bench::simulation::Run;
-use eddy_bench::svg::{Svg, px};
-use eddy_bench::trace::{EndpointRole, MessageRow, MessageTable, role};
+use eddy_harness::simulation::Run;
+use eddy_harness::svg::{Svg, px};
+use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde::Deserialize;
 use serde_json::Value as Json;
 

@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use eddy_bench::metrics::Metrics;
-use eddy_bench::simulation::Run;
+use eddy_harness::metrics::Metrics;
+use eddy_harness::simulation::Run;
 
 /// Metrics as `(name, value)` pairs, in the order in which the test harness prints them. An example name is `msgs/op`.
 type MetricList = [(String, f64)];

@@ -1,8 +1,8 @@
 //! Finds and draws the scenario from Figure 8 of the Raft paper: a log entry is committed and later overwritten. The
 //! scenario is detected in the states that the nodes reported during a run.
 
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::simulation::Run;
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::simulation::Run;
 use serde::Deserialize;
 
 use super::logs::Logs;

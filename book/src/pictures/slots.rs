@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::simulation::Run;
+use eddy_harness::simulation::Run;
 use serde::Deserialize;
 
 use super::canvas::{Canvas, LANES, LEFT, RIGHT};

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use eddy_bench::simulation::Run;
+use eddy_harness::simulation::Run;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -56,7 +56,7 @@ pub(super) struct LessonRun {
     /// The workload's options, by name.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// A [schedule](eddy_bench::steering) of commands, one per line. For example, a command can kill a node at a given
+    /// A [schedule](eddy_harness::steering) of commands, one per line. For example, a command can kill a node at a given
     /// time.
     #[serde(default)]
     pub commands: String,

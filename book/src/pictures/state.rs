@@ -1,7 +1,7 @@
 //! Parses the state that a node reports through [`show`](glomers::Context::show). A node with a replicated log reports
 //! its log. Any other node reports the values that it stores.
 
-use eddy_bench::simulation::Run;
+use eddy_harness::simulation::Run;
 use serde::Deserialize;
 
 /// One state report from a node. Log indexes start at 1.

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use eddy_bench::seed::Seed;
-use eddy_bench::service::{self, Service, ServiceOptions};
-use eddy_bench::simulation::{ms, secs};
+use eddy_harness::seed::Seed;
+use eddy_harness::service::{self, Service, ServiceOptions};
+use eddy_harness::simulation::{ms, secs};
 use glomers::{AnyNode, Context, Link, Result, Seams, serve};
 use serde::Deserialize;
 use serde_json::value::RawValue;

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use book::catalog::{Challenge, Step, all};
-use eddy_bench::simulation::{ms, secs};
-use eddy_bench::workload::Source;
+use eddy_harness::simulation::{ms, secs};
+use eddy_harness::workload::Source;
 use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::sleep;

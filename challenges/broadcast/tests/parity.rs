@@ -4,10 +4,10 @@
 //! `make bench ARGS=parity`.
 
 use broadcast::Variant;
-use eddy_bench::Test;
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{ms, secs};
-use eddy_bench::workload;
+use eddy_harness::Test;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 
 #[test]

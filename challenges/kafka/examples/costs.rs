@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use eddy_bench::check::log::LogAnalysis;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::check::log::LogAnalysis;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use kafka::Settings;
 

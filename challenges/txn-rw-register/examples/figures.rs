@@ -2,13 +2,13 @@
 //! exchange and which anomalies the clients see.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
-use eddy_bench::check::txn::rw_register;
-use eddy_bench::check::{Analysis as _, Verdict};
-use eddy_bench::nemesis::{Fault, Partition};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::check::txn::rw_register;
+use eddy_harness::check::{Analysis as _, Verdict};
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use txn_rw_register::Registers;
 

@@ -61,77 +61,15 @@
 //!
 //! The `eddy` crate adds a command-line interface and HTML reports. It also re-exports this crate's modules under the
 //! same names. To test a node, you need only this crate.
+//!
+//! This crate combines two crates: `eddy-harness`, and `eddy-models` as [`check::models`]. A test that does not use
+//! those models compiles less code if it depends on `eddy-harness`, whose modules have the same names.
 
-#![deny(clippy::print_stderr)]
+pub use eddy_harness::*;
 
-// The modules are grouped in layers, from lowest to highest. A module imports nothing from a higher layer, and
-// `tests/bench/layers.rs` enforces this rule.
-
-// Small tools that know nothing about clusters or runs.
-mod clock;
-mod decisions;
-#[doc(hidden)]
-pub mod limits;
-#[doc(hidden)]
-pub mod names;
-mod panics;
-#[doc(hidden)]
-pub mod progress;
-pub mod seed;
-#[doc(hidden)]
-pub mod skip;
-#[doc(hidden)]
-pub mod stderr;
-#[doc(hidden)]
-pub mod svg;
-#[doc(hidden)]
-pub mod terminal;
-#[doc(hidden)]
-pub mod text;
-#[doc(hidden)]
-pub mod time_limit;
-
-// The cluster under test.
-pub mod generator;
-#[doc(hidden)]
-pub mod host;
-pub mod nemesis;
-pub mod net;
-pub mod service;
-pub mod steering;
-#[doc(hidden)]
-pub mod trace;
-
-// One run.
-pub mod audits;
-pub mod check;
-#[doc(hidden)]
-pub mod metrics;
-pub mod observer;
-pub mod phases;
-mod runner;
-#[doc(hidden)]
-pub mod store;
-pub mod warning;
-pub mod workload;
-
-// The analysis of a recorded run.
-#[doc(hidden)]
-pub mod drawing;
-#[doc(hidden)]
-pub mod explanation;
-#[doc(hidden)]
-pub mod recording;
-#[doc(hidden)]
-pub mod traffic;
-mod values;
-
-// The search for failures across many runs.
-pub mod simulation;
-
-mod compat;
-
-#[cfg(unix)]
-pub use simulation::Test;
-
-pub use eddy_judge::{chart, edn, history};
+/// The checkers, and the analysis of a whole run.
+pub mod check {
+    pub use eddy_harness::check::*;
+    #[doc(inline)]
+    pub use eddy_models as models;
+}

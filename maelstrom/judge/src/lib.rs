@@ -45,12 +45,19 @@
 //! more detailed results, call the specific checker directly.
 //!
 //! The values in a history use the types in module [`edn`]. EDN is the data format of Maelstrom's files.
+//!
+//! This crate combines two crates: `eddy-checkers`, and `eddy-models` as [`check::models`].
 
-pub mod chart;
-pub mod check;
-mod compat;
-pub mod edn;
-mod external;
-pub mod history;
 #[doc(hidden)]
-pub mod notation;
+pub use eddy_checkers::notation;
+#[doc(inline)]
+pub use eddy_checkers::{chart, edn, history};
+
+/// The checkers, which turn a finished history into a verdict.
+///
+/// Each checker is a function from a [`History`](history::History) to its own type of [`Analysis`](check::Analysis).
+pub mod check {
+    pub use eddy_checkers::check::*;
+    #[doc(inline)]
+    pub use eddy_models as models;
+}

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use eddy_bench::traffic::{NET_JOURNAL, Traffic};
+use eddy_inspect::traffic::{NET_JOURNAL, Traffic};
 
 use super::console::print;
 use super::usage_error;

@@ -4,8 +4,8 @@
 //! (`Bench::Eddy`), or Maelstrom (`Bench::Maelstrom`).
 
 use anyhow::{Context, Result, bail};
-use eddy_bench::host::SupervisedHost;
 use eddy_bench::text::counted;
+use eddy_supervised_host::SupervisedHost;
 
 use super::Task;
 use super::job::Job;

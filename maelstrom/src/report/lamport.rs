@@ -7,10 +7,10 @@
 
 use std::collections::BTreeSet;
 
-use eddy_bench::drawing::space_time::{Lanes, OnLane, TimeAxis, cross};
 use eddy_bench::svg::Svg;
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{EndpointRole, role};
+use eddy_inspect::drawing::space_time::{Lanes, OnLane, TimeAxis, cross};
 
 use super::{MessageRow, MessageTable};
 use crate::net::Fate;

@@ -4,7 +4,7 @@
 //! The page needs no server, because its data is embedded in a compressed, column-oriented format. The JavaScript
 //! modules in `assets/player` draw the cluster, the time bar and the messages.
 
-use eddy_bench::recording::Recording;
+use eddy_inspect::recording::Recording;
 use maud::{Markup, PreEscaped, html};
 
 use super::modules::{self, Module};

@@ -48,13 +48,13 @@ pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
 pub use compare::Comparison;
 use eddy_bench::explanation::{Explanation, paths};
-use eddy_bench::recording::Recording;
 pub use eddy_bench::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunState, RunSummary,
 };
 use eddy_bench::trace::{FaultInterval, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
-use eddy_bench::traffic::{NET_JOURNAL, read_net_journal};
+use eddy_inspect::recording::Recording;
+use eddy_inspect::traffic::{NET_JOURNAL, read_net_journal};
 pub use maelstrom::write_maelstrom_report;
 pub(crate) use messages::render_player_page;
 pub use runs::find_runs;

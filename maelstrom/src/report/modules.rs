@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, PreEscaped, html};
 use serde_json::Value as Json;
 
-use eddy_bench::recording::base64;
+use eddy_inspect::recording::base64;
 
 /// A module's file name and source code. File names must be unique within a page.
 pub(crate) type Module = (&'static str, &'static str);

@@ -4,7 +4,7 @@
 //! *slowest value* is the value that took longest to spread, and the *slowest path* is the route that it took.
 
 use eddy_bench::text::{counted, shortened};
-use eddy_bench::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
+use eddy_inspect::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
 use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
@@ -286,7 +286,7 @@ fn caveats(traffic: &Traffic) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use eddy_bench::traffic::Hop;
+    use eddy_inspect::traffic::Hop;
 
     use super::*;
 

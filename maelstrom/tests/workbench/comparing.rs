@@ -137,7 +137,7 @@ pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, expected_code: i32) -> St
 /// Returns whether Python nodes can be simulated here. If not, also reports the calling test as skipped.
 pub(crate) fn can_simulate() -> bool {
     let is_supported =
-        python_path().is_some() && eddy_bench::host::SupervisedHost::check_available().is_ok();
+        python_path().is_some() && eddy_supervised_host::SupervisedHost::check_available().is_ok();
     if !is_supported {
         eddy_bench::skip::skipped("python3, or ptrace on Linux");
     }

@@ -13,8 +13,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use eddy_bench::host::SupervisedHost;
 use eddy_bench::skip::skipped;
+use eddy_supervised_host::SupervisedHost;
 use tempfile::TempDir;
 
 /// The pages to check in addition to the lessons.

@@ -309,7 +309,7 @@ fn large_history_report_is_complete_and_bounded_in_size() {
 /// The *golden histories* are recorded histories that serve as fixtures for the checkers' tests.
 #[test]
 fn every_golden_history_can_be_rendered() {
-    let golden_directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench/tests/golden");
+    let golden_directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("harness/tests/golden");
     let mut history_count = 0;
     for folder in fs::read_dir(golden_directory).unwrap() {
         let folder = folder.unwrap().path();

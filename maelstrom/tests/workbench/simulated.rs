@@ -9,8 +9,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::sync::OnceLock;
 
-use eddy_bench::host::SupervisedHost;
 use eddy_bench::skip::skipped;
+use eddy_supervised_host::SupervisedHost;
 use serde_json::{Value as Json, json};
 
 use super::live::Cluster;

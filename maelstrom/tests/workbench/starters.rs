@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use eddy_bench::host::SupervisedHost;
+use eddy_supervised_host::SupervisedHost;
 
 /// How to build, extend and run the starter of one language.
 struct Language {

@@ -1,10 +1,10 @@
 //! What each step of @NAME@ achieves, and how it fails: simulated scenarios in virtual time, over many seeds.
 
 use @CRATE@::Strategy;
-use eddy_bench::nemesis::{Fault, Partition};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 
 #[test]

@@ -11,7 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 use book::Conversation;
-use eddy_bench::workload;
+use eddy_harness::workload;
 use serde_json::{Value as Json, json};
 
 use super::*;
@@ -68,7 +68,7 @@ fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     let folder = repository().join("book/own");
     let has_nodejs = Command::new("node").arg("--version").output().is_ok();
     if !has_nodejs || !repository().join("book/node_modules").is_dir() {
-        eddy_bench::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
+        eddy_harness::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
         return None;
     }
     let solution = folder.join("solutions").join(name).with_extension("js");
@@ -167,7 +167,7 @@ fn write_program(folder: &Path, name: &str) -> Option<PathBuf> {
 #[test]
 fn downloaded_programs_pass_when_run_outside_the_simulator() {
     let folder = tempfile::tempdir().unwrap();
-    let run = |name: &str, test: eddy_bench::Test| {
+    let run = |name: &str, test: eddy_harness::Test| {
         let Some(program) = write_program(folder.path(), name) else {
             return;
         };
@@ -176,13 +176,13 @@ fn downloaded_programs_pass_when_run_outside_the_simulator() {
         run.assert_valid();
     };
     thread::scope(|scope| {
-        scope.spawn(|| run("echo", eddy_bench::Test::new(workload::Echo)));
-        scope.spawn(|| run("unique-ids", eddy_bench::Test::new(workload::UniqueIds)));
-        scope.spawn(|| run("broadcast", eddy_bench::Test::new(workload::Broadcast)));
-        scope.spawn(|| run("g-counter", eddy_bench::Test::new(workload::GCounter)));
-        scope.spawn(|| run("kafka", eddy_bench::Test::new(workload::Kafka)));
+        scope.spawn(|| run("echo", eddy_harness::Test::new(workload::Echo)));
+        scope.spawn(|| run("unique-ids", eddy_harness::Test::new(workload::UniqueIds)));
+        scope.spawn(|| run("broadcast", eddy_harness::Test::new(workload::Broadcast)));
+        scope.spawn(|| run("g-counter", eddy_harness::Test::new(workload::GCounter)));
+        scope.spawn(|| run("kafka", eddy_harness::Test::new(workload::Kafka)));
         scope.spawn(|| {
-            let test = eddy_bench::Test::new(workload::TxnRwRegister);
+            let test = eddy_harness::Test::new(workload::TxnRwRegister);
             run(
                 "txn-rw-register",
                 test.option("consistency-models", "read-committed"),

@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use broadcast::Windows;
-use eddy_bench::net::{EventKind, Latency};
-use eddy_bench::simulation::{Run, for_each_seed, for_seeds, ms, secs};
+use eddy_harness::net::{EventKind, Latency};
+use eddy_harness::simulation::{Run, for_each_seed, for_seeds, ms, secs};
 
 use crate::common::{acknowledged_values, cluster, load};
 use crate::delivery::DeliveryTimes;

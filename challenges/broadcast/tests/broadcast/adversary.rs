@@ -2,10 +2,10 @@
 //! to find the coordinating node, and then attacks that node.
 
 use broadcast::Variant;
-use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
 
-use crate::attack::{Traffic, assert_survives};
+use test_support::attack::{Traffic, assert_survives};
 
 /// Returns a *swarm*, which generates random test configurations. This swarm's runs are short, because broadcast has no
 /// leader elections to wait for.

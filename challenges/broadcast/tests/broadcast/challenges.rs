@@ -7,10 +7,10 @@
 use std::time::Duration;
 
 use broadcast::Windows;
-use eddy_bench::nemesis::{Delays, Fault, Partition};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Run, for_each_seed, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Delays, Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Run, for_each_seed, for_seeds, ms, secs};
+use eddy_harness::workload;
 
 use crate::common::{cluster, load};
 use crate::delivery::DeliveryTimes;

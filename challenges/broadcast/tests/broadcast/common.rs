@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use broadcast::{Broadcast, Windows};
-use eddy_bench::edn::Value;
-use eddy_bench::history::{Kind, Operation, Process};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::edn::Value;
+use eddy_harness::history::{Kind, Operation, Process};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 
 /// Creates a cluster of `Broadcast` nodes with 100 ms of latency between them. `windows` sets how long a node batches

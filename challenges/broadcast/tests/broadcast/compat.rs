@@ -3,8 +3,8 @@
 use broadcast::Strategy;
 use broadcast::batches::Batches;
 use broadcast::flood::{Flood, Graph};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Run, Simulation, ms, secs};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Run, Simulation, ms, secs};
 use glomers::{AnyNode, Context};
 
 use crate::common::load;

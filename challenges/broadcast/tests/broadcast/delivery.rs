@@ -10,8 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use eddy_bench::net::{EndpointId, Event, EventKind};
-use eddy_bench::simulation::Run;
+use eddy_harness::net::{EndpointId, Event, EventKind};
+use eddy_harness::simulation::Run;
 use serde::Deserialize;
 
 /// The delivery time of every acknowledged value of a run.

@@ -1,11 +1,11 @@
 //! Exhaustive search: explores every possible order of a few events in a small cluster. Each order is a *schedule*.
 
 use broadcast::{Broadcast, Windows};
-use eddy_bench::edn::Value;
-use eddy_bench::generator::Invocation;
-use eddy_bench::simulation::Load;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::workload;
+use eddy_harness::edn::Value;
+use eddy_harness::generator::Invocation;
+use eddy_harness::simulation::Load;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::workload;
 use glomers::Context;
 
 /// Two clients each broadcast a value. When a schedule ends, the nodes keep running for a while. A final read on every

@@ -6,10 +6,10 @@
 //! (`Windows`).
 
 use broadcast::Windows;
-use eddy_bench::nemesis::{
+use eddy_harness::nemesis::{
     Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Target,
 };
-use eddy_bench::simulation::{for_each_seed, for_seeds, ms, secs};
+use eddy_harness::simulation::{for_each_seed, for_seeds, ms, secs};
 use tokio::time::sleep;
 
 use crate::common::{acknowledged_values, assert_converged_after, cluster, load, reads};

@@ -1,11 +1,11 @@
 //! Tests the one-file solution, `src/simple.rs`. Set `EDDY_SEEDS=200` to run these tests on more seeds.
 
 use broadcast::Variant;
-use eddy_bench::nemesis::{Fault, Partition};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_harness::workload;
 use glomers::{AnyNode, Context};
 
 use crate::common::{assert_converged_after, load};

@@ -1,10 +1,10 @@
 //! Tests the hardened solution on a busy machine, and prints the costs that the README of `dissemination` compares.
 
 use broadcast::{Variant, Windows};
-use eddy_bench::nemesis::{Delays, Fault, Partition, PartitionKind};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Simulation, for_seeds, ms, secs};
+use eddy_harness::nemesis::{Delays, Fault, Partition, PartitionKind};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use glomers::Context;
 
 use crate::common::{cluster, load};

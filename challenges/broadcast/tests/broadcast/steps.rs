@@ -5,12 +5,12 @@
 use std::time::Duration;
 
 use broadcast::Variant;
-use eddy_bench::check::set_full::SetAnalysis;
-use eddy_bench::nemesis::{Fault, Partition, Pause, Target};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::check::set_full::SetAnalysis;
+use eddy_harness::nemesis::{Fault, Partition, Pause, Target};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 
 use crate::common::{acknowledged_values, load, reads};

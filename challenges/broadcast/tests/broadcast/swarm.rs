@@ -2,8 +2,8 @@
 //! network and faults.
 
 use broadcast::{Broadcast, Windows};
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use glomers::prelude::*;
 
 /// Returns a *swarm*, a generator of random test configurations. It injects every kind of fault except kills, because

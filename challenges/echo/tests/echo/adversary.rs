@@ -1,9 +1,9 @@
 //! Tests the solution against the *adversary*, a nemesis that watches the network traffic to choose which node to
 //! attack.
 
-use eddy_bench::simulation::secs;
+use eddy_harness::simulation::secs;
 
-use crate::attack::{Traffic, assert_survives};
+use test_support::attack::{Traffic, assert_survives};
 
 #[test]
 fn echoed_values_are_correct_despite_kills() {

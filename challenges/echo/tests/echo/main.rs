@@ -1,21 +1,19 @@
 //! Tests the echo node in a simulated cluster.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod lesson;
 mod process;
 mod transcript;
 
 use echo::Echo;
-use eddy_bench::nemesis::{Fault, Kill, Partition, Pause, Target};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::simulation::{
+use eddy_harness::nemesis::{Fault, Kill, Partition, Pause, Target};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::simulation::{
     Configuration, FaultKind, Load, Run, Simulation, Swarm, for_each_seed, ms, secs,
 };
-use eddy_bench::workload;
+use eddy_harness::workload;
 use glomers::Context;
 
 fn cluster(seed: Seed, node_count: usize) -> Simulation {
@@ -78,7 +76,7 @@ fn killed_node_answers_after_restart() {
         for (request, reply) in run.history().pairs().filter(|(op, _)| op.is_client()) {
             if request.time < secs(3) - ms(1) || request.time > secs(4) {
                 let reply = reply.expect("every operation ends");
-                assert_eq!(reply.kind, eddy_bench::history::Kind::Ok, "{reply:?}");
+                assert_eq!(reply.kind, eddy_harness::history::Kind::Ok, "{reply:?}");
                 requests_after_restart += usize::from(request.time > secs(4));
             }
         }

@@ -1,11 +1,11 @@
 //! Tests the counter's strategies against the *adversary*, a nemesis that watches the traffic to choose its faults. A
 //! *strategy* is one implementation of the counter, and the enum `Variant` lists the strategies.
 
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_counter::Variant;
 use glomers::Context;
 
-use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
+use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
 /// Returns a swarm (a generator of random test configurations). Its runs last only 6 s, and the last second is free of
 /// faults. Short runs are enough, because the protocol has no elections to wait for.

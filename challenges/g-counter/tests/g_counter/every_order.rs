@@ -1,8 +1,8 @@
 //! Exhaustively explores the schedules (orders of events) of a small cluster.
 
-use eddy_bench::simulation::Load;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::workload;
+use eddy_harness::simulation::Load;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::workload;
 use g_counter::Ack;
 
 use crate::counter;

@@ -5,12 +5,8 @@
 //! node acknowledges an add after seq-kv has stored it. With `Ack::Local`, the node acknowledges the add immediately.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod every_order;
 mod foreign_value;
-#[path = "../../../../tests/support/outages.rs"]
-mod outages;
 mod reads;
 mod recovery;
 mod simple;
@@ -20,12 +16,12 @@ mod swarm;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy_bench::check::Verdict;
-use eddy_bench::nemesis::{Fault, Kill, Partition, Pause};
-use eddy_bench::net::{EventKind, Latency};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::check::Verdict;
+use eddy_harness::nemesis::{Fault, Kill, Partition, Pause};
+use eddy_harness::net::{EventKind, Latency};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_harness::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 use reads::{assert_reads_are_fresh, assert_reads_are_monotonic};

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::simulation::Run;
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::simulation::Run;
 
 /// Returns the completed operations as `(invocation, completion)` pairs. `f` selects the kind of operation, such as
 /// `"add"`.

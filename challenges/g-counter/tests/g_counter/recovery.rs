@@ -1,12 +1,12 @@
 //! Tests recovery from outages. `DESIGN.md` documents the time bounds.
 
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 
-use crate::outages::{Bounds, assert_recovers};
+use test_support::outages::{Bounds, assert_recovers};
 
 /// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the
 /// other nodes' counts at the default interval.

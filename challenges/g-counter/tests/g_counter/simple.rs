@@ -1,9 +1,9 @@
 //! Tests `Variant::Simple`, the short solution that fits in one source file. Set `EDDY_SEEDS=200` to run these tests
 //! with more seeds.
 
-use eddy_bench::nemesis::{Fault, Kill, Partition};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Simulation, for_seeds, ms, secs};
+use eddy_harness::nemesis::{Fault, Kill, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use g_counter::Variant;
 use glomers::{AnyNode, Context};
 

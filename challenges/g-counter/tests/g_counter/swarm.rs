@@ -1,7 +1,7 @@
 //! Tests the grow-only counter in random configurations. A seed determines the cluster, the load and the faults.
 
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm};
+use eddy_harness::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 

@@ -1,11 +1,11 @@
 //! Tests the g-set strategies against the adversary. The adversary is a nemesis that watches the traffic and attacks
 //! whichever node looks most like a leader.
 
-use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
 use g_set::Strategy;
 use glomers::Context;
 
-use crate::attack::{Traffic, assert_survives};
+use test_support::attack::{Traffic, assert_survives};
 
 /// Returns a swarm (a generator of random test configurations). Each run lasts 6 s, and the last second has no faults.
 /// Such short runs are enough, because g-set nodes never have to wait for an election.

@@ -2,9 +2,9 @@
 //! events, such as message deliveries and timeouts, can occur.
 
 use dissemination::Windows;
-use eddy_bench::simulation::Load;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::workload;
+use eddy_harness::simulation::Load;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 

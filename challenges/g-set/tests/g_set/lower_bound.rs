@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use eddy_bench::edn::Value;
-use eddy_bench::history::{Kind, Operation, Process};
-use eddy_bench::simulation::Run;
+use eddy_harness::edn::Value;
+use eddy_harness::history::{Kind, Operation, Process};
+use eddy_harness::simulation::Run;
 
 /// The number of nodes in every run.
 pub const NODES: usize = 5;

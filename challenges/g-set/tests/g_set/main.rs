@@ -1,13 +1,9 @@
 //! Tests the grow-only set in simulation.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod every_order;
 mod lower_bound;
 mod options;
-#[path = "../../../../tests/support/outages.rs"]
-mod outages;
 mod recovery;
 mod steps;
 mod swarm;
@@ -16,15 +12,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use dissemination::Windows;
-use eddy_bench::edn::Value;
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::nemesis::{
+use eddy_harness::edn::Value;
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::nemesis::{
     Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause,
 };
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
+use eddy_harness::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 use lower_bound::{HOP_LATENCY, NODES, elements_in_read, median_latencies, node_of};

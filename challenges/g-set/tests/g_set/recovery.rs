@@ -1,12 +1,12 @@
 //! Tests recovery from outages. `DESIGN.md` documents the time bounds.
 
 use dissemination::Windows;
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 
-use crate::outages::{Bounds, assert_recovers};
+use test_support::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {

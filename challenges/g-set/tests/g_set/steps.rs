@@ -1,11 +1,11 @@
 //! Tests that each step behaves as the lesson describes. A *step* is one of the lesson's implementations, and is
 //! selected by a `Strategy`. `Strategy::Once` sends each element only once, whereas the other strategies retransmit.
 
-use eddy_bench::check::Verdict;
-use eddy_bench::nemesis::{Fault, Partition};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
+use eddy_harness::check::Verdict;
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, secs};
 use g_set::Strategy;
 use glomers::Context;
 

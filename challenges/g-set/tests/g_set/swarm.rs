@@ -1,8 +1,8 @@
 //! Swarm tests, in which the cluster, the network and the faults are all generated from a seed.
 
 use dissemination::Windows;
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use g_set::GSet;
 use glomers::prelude::*;
 

@@ -1,11 +1,11 @@
 //! Runs every load-balancing policy against the adversary. The adversary is a nemesis that watches the traffic and
 //! chooses which nodes to attack.
 
-use eddy_bench::simulation::{FaultKind, secs};
+use eddy_harness::simulation::{FaultKind, secs};
 use jobs::policy::Kind;
 
-use crate::attack::{Traffic, assert_survives};
 use crate::swarm::{run, swarm};
+use test_support::attack::{Traffic, assert_survives};
 
 /// Asserts that a cluster with the given `policy` stays correct while the adversary attacks it. The runs are short and
 /// have few clients, to keep the tests fast. No node is killed, because nodes do not persist their state.

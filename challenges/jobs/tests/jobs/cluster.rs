@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use eddy_bench::nemesis::{Fault, Kill, Partition, Pause, Schedule, Target};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, secs};
-use eddy_bench::workload::{self, JobsAnalysis, Settings, Slow};
+use eddy_harness::nemesis::{Fault, Kill, Partition, Pause, Schedule, Target};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, secs};
+use eddy_harness::workload::{self, JobsAnalysis, Settings, Slow};
 use glomers::Context;
 use jobs::Jobs;
 use jobs::policy::Kind;

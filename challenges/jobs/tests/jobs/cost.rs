@@ -1,7 +1,7 @@
 //! Tests the message cost of the load-balancing policy named `best` (`Kind::Best`).
 
-use eddy_bench::simulation::{Load, for_seeds, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Load, for_seeds, secs};
+use eddy_harness::workload;
 use jobs::policy::Kind;
 
 use crate::cluster::{NODES, Scenario, cluster, load};

@@ -1,8 +1,8 @@
 //! Searches all schedules of a small cluster. A *schedule* is one possible order of events.
 
-use eddy_bench::simulation::Load;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::workload;
+use eddy_harness::simulation::Load;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::workload;
 use glomers::Context;
 use jobs::Jobs;
 use jobs::policy::Kind;

@@ -2,7 +2,7 @@
 //! it, and the workload's checker verifies that claim. A job must normally run only once. It may run twice if a fault
 //! hits a worker while the job is running.
 
-use eddy_bench::simulation::{Run, for_seeds, secs};
+use eddy_harness::simulation::{Run, for_seeds, secs};
 use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};

@@ -3,9 +3,9 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use eddy_bench::history::Operation;
-use eddy_bench::nemesis::{Fault, Kill, Partition, PartitionKind, Pause, Target};
-use eddy_bench::simulation::{Run, for_seeds, secs};
+use eddy_harness::history::Operation;
+use eddy_harness::nemesis::{Fault, Kill, Partition, PartitionKind, Pause, Target};
+use eddy_harness::simulation::{Run, for_seeds, secs};
 use jobs::policy::Kind;
 
 use crate::cluster::{NODES, Scenario, cluster, load};

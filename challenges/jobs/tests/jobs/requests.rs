@@ -5,7 +5,7 @@ use jobs::Jobs;
 use jobs::policy::Kind;
 use serde_json::json;
 
-use crate::controlled_node::ControlledNode;
+use test_support::controlled_node::ControlledNode;
 
 #[test]
 fn capacity_of_zero_slots_is_rejected() {

@@ -1,8 +1,8 @@
 //! Tests the strengths and weaknesses of the load-balancing policies. Each policy is one *step* of the lesson in this
 //! crate's README. The tests that inject faults are in module `policies`.
 
-use eddy_bench::simulation::secs;
-use eddy_bench::workload::JobsAnalysis;
+use eddy_harness::simulation::secs;
+use eddy_harness::workload::JobsAnalysis;
 use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};

@@ -1,9 +1,9 @@
 //! Swarm tests of the load-balancing policy named `best`. A *swarm* consists of many short runs, and each run generates
 //! its cluster and its faults from a seed.
 
-use eddy_bench::check::Verdict;
-use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::check::Verdict;
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use glomers::prelude::*;
 use jobs::Jobs;
 use jobs::policy::Kind;

@@ -1,14 +1,14 @@
 //! Runs several implementations of the Kafka-style log against the *adversary*, a nemesis that watches the traffic and
 //! attacks the current leader. Each implementation is called a *strategy*, and is selected by a `Variant`.
 
-use eddy_bench::check::log::ErrorType;
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
-use eddy_bench::workload;
+use eddy_harness::check::log::ErrorType;
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use kafka::Variant;
 
 use crate::analysis;
-use crate::attack::{
+use test_support::attack::{
     Traffic, assert_adversary_finds_bug, assert_survives_unless_vacuous, has_anomaly,
 };
 

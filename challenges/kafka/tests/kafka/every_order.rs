@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use eddy_bench::check::log::ErrorType;
-use eddy_bench::simulation::Load;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::workload;
+use eddy_harness::check::log::ErrorType;
+use eddy_harness::simulation::Load;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::workload;
 use glomers::Context;
 use kafka::{Kafka, Settings};
 

@@ -4,14 +4,14 @@
 
 use std::time::Duration;
 
-use eddy_bench::check::log::ErrorType;
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::nemesis::{
+use eddy_harness::check::log::ErrorType;
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::nemesis::{
     Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule, Target,
 };
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_each_seed, for_seeds, ms, secs};
 use rand::RngExt;
 use tokio::time::sleep;
 

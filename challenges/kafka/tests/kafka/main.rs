@@ -2,14 +2,10 @@
 //! [`swarm`]), the lesson's step-by-step solutions ([`steps`]), and the command line ([`options`]).
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod every_order;
 mod faults;
 mod official;
 mod options;
-#[path = "../../../../tests/support/outages.rs"]
-mod outages;
 mod recovery;
 mod simple;
 mod steps;
@@ -17,11 +13,11 @@ mod swarm;
 
 use std::time::Duration;
 
-use eddy_bench::check::log::LogAnalysis;
-use eddy_bench::history::{Kind, Operation, Process};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, secs};
-use eddy_bench::workload;
+use eddy_harness::check::log::LogAnalysis;
+use eddy_harness::history::{Kind, Operation, Process};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use kafka::{Kafka, Settings};
 

@@ -4,14 +4,14 @@
 //! `latency_of("send", 0.99)` is the 99th percentile of the `send` latencies. The *realtime lag* of a poll measures how
 //! stale the poll's result is.
 
-use eddy_bench::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_harness::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
 use glomers::Context;
 use kafka::{Kafka, Settings};
 
 use super::{analysis, cluster, cluster_with, load, one_replica, requests};
-use eddy_bench::history::Kind;
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Run};
+use eddy_harness::history::Kind;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Run};
 
 /// Returns a client workload at the official rate of 1,000 ops/s. It runs just long enough to measure the message count
 /// and the latency.

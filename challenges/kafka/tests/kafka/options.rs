@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use eddy_bench::time_limit;
+use eddy_harness::time_limit;
 
 fn run_kafka(args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kafka"));

@@ -1,10 +1,10 @@
 //! Tests recovery from outages. `DESIGN.md` states how long recovery may take.
 
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, ms, secs};
+use eddy_harness::workload;
 
-use crate::outages::{Bounds, assert_recovers};
+use test_support::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {

@@ -1,11 +1,11 @@
 //! Tests the one-file solution, `Variant::Simple`. To try more seeds, set `EDDY_SEEDS`, for example to 200.
 
-use eddy_bench::history::Kind;
-use eddy_bench::net::{EventKind, Latency};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
-use eddy_bench::steering::Schedule;
-use eddy_bench::workload;
+use eddy_harness::history::Kind;
+use eddy_harness::net::{EventKind, Latency};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_harness::steering::Schedule;
+use eddy_harness::workload;
 use glomers::{AnyNode, Context};
 use kafka::Variant;
 use serde_json::{Value, json};

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy_bench::check::log::ErrorType;
-use eddy_bench::history::Kind;
-use eddy_bench::nemesis::{Fault, Kill, Target};
-use eddy_bench::net::{EventKind, Latency};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
-use eddy_bench::steering::Schedule;
+use eddy_harness::check::log::ErrorType;
+use eddy_harness::history::Kind;
+use eddy_harness::nemesis::{Fault, Kill, Target};
+use eddy_harness::net::{EventKind, Latency};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::steering::Schedule;
 use glomers::Context;
 use kafka::Variant;
 use serde_json::{Value, json};

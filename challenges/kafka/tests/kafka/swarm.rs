@@ -1,8 +1,8 @@
 //! Swarm tests, in which the cluster, the load and the faults are all generated from a seed.
 
-use eddy_bench::nemesis::{Fault, Kill};
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Fault, Kill};
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 

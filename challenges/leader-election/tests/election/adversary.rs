@@ -3,11 +3,11 @@
 //!
 //! The clusters and faults come from a *swarm*, a generator of random test configurations.
 
-use eddy_bench::simulation::{FaultKind, ms};
+use eddy_harness::simulation::{FaultKind, ms};
 
-use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 use crate::cluster::{Strategy, analysis};
 use crate::swarm::{run, swarm};
+use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
 #[test]
 fn lease_strategy_has_no_split_brain_even_if_nodes_are_killed() {

@@ -1,9 +1,9 @@
 //! Tests of clock drift. A drift of up to 1% is safe, and a much larger drift causes split brain.
 
-use eddy_bench::nemesis::Fault;
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::nemesis::Fault;
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use leader_election::Timing;
 
 use crate::cluster::{

@@ -4,12 +4,12 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use eddy_bench::edn::Value;
-use eddy_bench::nemesis::{Action, Fault, FaultContext, FaultRecord};
-use eddy_bench::net::{EndpointId, FaultId, Latency};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_bench::workload::{self, LeaderElectionAnalysis};
+use eddy_harness::edn::Value;
+use eddy_harness::nemesis::{Action, Fault, FaultContext, FaultRecord};
+use eddy_harness::net::{EndpointId, FaultId, Latency};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::workload::{self, LeaderElectionAnalysis};
 use glomers::{Context, Error, Node, Result};
 use leader_election::{Clock, LeaderElection, Reply, Request, Timing};
 use raft::Disks;

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy_bench::nemesis::Fault;
-use eddy_bench::net::{EndpointId, EventKind};
-use eddy_bench::simulation::{Run, for_seeds, ms, secs};
+use eddy_harness::nemesis::Fault;
+use eddy_harness::net::{EndpointId, EventKind};
+use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 
 use glomers::prelude::Value;
 

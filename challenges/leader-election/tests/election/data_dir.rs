@@ -7,7 +7,7 @@ use leader_election::{Clock, LeaderElection, Timing};
 use raft::FileDisk;
 use serde_json::json;
 
-use crate::support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let timing = Timing::of_lease(Duration::from_secs(1));

@@ -1,8 +1,8 @@
 //! Exhaustively explores the schedules of a small cluster.
 
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::simulation::{Load, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::simulation::{Load, secs};
+use eddy_harness::workload;
 use raft::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, node_factory};

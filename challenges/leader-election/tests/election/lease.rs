@@ -1,11 +1,11 @@
 //! Tests lease-based leader election under each kind of fault. There must never be two leaders at once, and a leader
 //! must eventually emerge.
 
-use eddy_bench::nemesis::{
+use eddy_harness::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,
     Target,
 };
-use eddy_bench::simulation::{Run, for_seeds, ms, secs};
+use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 
 use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 

@@ -1,17 +1,17 @@
 //! Tests that the cluster recovers from disk loss and from *outages*. An outage is a fault, such as a crash or a
 //! partition, that the test injects into an idle cluster. `DESIGN.md` documents the bounds on recovery time.
 
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::{Context, Result};
 use leader_election::{Clock, LeaderElection, Timing};
 use raft::{Disks, MemoryDisk};
 
-use crate::outages::{Bounds, assert_recovers};
-use crate::support::disk_loss::{
+use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
+use test_support::outages::{Bounds, assert_recovers};
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LeaderElection> {
     LeaderElection::lease(cx, disk, Timing::default(), Clock::at_rate(1.0))

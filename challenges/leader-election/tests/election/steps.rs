@@ -2,10 +2,10 @@
 //! achieves and how it fails. The final step is the lease strategy. It appears here only for comparison, and has its
 //! own tests in `lease.rs`.
 
-use eddy_bench::check::Verdict;
-use eddy_bench::nemesis::Fault;
-use eddy_bench::simulation::{ms, secs};
-use eddy_bench::steering::Schedule;
+use eddy_harness::check::Verdict;
+use eddy_harness::nemesis::Fault;
+use eddy_harness::simulation::{ms, secs};
+use eddy_harness::steering::Schedule;
 
 use crate::cluster::{LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 

@@ -1,13 +1,13 @@
 //! Tests lease-based leader election under randomly generated faults.
 
-use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use glomers::prelude::*;
 use leader_election::{Clock, Timing};
 use raft::Disks;
 
 use crate::cluster::{Strategy, analysis, node_index};
-use crate::support::disk_loss::DiskLoss;
+use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub fn swarm() -> Swarm {

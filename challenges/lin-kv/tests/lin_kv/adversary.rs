@@ -2,11 +2,11 @@
 //! adversary is a nemesis that watches the run and attacks the current leader. The clusters and faults come from a
 //! *swarm*, which generates random test configurations.
 
-use eddy_bench::simulation::FaultKind;
+use eddy_harness::simulation::FaultKind;
 use lin_kv::Strategy;
 
-use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 use crate::swarm::{run, swarm};
+use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
 /// Asserts that a step of the lesson stays linearizable under the adversary. No node is killed, because the steps do
 /// not persist their state. No message is duplicated, because the steps do not deduplicate forwarded requests.

@@ -3,9 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use eddy_bench::nemesis::{Fault, Kill, Target};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Simulation, for_seeds, ms, secs};
+use eddy_harness::nemesis::{Fault, Kill, Target};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use lin_kv::LinKv;
 use raft::Disks;

@@ -7,12 +7,12 @@
 
 use std::time::Duration;
 
-use eddy_bench::history::{Kind, Operation, Process};
-use eddy_bench::nemesis::Schedule;
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::history::{Kind, Operation, Process};
+use eddy_harness::nemesis::Schedule;
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::{Context, Result};
 use lin_kv::{LinKv, REQUEST_TIMEOUT};
 use raft::{Disks, Options};
@@ -107,7 +107,7 @@ pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
 
 /// Returns whether an operation succeeded, or was rejected because of a missing key or a failed precondition.
 pub fn is_answered(completion: &Operation) -> bool {
-    let is_rejection = |error: &eddy_bench::edn::Value| {
+    let is_rejection = |error: &eddy_harness::edn::Value| {
         let error = error.to_string();
         error.contains(":key-does-not-exist") || error.contains(":precondition-failed")
     };

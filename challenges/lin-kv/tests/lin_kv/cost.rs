@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_each_seed, ms, secs};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_each_seed, ms, secs};
 use raft::Disks;
 
 use crate::cluster::{answered_fraction, latencies, load, node_factory, node_of, options};

@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
-use eddy_bench::simulation::{Load, Simulation, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Load, Simulation, secs};
+use eddy_harness::workload;
 use glomers::{AnyNode, Context, Result};
 use lin_kv::Strategy;
 use raft::{Disks, FileDisk};
 use serde_json::json;
 
 use crate::cluster::{node_factory, operations, options};
-use crate::support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options())

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use eddy_bench::nemesis::{Fault, Kill, Target};
-use eddy_bench::net::{Event, Latency};
-use eddy_bench::simulation::{Simulation, for_each_seed, ms, secs};
+use eddy_harness::nemesis::{Fault, Kill, Target};
+use eddy_harness::net::{Event, Latency};
+use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
 use raft::Disks;
 use tokio::time::sleep;
 

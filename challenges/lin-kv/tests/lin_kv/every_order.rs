@@ -1,8 +1,8 @@
 //! Exhaustive search: explores every ordering of a few events in a small cluster.
 
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::simulation::{Load, ms};
-use eddy_bench::workload;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::simulation::{Load, ms};
+use eddy_harness::workload;
 use raft::Disks;
 
 use crate::cluster::{node_factory, options};

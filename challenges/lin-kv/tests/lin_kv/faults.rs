@@ -7,12 +7,12 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use eddy_bench::history::Kind;
-use eddy_bench::nemesis::{
+use eddy_harness::history::Kind;
+use eddy_harness::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause, Target,
 };
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Simulation, for_each_seed, ms, secs};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Simulation, for_each_seed, ms, secs};
 use lin_kv::REQUEST_TIMEOUT;
 use raft::Disks;
 use rand::seq::SliceRandom;

@@ -2,12 +2,9 @@
 //!
 //! The module `every_order` explores every ordering of a few events, and `swarm` tests random configurations.
 //! `official` measures performance under the highest load that published lin-kv results use. `simple` tests the
-//! one-file solution, and `steps` tests the intermediate implementations from `README.md`. The modules with a `#[path]`
-//! attribute are shared test helpers.
+//! one-file solution, and `steps` tests the intermediate implementations from `README.md`.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod backup;
 mod cluster;
 mod cost;
@@ -17,13 +14,9 @@ mod every_order;
 mod faults;
 mod invariants;
 mod official;
-#[path = "../../../../tests/support/outages.rs"]
-mod outages;
 mod process;
 mod recovery;
 mod simple;
 mod steps;
-#[path = "../../../raft/tests/support/mod.rs"]
-mod support;
 mod swarm;
 mod wire;

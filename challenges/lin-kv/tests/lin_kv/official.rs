@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use eddy_bench::nemesis::{Fault, Partition, PartitionKind, Schedule};
-use eddy_bench::simulation::{for_each_seed, ms, secs};
+use eddy_harness::nemesis::{Fault, Partition, PartitionKind, Schedule};
+use eddy_harness::simulation::{for_each_seed, ms, secs};
 use raft::Disks;
 
 use crate::cluster::{

@@ -1,20 +1,20 @@
 //! Tests recovery from lost disks and from outages. An outage test injects a fault, such as a crash or a partition,
 //! into an idle cluster. `DESIGN.md` documents the bounds on recovery time.
 
-use eddy_bench::nemesis::{Fault, Kill, Target};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Fault, Kill, Target};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::{Context, Result};
 use lin_kv::LinKv;
 use raft::{Disks, MemoryDisk};
 
 use crate::cluster::{answered_fraction, node_factory, options};
-use crate::outages::{Bounds, assert_recovers};
-use crate::support::disk_loss::{
+use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
+use test_support::outages::{Bounds, assert_recovers};
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LinKv> {
     LinKv::new(cx, disk, options())

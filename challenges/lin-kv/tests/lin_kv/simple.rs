@@ -4,14 +4,14 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms};
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms};
 use glomers::Context;
 use lin_kv::Strategy;
 use lin_kv::steps::watched::Watched;
 use serde_json::{Value, json};
 
-use crate::attack::{Traffic, assert_survives};
-use crate::support::controlled_node::ControlledNode;
+use test_support::attack::{Traffic, assert_survives};
+use test_support::controlled_node::ControlledNode;
 
 /// The time allowed for recovery after a fault. It leaves room for several split votes before an election succeeds.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use eddy_bench::check::Verdict;
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
-use eddy_bench::steering::Schedule;
+use eddy_harness::check::Verdict;
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::steering::Schedule;
 use glomers::Context;
 use lin_kv::Strategy;
 use raft::Disks;

@@ -1,12 +1,12 @@
 //! Tests lin-kv under randomly generated configurations.
 
-use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use glomers::prelude::*;
 use lin_kv::{REQUEST_TIMEOUT, Strategy};
 use raft::{Disks, Options};
 
-use crate::support::disk_loss::DiskLoss;
+use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub fn swarm() -> Swarm {

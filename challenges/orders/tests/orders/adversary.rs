@@ -1,13 +1,13 @@
 //! Tests how the shop's replication strategies withstand the *adversary*, a nemesis that watches the run and attacks
 //! the leader.
 
-use eddy_bench::simulation::{FaultKind, Swarm};
+use eddy_harness::simulation::{FaultKind, Swarm};
 
-use crate::attack::{
-    Traffic, assert_adversary_finds_bug, assert_survives_unless_vacuous, has_anomaly,
-};
 use crate::cluster::Strategy;
 use crate::swarm::{has_sold_nothing, run, swarm};
+use test_support::attack::{
+    Traffic, assert_adversary_finds_bug, assert_survives_unless_vacuous, has_anomaly,
+};
 
 /// Asserts that the adversary causes no anomaly in any run. `swarm` generates a random configuration for each run.
 ///

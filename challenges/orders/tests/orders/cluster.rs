@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::{Context, Result};
 pub use orders::Strategy;
 use orders::archive::MemoryFiles;
@@ -43,7 +43,7 @@ pub fn node_factory_with_files(
 
 /// Creates a cluster of five nodes, with [`LATENCY`] between them.
 pub fn cluster(
-    seed: impl Into<eddy_bench::seed::Seed>,
+    seed: impl Into<eddy_harness::seed::Seed>,
     strategy: Strategy,
     options: Options,
 ) -> Simulation {
@@ -53,7 +53,7 @@ pub fn cluster(
 /// Creates a cluster of `count` nodes, with [`LATENCY`] between them.
 pub fn cluster_with_size(
     count: usize,
-    seed: impl Into<eddy_bench::seed::Seed>,
+    seed: impl Into<eddy_harness::seed::Seed>,
     strategy: Strategy,
     options: Options,
 ) -> Simulation {

@@ -3,11 +3,11 @@
 use std::fmt;
 use std::time::Duration;
 
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::net::{EventKind, Latency};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::net::{EventKind, Latency};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::workload;
 use orders::{Options, Ring};
 use raft::Disks;
 

@@ -12,7 +12,7 @@ use orders::{Options, Orders};
 use raft::FileDisk;
 use serde_json::{Value, json};
 
-use crate::support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 
 fn single_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let options = Options {

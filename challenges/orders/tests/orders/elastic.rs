@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use eddy_bench::edn::Value;
-use eddy_bench::history::Kind;
-use eddy_bench::nemesis::{Fault, Kill, Partition, Target};
-use eddy_bench::net::EventKind;
-use eddy_bench::simulation::{Run, for_seeds, ms, secs};
+use eddy_harness::edn::Value;
+use eddy_harness::history::Kind;
+use eddy_harness::nemesis::{Fault, Kill, Partition, Target};
+use eddy_harness::net::EventKind;
+use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
 use crate::cluster::{Strategy, cluster, cluster_with_size, load};
@@ -25,7 +25,7 @@ const KILLS: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
 /// Runs a cluster and kills the nodes listed in `KILLS`. An unresponsive node is replaced after `replace_after`. If
 /// `replace_after` is `None`, no node is replaced.
-fn run_with_kills(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
+fn run_with_kills(seed: eddy_harness::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
         spares: 2,
         replace_after,
@@ -100,7 +100,7 @@ fn successively_killed_nodes_are_replaced() {
 /// than 5% of the operations after the second kill do not succeed.
 #[test]
 fn second_failure_makes_shards_unavailable_without_replacement() {
-    let run = run_with_kills(eddy_bench::seed::Seed(1), None);
+    let run = run_with_kills(eddy_harness::seed::Seed(1), None);
     run.assert_safe();
     let stats = OperationStats::on_surviving_nodes(&run, &KILLS, KILLS[1].1 + secs(3));
     eprintln!("{stats:?}");

@@ -1,8 +1,8 @@
 //! Exhaustive search: explores every *schedule* (sequence of events) of a short run in a small cluster.
 
-use eddy_bench::simulation::explore::{Order as Schedule, Scope, explore};
-use eddy_bench::simulation::{Load, ms};
-use eddy_bench::workload;
+use eddy_harness::simulation::explore::{Order as Schedule, Scope, explore};
+use eddy_harness::simulation::{Load, ms};
+use eddy_harness::workload;
 use orders::Options;
 use raft::Disks;
 

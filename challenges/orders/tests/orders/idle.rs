@@ -1,9 +1,9 @@
 //! Tests the archiving of idle orders. An order is *idle* if no request has used it for a while. A node moves idle
 //! orders from memory to an archive on disk, and loads an order again when a request needs it.
 
-use eddy_bench::nemesis::{Fault, Kill};
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::nemesis::{Fault, Kill};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use orders::Options;
 use orders::archive::MemoryFiles;
 use raft::Disks;
@@ -27,7 +27,7 @@ impl Storage {
 
     /// Returns a simulated cluster that uses this storage. The nodes compact their Raft logs more often than usual, and
     /// treat an order as idle after half a second.
-    fn simulation(&self, seed: impl Into<eddy_bench::seed::Seed>, nodes: usize) -> Simulation {
+    fn simulation(&self, seed: impl Into<eddy_harness::seed::Seed>, nodes: usize) -> Simulation {
         let options = Options {
             idle: ms(500),
             log_bytes_min: 20_000,

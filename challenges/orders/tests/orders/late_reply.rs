@@ -1,12 +1,12 @@
 //! Tests how primary-backup replication handles a late reply. A node requests a copy of the primary's state, and the
 //! copy arrives after that node has itself become the primary.
 
-use eddy_bench::simulation::ms;
+use eddy_harness::simulation::ms;
 use orders::shop::Shard;
 use orders::{Options, Orders};
 use serde_json::{Value, json};
 
-use crate::support::controlled_node::ControlledNode;
+use test_support::controlled_node::ControlledNode;
 
 /// Returns the body of the next message for which `is_wanted` is true, and drops the messages before it.
 fn next_matching_message(node: &mut ControlledNode, is_wanted: impl Fn(&Value) -> bool) -> Value {

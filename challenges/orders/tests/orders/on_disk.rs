@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::seed::Seed;
+use eddy_harness::seed::Seed;
 use orders::shop::{Command, Shard, ShardId};
 use raft::{Disks, Record, Wal};
 use serde::Deserialize;

@@ -1,9 +1,9 @@
 //! Tests recovery from disk loss and from outages, such as crashes and partitions. `DESIGN.md` states the bounds on
 //! recovery time.
 
-use eddy_bench::nemesis::{Fault, Kill, Target};
-use eddy_bench::simulation::{Load, Simulation, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Fault, Kill, Target};
+use eddy_harness::simulation::{Load, Simulation, for_seeds, ms, secs};
+use eddy_harness::workload;
 use glomers::{Context, Result};
 use orders::archive::MemoryFiles;
 use orders::{Options, Orders, Strategy};
@@ -11,11 +11,11 @@ use raft::{Disks, MemoryDisk};
 use tokio::time::sleep;
 
 use crate::cluster::cluster_with_size;
-use crate::outages::{Bounds, assert_recovers};
-use crate::support::disk_loss::{
+use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
+use test_support::outages::{Bounds, assert_recovers};
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
     // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of

@@ -1,6 +1,6 @@
 //! Tests how many log entries a node must replay when it restarts.
 
-use eddy_bench::simulation::Simulation;
+use eddy_harness::simulation::Simulation;
 use orders::Options;
 use raft::Disks;
 

@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use eddy_bench::edn::Value;
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::nemesis::{Duplication, Fault, Kill, Loss, Partition, Pause, Target};
-use eddy_bench::simulation::{Run, for_seeds, ms, secs};
+use eddy_harness::edn::Value;
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::nemesis::{Duplication, Fault, Kill, Loss, Partition, Pause, Target};
+use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 use orders::Options;
 
 use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
-fn run_with_faults(seed: eddy_bench::seed::Seed, faults: impl Fault + 'static) -> Run {
+fn run_with_faults(seed: eddy_harness::seed::Seed, faults: impl Fault + 'static) -> Run {
     let run = cluster(seed, Strategy::Sharded, Options::default())
         .nemesis(faults.every(secs(2)))
         .run(load());

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_bench::check::Analysis;
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::nemesis::{Fault, Kill, Partition, Schedule, Target};
-use eddy_bench::simulation::{Run, secs};
-use eddy_bench::steering;
-use eddy_bench::workload::OrdersAnalysis;
+use eddy_harness::check::Analysis;
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::nemesis::{Fault, Kill, Partition, Schedule, Target};
+use eddy_harness::simulation::{Run, secs};
+use eddy_harness::steering;
+use eddy_harness::workload::OrdersAnalysis;
 use orders::Options;
 
 use crate::cluster::{Strategy, cluster, load};

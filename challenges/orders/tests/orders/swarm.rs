@@ -1,9 +1,9 @@
 //! Swarm tests of the sharded strategy. A swarm test performs many short runs, and generates each run's cluster and
 //! faults from a seed.
 
-use eddy_bench::check::{Analysis, Verdict};
-use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy_bench::workload::{self, OrdersAnalysis};
+use eddy_harness::check::{Analysis, Verdict};
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_harness::workload::{self, OrdersAnalysis};
 use glomers::Context;
 use orders::Options;
 use orders::archive::MemoryFiles;
@@ -11,7 +11,7 @@ use raft::Disks;
 use rand::RngExt;
 
 use crate::cluster::{SYNC_TIME, Strategy};
-use crate::support::disk_loss::DiskLoss;
+use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub fn swarm() -> Swarm {

@@ -2,11 +2,11 @@
 //! nemesis that watches the traffic and attacks the node that looks most like a leader, even in a leaderless protocol
 //! like this one.
 
-use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
 use pn_counter::Strategy;
 
-use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
+use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives, has_anomaly};
 
 /// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
 /// protocol has no elections to wait for.

@@ -1,9 +1,9 @@
 //! Searches exhaustively through the *schedules* of a small cluster. A schedule is one possible order of the events.
 
 use dissemination::Windows;
-use eddy_bench::simulation::Load;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::workload;
+use eddy_harness::simulation::Load;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 

@@ -1,14 +1,8 @@
 //! Tests the PN-Counter in simulation.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
-#[path = "../../../raft/tests/support/controlled_node.rs"]
-mod controlled_node;
 mod every_order;
 mod options;
-#[path = "../../../../tests/support/outages.rs"]
-mod outages;
 mod overflow;
 mod recovery;
 mod steps;
@@ -18,11 +12,11 @@ mod swarm;
 use std::time::Duration;
 
 use dissemination::Windows;
-use eddy_bench::nemesis::{Delays, Duplication, Fault, Kill, Loss, Partition, Pause};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Delays, Duplication, Fault, Kill, Loss, Partition, Pause};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 use sums::{NODES, assert_kill_loses_only_recent_adds, assert_reads_are_recent};

@@ -1,13 +1,13 @@
 //! Tests how the counter handles sums that do not fit in 64 bits.
 
 use dissemination::Windows;
-use eddy_bench::simulation::ms;
+use eddy_harness::simulation::ms;
 use pn_counter::node::StepNode;
 use pn_counter::steps::changes::Changes;
 use pn_counter::{PnCounter, ROUND};
 use serde_json::{Value, json};
 
-use crate::controlled_node::ControlledNode;
+use test_support::controlled_node::ControlledNode;
 
 /// Sends a client's request and returns the body of the reply. Discards any messages that the node sends before the
 /// reply.

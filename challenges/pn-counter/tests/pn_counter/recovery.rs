@@ -1,12 +1,12 @@
 //! Tests that the cluster recovers from outages within the time bounds that `DESIGN.md` documents.
 
 use dissemination::Windows;
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 
-use crate::outages::{Bounds, assert_recovers};
+use test_support::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {

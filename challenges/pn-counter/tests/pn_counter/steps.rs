@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use eddy_bench::check::Verdict;
-use eddy_bench::check::counter::CounterAnalysis;
-use eddy_bench::nemesis::{Fault, Partition};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
-use eddy_bench::steering::Schedule;
-use eddy_bench::workload;
+use eddy_harness::check::Verdict;
+use eddy_harness::check::counter::CounterAnalysis;
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::steering::Schedule;
+use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::Strategy;
 

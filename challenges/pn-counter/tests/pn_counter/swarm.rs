@@ -1,8 +1,8 @@
 //! Swarm tests, which run many random configurations. Each run's seed determines its cluster, network and faults.
 
 use dissemination::Windows;
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use glomers::prelude::*;
 use pn_counter::PnCounter;
 

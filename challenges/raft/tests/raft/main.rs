@@ -4,8 +4,6 @@
 mod admission;
 mod cluster;
 mod cluster_id;
-#[path = "../support/controlled_node.rs"]
-mod controlled_node;
 mod disk;
 mod every_order;
 mod files;

@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
-use crate::controlled_node::ControlledNode;
+use test_support::controlled_node::ControlledNode;
 
 /// If a replica polls the future of one `sync` call more than this many times, the replica is in a busy loop.
 /// Heartbeats cause only a few dozen polls.

@@ -4,8 +4,8 @@
 
 use txn_list_append::Strategy;
 
-use crate::attack::{Traffic, assert_survives};
 use crate::swarm::{run, swarm};
+use test_support::attack::{Traffic, assert_survives};
 
 /// Asserts that a step of the lesson stays serializable under the adversary. In every step, the nodes keep their state
 /// in the lin-kv service. They therefore lose no data when they are killed, and send no messages to each other.

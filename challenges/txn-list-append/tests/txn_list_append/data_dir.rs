@@ -5,7 +5,7 @@ use raft::{FileDisk, Options};
 use serde_json::json;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-use crate::support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let options = Options::with_request_timeout(REQUEST_TIMEOUT);

@@ -1,9 +1,9 @@
 //! Tests a small cluster by exhaustive search. A *schedule* is one possible order of events, such as message
 //! deliveries. The search tries every schedule.
 
-use eddy_bench::simulation::Load;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::workload;
+use eddy_harness::simulation::Load;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::workload;
 
 use crate::root_pointer_node;
 

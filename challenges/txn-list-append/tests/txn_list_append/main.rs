@@ -4,30 +4,24 @@
 //! transaction commits by swapping that pointer with compare-and-set.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod data_dir;
 mod every_order;
-#[path = "../../../../tests/support/outages.rs"]
-mod outages;
 mod recovery;
 mod steps;
-#[path = "../../../raft/tests/support/mod.rs"]
-mod support;
 mod swarm;
 mod wire;
 
 use std::time::Duration;
 
-use eddy_bench::history::{Kind, Operation};
-use eddy_bench::nemesis::{
+use eddy_harness::history::{Kind, Operation};
+use eddy_harness::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,
     Target,
 };
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use raft::{Disks, Options};
 use txn_list_append::{Database, REQUEST_TIMEOUT, RaftNode};

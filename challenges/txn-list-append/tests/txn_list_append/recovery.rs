@@ -1,17 +1,17 @@
 //! Tests recovery from lost disks and from *outages*. An outage is a fault such as a crash or a partition. It is
 //! injected while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
 
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::{Context, Result};
 use raft::{Disks, MemoryDisk, Options};
 use txn_list_append::{REQUEST_TIMEOUT, RaftNode};
 
-use crate::outages::{Bounds, assert_recovers};
-use crate::support::disk_loss::{
+use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
+use test_support::outages::{Bounds, assert_recovers};
 
 fn make_node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
     RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))

@@ -5,10 +5,10 @@
 //! one key for the whole database. `Simple` stores an immutable tree and swaps the tree's root pointer with
 //! compare-and-set. The fourth strategy, `Raft`, replicates a log of transactions.
 
-use eddy_bench::check::Verdict;
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::check::Verdict;
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use raft::{Disks, Options};
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};

@@ -1,13 +1,13 @@
 //! Swarm tests. A swarm test performs many short runs, and generates each run's cluster, network and faults from a
 //! seed.
 
-use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
+use eddy_harness::workload;
 use glomers::prelude::*;
 use raft::{Disks, Options};
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
-use crate::support::disk_loss::DiskLoss;
+use raft_test_support::disk_loss::DiskLoss;
 
 /// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub fn swarm() -> Swarm {

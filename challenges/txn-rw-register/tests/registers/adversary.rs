@@ -2,14 +2,14 @@
 //! targets by watching the run. Each implementation is called a *strategy*, and the enum `Variant` lists the
 //! strategies.
 
-use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
+use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
 use txn_rw_register::Variant;
 
-use crate::attack::{Traffic, assert_adversary_finds_bug, assert_survives};
 use crate::checks::final_state;
 use crate::load::{assert_no_partial_transactions, txn_load};
 use crate::transaction::Transactions;
+use test_support::attack::{Traffic, assert_adversary_finds_bug, assert_survives};
 
 /// Returns a swarm (a set of runs with randomly generated clusters and faults). Short runs are sufficient, because the
 /// nodes have no elections to wait for. Kills are excluded, because nodes do not persist their state.

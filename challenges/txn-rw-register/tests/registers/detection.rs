@@ -2,9 +2,9 @@
 //! checker, which misses some violations of the requested isolation level. The broken nodes are deliberately wrong
 //! implementations from the lesson (README.md) and from the `mutants` module.
 
-use eddy_bench::net::Latency;
-use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use txn_rw_register::Variant;
 

@@ -1,9 +1,9 @@
 //! An exhaustive search, which runs a few transactions on a small cluster under every possible schedule (order of
 //! events).
 
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::simulation::{Load, ms};
-use eddy_bench::workload;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::simulation::{Load, ms};
+use eddy_harness::workload;
 use glomers::Context;
 use txn_rw_register::Registers;
 

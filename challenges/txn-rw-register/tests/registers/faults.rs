@@ -7,12 +7,12 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use eddy_bench::nemesis::{
+use eddy_harness::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause, Schedule,
 };
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
 use rand::seq::SliceRandom;
 use tokio::time::sleep;
 

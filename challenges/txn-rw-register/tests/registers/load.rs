@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use eddy_bench::check::txn::{TxnAnalysis, rw_register};
-use eddy_bench::check::{Analysis as _, Verdict};
-use eddy_bench::generator::Invocation;
-use eddy_bench::simulation::{Load, Run};
-use eddy_bench::workload;
+use eddy_harness::check::txn::{TxnAnalysis, rw_register};
+use eddy_harness::check::{Analysis as _, Verdict};
+use eddy_harness::generator::Invocation;
+use eddy_harness::simulation::{Load, Run};
+use eddy_harness::workload;
 use glomers::Context;
 use txn_rw_register::{ROUND_INTERVAL, Registers};
 

@@ -8,8 +8,6 @@
 //! (`README.md`) presents.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod checks;
 mod detection;
 mod every_order;
@@ -18,8 +16,6 @@ mod load;
 mod mutants;
 mod official;
 mod options;
-#[path = "../../../../tests/support/outages.rs"]
-mod outages;
 mod recovery;
 mod simple;
 mod steps;

@@ -1,9 +1,9 @@
 //! Runs Fly.io's challenges 6a to 6c with their official test options, and checks the results against this project's
 //! performance targets.
 
-use eddy_bench::nemesis::{Fault, Partition};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, secs};
 
 use crate::checks::find_lost_writes;
 use crate::load::{

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use eddy_bench::time_limit;
+use eddy_harness::time_limit;
 
 #[test]
 fn option_aliases_are_accepted() {

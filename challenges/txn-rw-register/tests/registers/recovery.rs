@@ -1,11 +1,11 @@
 //! Tests recovery from outages. `DESIGN.md` states the bounds on recovery time.
 
-use eddy_bench::simulation::{Load, Simulation, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::workload;
 use glomers::Context;
 use txn_rw_register::{ROUND_INTERVAL, Registers};
 
-use crate::outages::{Bounds, assert_recovers};
+use test_support::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {

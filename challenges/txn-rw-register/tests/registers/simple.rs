@@ -3,9 +3,9 @@
 //! The first argument of `for_seeds` and `for_each` is the default number of seeds. To run more seeds, set
 //! `EDDY_SEEDS`, for example to 200.
 
-use eddy_bench::nemesis::{Fault, Partition};
-use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
-use eddy_bench::workload;
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_harness::workload;
 use glomers::{AnyNode, Context};
 use txn_rw_register::Variant;
 

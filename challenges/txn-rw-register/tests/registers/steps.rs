@@ -1,8 +1,8 @@
 //! Tests what each step of the txn-rw-register lesson achieves, and how it fails. Each step is a `Variant`.
 
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use glomers::Context;
 use txn_rw_register::Variant;
 

@@ -1,7 +1,7 @@
 //! Swarm tests, which consist of many short runs. Each run generates its cluster, network and faults from a seed.
 
-use eddy_bench::simulation::{Configuration, Run, Swarm, ms};
-use eddy_bench::workload;
+use eddy_harness::simulation::{Configuration, Run, Swarm, ms};
+use eddy_harness::workload;
 use glomers::prelude::*;
 use txn_rw_register::Registers;
 

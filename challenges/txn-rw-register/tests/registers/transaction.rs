@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use eddy_bench::edn::Value;
-use eddy_bench::history::{History, Kind, Operation};
+use eddy_harness::edn::Value;
+use eddy_harness::history::{History, Kind, Operation};
 
 /// A transaction that was committed, or may have been.
 #[derive(Clone, Debug, Default)]

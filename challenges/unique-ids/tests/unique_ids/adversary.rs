@@ -1,11 +1,11 @@
 //! Tests the lesson's strategies for generating IDs against the *adversary*. The adversary is a nemesis that watches
 //! the traffic to decide which faults to inject.
 
-use eddy_bench::simulation::{FaultKind, secs};
+use eddy_harness::simulation::{FaultKind, secs};
 use glomers::Context;
 use unique_ids::Strategy;
 
-use crate::attack::{Traffic, assert_survives};
+use test_support::attack::{Traffic, assert_survives};
 
 /// Runs `strategy` against the adversary, and asserts that all generated IDs are unique. A *swarm* generates the random
 /// test configurations. Each run lasts 6 s, and the last second is free of faults.

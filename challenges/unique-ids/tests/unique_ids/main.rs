@@ -1,23 +1,21 @@
 //! Tests the unique ID generator in simulation, under partitions, clock skew, crashes and pauses.
 
 mod adversary;
-#[path = "../../../../tests/support/attack.rs"]
-mod attack;
 mod ids;
 mod steps;
 
 use std::time::Duration;
 
-use eddy_bench::edn::Value;
-use eddy_bench::history::Kind;
-use eddy_bench::nemesis::{ClockSkew, Fault, Kill, Partition, Pause, Target};
-use eddy_bench::net::Latency;
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::explore::{Scope, explore};
-use eddy_bench::simulation::{
+use eddy_harness::edn::Value;
+use eddy_harness::history::Kind;
+use eddy_harness::nemesis::{ClockSkew, Fault, Kill, Partition, Pause, Target};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::explore::{Scope, explore};
+use eddy_harness::simulation::{
     Configuration, FaultKind, Load, Run, Simulation, Swarm, for_each_seed, for_seeds, ms, secs,
 };
-use eddy_bench::workload;
+use eddy_harness::workload;
 use unique_ids::UniqueIds;
 
 fn cluster(seed: Seed) -> Simulation {

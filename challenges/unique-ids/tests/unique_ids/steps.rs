@@ -1,10 +1,10 @@
 //! Tests that the steps of the lesson behave as the lesson describes. Each step is a `Strategy` for generating IDs.
 
-use eddy_bench::check::Verdict;
-use eddy_bench::nemesis::{ClockSkew, Fault};
-use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{Run, Simulation, for_seeds, ms};
-use eddy_bench::steering::Schedule;
+use eddy_harness::check::Verdict;
+use eddy_harness::nemesis::{ClockSkew, Fault};
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Run, Simulation, for_seeds, ms};
+use eddy_harness::steering::Schedule;
 use glomers::Context;
 use unique_ids::Strategy;
 

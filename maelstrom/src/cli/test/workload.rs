@@ -2,8 +2,9 @@
 //! values as in Maelstrom.
 
 use anyhow::{Result, bail};
-use eddy_bench::host::{Interrupts, SupervisedHost};
+use eddy_bench::host::Interrupts;
 use eddy_bench::stderr::eprint_line;
+use eddy_supervised_host::SupervisedHost;
 use jiff::ZonedDateTime;
 
 use super::SHRINK_NEEDS_SIMULATION;

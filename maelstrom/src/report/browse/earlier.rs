@@ -6,8 +6,8 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use eddy_bench::recording::Recording;
 use eddy_bench::trace::fault_intervals;
+use eddy_inspect::recording::Recording;
 
 use crate::report::links::Links;
 use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timeline};

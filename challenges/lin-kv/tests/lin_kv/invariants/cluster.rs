@@ -2,7 +2,7 @@
 //! separately, so it can delay a reply without causing a timeout. The nodes run one of two Raft implementations: the
 //! lesson's single-file version or the `raft` crate.
 
-use eddy_bench::simulation::ms;
+use eddy_harness::simulation::ms;
 use lin_kv::Strategy;
 use raft::{Config, Disks, Options, StartMode};
 use serde::Deserialize;
@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::check::Invariants;
 use super::{Replication, TermPlan};
-use crate::support::controlled_node::ControlledNode;
+use test_support::controlled_node::ControlledNode;
 
 /// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide bugs in
 /// counting votes and acknowledgments.

@@ -1,7 +1,7 @@
 //! Tests the archive, which stores order records on disk in immutable files called *segments*. The tests compare the
 //! archive with an in-memory map (the *model*), and check how the archive handles crashes and corrupt files.
 
-use eddy_bench::seed::Seed;
+use eddy_harness::seed::Seed;
 use rand::RngExt;
 
 use super::*;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::seed::Seed;
+use eddy_harness::seed::Seed;
 use rand::RngExt;
 
 use super::*;

@@ -1,0 +1,199 @@
+//! Measures the broadcast strategies in simulation, and plots the trade-off between message count and latency.
+//!
+//! `make frontier` prints the metrics that broadcast's DESIGN.md summarizes, and writes `frontier.svg` next to that
+//! page. This program is in the book's package, so that broadcast's tests do not compile the drawing code.
+
+use std::io::{self, Write, stdout};
+use std::path::Path;
+
+use broadcast::{Broadcast, Variant, Windows};
+use eddy_harness::check::Verdict;
+use eddy_harness::check::set_full::SetAnalysis;
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
+use eddy_harness::workload;
+use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
+use glomers::{Context, IntoNode};
+
+/// The number of seeds per measurement. The tables show the worst value over all seeds.
+const SEED_COUNT: u64 = 5;
+
+/// Third-party solutions to Fly.io's challenges 3d and 3e. Each entry has a name, the messages per operation, and the
+/// maximum latency in ms. The numbers are those that the authors report.
+const PUBLISHED_SOLUTIONS: [(&str, f64, f64); 4] = [
+    ("star, a message per value", 12.0, 390.0),
+    ("origin to all, repeated by a backup", 14.7, 102.0),
+    ("star, 500 ms batches (teivah)", 1.92, 1087.0),
+    ("star, 100 and 500 ms (DnMllr)", 1.99, 678.0),
+];
+
+/// The limits that the challenges set. Each entry has the challenge's name, its limit on messages per operation, and
+/// its limit on the maximum latency in ms.
+const LIMITS: [(&str, f64, f64); 2] = [("3d", 30.0, 600.0), ("3e", 20.0, 2000.0)];
+
+fn main() -> io::Result<()> {
+    let mut out = stdout();
+    let mut points: Vec<Point> = PUBLISHED_SOLUTIONS
+        .map(|(name, msgs_per_op, max_ms)| point(name, Kind::Published, msgs_per_op, max_ms))
+        .into();
+    writeln!(
+        out,
+        "| strategy | msgs/op | median ms | max ms | with partitions |"
+    )?;
+    writeln!(out, "|---|---|---|---|---|")?;
+    let mut add_row = |name: &'static str, kind: Kind, metrics: Metrics, partitioned: Metrics| {
+        points.push(point(name, kind, metrics.msgs_per_op, metrics.max_ms));
+        writeln!(
+            out,
+            "| {name} | {:.2} | {:.0} | {:.0} | {} |",
+            metrics.msgs_per_op,
+            metrics.median_ms,
+            metrics.max_ms,
+            partitioned.describe_cost_or_loss()
+        )
+    };
+    let lesson_steps = [
+        ("flood", Variant::Flood),
+        ("retry", Variant::Retry),
+        ("gossip", Variant::Gossip),
+        ("star", Variant::Star),
+        ("tree", Variant::Tree),
+        ("batches", Variant::Batches),
+        ("timed", Variant::Timed),
+    ];
+    for (name, strategy) in lesson_steps {
+        let (fault_free, partitioned) =
+            measure_with_and_without_partitions(move |cx: &Context| strategy.node(cx));
+        add_row(name, Kind::Step, fault_free, partitioned)?;
+    }
+    let (fault_free, partitioned) =
+        measure_with_and_without_partitions(|cx: &Context| Variant::Simple.node(cx));
+    add_row("simple", Kind::Solution, fault_free, partitioned)?;
+    // `Windows` limits how long a node may delay values in order to batch them.
+    let batching_presets = [
+        ("frugal", Windows::frugal()),
+        ("balanced", Windows::balanced()),
+        ("swift", Windows::swift()),
+    ];
+    for (name, windows) in batching_presets {
+        let (fault_free, partitioned) =
+            measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
+        add_row(name, Kind::Solution, fault_free, partitioned)?;
+    }
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/broadcast/frontier.svg");
+    std::fs::write(path, chart(points).to_svg())?;
+
+    writeln!(out, "\n| nodes | latency | msgs/op | median ms | max ms |")?;
+    writeln!(out, "|---|---|---|---|---|")?;
+    let constant_latency = |latency_ms| Latency::constant(ms(latency_ms));
+    let exponential = Latency::exponential(ms(100));
+    let latencies = [0, 10, 100, 1000].map(constant_latency).into_iter();
+    let varied_latencies = latencies.chain([exponential]).map(|latency| (25, latency));
+    let varied_sizes = [3, 5, 100].map(|node_count| (node_count, constant_latency(100)));
+    for (node_count, latency) in varied_latencies.chain(varied_sizes) {
+        let balanced = |cx: &Context| Broadcast::new(cx, Windows::balanced());
+        let metrics = measure(balanced, node_count, latency, false);
+        writeln!(
+            out,
+            "| {node_count} | {latency} | {:.2} | {:.0} | {:.0} |",
+            metrics.msgs_per_op, metrics.median_ms, metrics.max_ms
+        )?;
+    }
+    Ok(())
+}
+
+fn point(name: &str, kind: Kind, msgs_per_op: f64, max_ms: f64) -> Point {
+    Point {
+        name: name.to_owned(),
+        kind,
+        is_correct: true,
+        msgs_per_op: Span::at(msgs_per_op),
+        latencies: vec![Span::at(max_ms)],
+    }
+}
+
+fn chart(points: Vec<Point>) -> Frontier {
+    let limit = |(challenge, msgs_per_op, max_ms)| Limit {
+        name: format!("Fly.io's limit, {challenge}"),
+        msgs_per_op,
+        latencies: vec![max_ms],
+    };
+    Frontier {
+        title: "Our broadcast strategies and published solutions".to_owned(),
+        subtitle: format!(
+            "Ours: the worst of {SEED_COUNT} simulated runs of challenge 3d. Others: as their authors report."
+        ),
+        panels: vec!["maximum latency (ms)".to_owned()],
+        points,
+        limits: LIMITS.map(limit).into(),
+    }
+}
+
+/// The combined results of several runs. The messages per operation and the latencies are the worst values of any run.
+#[derive(Default)]
+struct Metrics {
+    msgs_per_op: f64,
+    median_ms: f64,
+    max_ms: f64,
+    /// The number of lost values, summed over all runs.
+    lost_count: usize,
+}
+
+impl Metrics {
+    fn record(&mut self, run: &Run) {
+        // A value's stable latency is the time from its broadcast until every read returns it.
+        let latency_ms = |quantile| run.stable_latency(quantile).as_secs_f64() * 1e3;
+        self.msgs_per_op = self.msgs_per_op.max(run.messages_per_op());
+        self.median_ms = self.median_ms.max(latency_ms(0.5));
+        self.max_ms = self.max_ms.max(latency_ms(1.0));
+        let set_analysis = run.results().workload_as::<SetAnalysis>();
+        self.lost_count += set_analysis
+            .expect("broadcast uses the set checker")
+            .lost
+            .len();
+    }
+
+    fn describe_cost_or_loss(&self) -> String {
+        match self.lost_count {
+            0 => format!("{:.2} msgs/op", self.msgs_per_op),
+            lost_count => format!("loses {} values per run", lost_count as u64 / SEED_COUNT),
+        }
+    }
+}
+
+/// Measures a strategy under the load of challenges 3d and 3e, first without faults and then with partitions.
+fn measure_with_and_without_partitions<M: IntoNode + 'static>(
+    make_node: impl Fn(&Context) -> M + Clone + 'static,
+) -> (Metrics, Metrics) {
+    let latency = Latency::constant(ms(100));
+    let fault_free = measure(make_node.clone(), 25, latency, false);
+    (fault_free, measure(make_node, 25, latency, true))
+}
+
+fn measure<M: IntoNode + 'static>(
+    make_node: impl Fn(&Context) -> M + Clone + 'static,
+    node_count: usize,
+    latency: Latency,
+    with_partitions: bool,
+) -> Metrics {
+    let mut metrics = Metrics::default();
+    for seed in 0..SEED_COUNT {
+        let mut simulation = Simulation::new(Seed(seed))
+            .nodes(node_count, make_node.clone())
+            .latency(latency);
+        if with_partitions {
+            simulation = simulation.nemesis(Partition::any().every(secs(5)));
+        }
+        let run = simulation.run(
+            Load::of(workload::Broadcast)
+                .rate(100.0)
+                .time_limit(secs(20)),
+        );
+        assert!(run.failure().is_none(), "{:?}", run.failure());
+        assert!(with_partitions || run.verdict() == Verdict::Valid);
+        metrics.record(&run);
+    }
+    metrics
+}

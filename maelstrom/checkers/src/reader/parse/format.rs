@@ -1,0 +1,87 @@
+//! Detects whether a text is a history in EDN, a history in JSON, or not a history at all.
+
+use anyhow::{Error, Result, anyhow};
+
+use super::scan::{START_POSITION, Scanner};
+use crate::edn::{Notation, Value};
+use crate::reader::field::Field;
+use crate::reader::infer::names::classify_field_name;
+
+/// The maximum length of an excerpt in an error message, in characters.
+const MAX_EXCERPT_LENGTH: usize = 40;
+
+/// The maximum number of lines of prose, such as a title, that may precede the first operation.
+const MAX_PROSE_LINES: usize = 20;
+
+/// Detects whether `text` is EDN or JSON by looking at its first operation. Skips any leading lines
+/// of prose. Returns the notation and the byte offset at which the history begins. An empty history
+/// is treated as EDN.
+pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
+    let mut start = 0;
+    for line in [""]
+        .into_iter()
+        .chain(text.split_inclusive('\n').take(MAX_PROSE_LINES))
+    {
+        start += line.len();
+        let rest = text[start..].trim_start();
+        let mut scanner = Scanner::new(rest, Notation::Edn, START_POSITION);
+        match scanner.skip_to_next_entry() {
+            Ok(None) if start == 0 => return Ok((Notation::Edn, 0)),
+            Ok(Some(b'{')) if start == 0 || rest.starts_with(['{', '[', '(', '#']) => {
+                let map = scanner.reader.rest();
+                if map[1..].trim_start().starts_with('\'') {
+                    return Err(not_a_history_error(
+                        "it has single quotes, as Python prints a dict; json.dumps writes JSON",
+                    ));
+                }
+                return Ok((detect_map_notation(map), start));
+            }
+            _ => {}
+        }
+    }
+    let line = text.trim_start().lines().next().unwrap_or_default();
+    let excerpt: String = line.chars().take(MAX_EXCERPT_LENGTH).collect();
+    Err(not_a_history_error(&format!("it begins with {excerpt:?}")))
+}
+
+/// Detects whether `map`, a text that starts with `{`, is EDN or JSON.
+fn detect_map_notation(map: &str) -> Notation {
+    let after_quote = map[1..].trim_start().strip_prefix('"');
+    let after_key = after_quote.and_then(|rest| Some(rest.split_once('"')?.1));
+    // A colon after a string key usually means JSON. But in `{"type" :invoke}`, the colon follows a
+    // space and starts a keyword, so that map is EDN.
+    let after_key_and_colon =
+        after_key.and_then(|rest| Some((rest, rest.trim_start().strip_prefix(':')?)));
+    match after_key_and_colon {
+        Some((rest, value)) if rest.starts_with(':') || !value.starts_with(char::is_alphabetic) => {
+            Notation::Json
+        }
+        _ => Notation::Edn,
+    }
+}
+
+/// Searches for history entries that are nested inside `value`. Returns the path to the entries in
+/// `jq` syntax, such as `.history[]`. A map counts as an entry if it has a field for the operation
+/// name, such as `:f`.
+pub(in crate::reader) fn path_to_entries(value: &Value) -> Option<String> {
+    if let Some(items) = value.as_seq() {
+        return Some(format!("[]{}", path_to_entries(items.first()?)?));
+    }
+    let fields = value.as_map()?.iter();
+    let mut fields = fields.filter_map(|(name, value)| Some((name.as_name()?, value)));
+    let is_function = |name| classify_field_name(name).0 == Field::Function;
+    if fields.clone().any(|(name, _)| is_function(name)) {
+        return Some(String::new());
+    }
+    fields.find_map(|(name, value)| Some(format!(".{name}{}", path_to_entries(value)?)))
+}
+
+/// Returns the error for a file that is not a history. The message describes the formats that Eddy
+/// reads.
+pub(in crate::reader) fn not_a_history_error(reason: &str) -> Error {
+    anyhow!(
+        "this is not a history: {reason}. Eddy reads the invocations and completions of operations as EDN, such as \
+         {{:type :invoke, :process 0, :f :read, :value nil}}, or as JSON, such as {{\"type\": \"invoke\", \
+         \"process\": 0, \"f\": \"read\", \"value\": null}}, plain or gzipped"
+    )
+}

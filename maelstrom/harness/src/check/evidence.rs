@@ -1,0 +1,187 @@
+//! Checks that a history contains enough evidence for a verdict of `valid` to be meaningful.
+
+use std::collections::BTreeSet;
+
+use super::silence::is_answered;
+use super::{Analysis, Verdict};
+use crate::check::stats::{Counts, NEVER_OK};
+use crate::edn::Value;
+use crate::history::{History, Kind, Operation};
+use crate::workload::Workload;
+
+/// An operation has a field with this name if its request was deliberately sent to an isolated node. A correct node may
+/// leave such a request unanswered. These requests come from the *adversary*, a nemesis that attacks the leader.
+pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
+
+/// The result of the check: a list of problems. Any problem makes the history too weak to support a verdict of `valid`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EvidenceAnalysis {
+    problems: Vec<String>,
+}
+
+/// Looks for problems that make a verdict of `valid` meaningless:
+///
+/// - The history has no operations.
+/// - The history contains operations of another workload.
+/// - More than half of the requests have an unknown outcome.
+/// - None of the final reads succeeded.
+pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
+    let mut problems = Vec::new();
+    let name = workload.name();
+    if history.clients().next().is_none() {
+        problems.push("the history has no operations, so nothing was tested".to_owned());
+    }
+    let workload_functions = workload.functions();
+    let functions = history.clients().map(|op| &*op.f);
+    let unknown_functions: BTreeSet<&str> = functions
+        .filter(|f| !workload_functions.contains(f))
+        .collect();
+    if !unknown_functions.is_empty() {
+        problems.push(format!(
+            "the history has operations called {}, but those of {name} are {}: was another workload \
+             recorded?",
+            join_names(unknown_functions),
+            join_names(workload_functions.iter().copied())
+        ));
+    }
+    let expects_answer = |op: &Operation| op.extra.iter().all(|(key, _)| key != TO_ISOLATED_NODE);
+    let counts = count_outcomes(history, expects_answer);
+    if 2 * counts.info > counts.total() {
+        let completions = history
+            .clients()
+            .filter(|op| op.kind == Kind::Info && expects_answer(op));
+        let unusable_replies = completions.filter(|op| op.error.is_some() && is_answered(op));
+        let reason = match unusable_replies.count() {
+            0 => "no reply came".to_owned(),
+            count if count >= counts.info => "the replies were errors, or malformed".to_owned(),
+            count => {
+                format!("{count} replies were errors or malformed, and the others never arrived")
+            }
+        };
+        problems.push(format!(
+            "{} of {} requests have an unknown outcome: {reason}. Too few were answered for a verdict",
+            counts.info,
+            counts.total()
+        ));
+    }
+    // In the final phase, all faults have ended and the clients perform final reads. Only these reads can reveal lost
+    // data, so at least one of them must succeed.
+    let final_counts = count_outcomes(history, Operation::is_final);
+    if final_counts.total() > 0 && final_counts.ok == 0 {
+        problems.push(format!(
+            "none of the {} requests of the final phase succeeded, so the cluster's final state is unknown",
+            final_counts.total()
+        ));
+    }
+    EvidenceAnalysis { problems }
+}
+
+/// Counts the outcomes of the operations for which `is_counted` returns true. Skips operations such as `crash`, which
+/// by design never complete with `ok`.
+fn count_outcomes(history: &History, is_counted: impl Fn(&Operation) -> bool) -> Counts {
+    let mut counts = Counts::default();
+    for (invocation, completion) in history.pairs() {
+        if NEVER_OK.contains(&&*invocation.f) || !is_counted(invocation) {
+            continue;
+        }
+        counts.add(completion.map_or(Kind::Info, |completion| completion.kind));
+    }
+    counts
+}
+
+fn join_names<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
+    names.into_iter().collect::<Vec<_>>().join(", ")
+}
+
+impl Analysis for EvidenceAnalysis {
+    fn verdict(&self) -> Verdict {
+        if self.problems.is_empty() {
+            Verdict::Valid
+        } else {
+            Verdict::Unknown
+        }
+    }
+
+    fn to_edn(&self) -> Value {
+        let problems = Value::vector(self.problems.iter().map(String::as_str));
+        Value::map([("valid?", self.verdict().to_edn()), ("problems", problems)])
+    }
+
+    fn explanation(&self) -> Option<String> {
+        (!self.problems.is_empty()).then(|| self.problems.join("\n"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::{Echo, GCounter, GSet, Kafka};
+    use eddy_checkers::notation::history;
+
+    fn problems(text: &str, workload: &dyn Workload) -> String {
+        check(&history(text), workload).problems.join("\n")
+    }
+
+    #[test]
+    fn history_without_operations_is_insufficient() {
+        assert!(problems("", &Echo).contains("no operations"));
+        let faults_only = "nemesis info kill :one";
+        assert!(problems(faults_only, &Echo).contains("no operations"));
+        assert_eq!(problems("0 invoke echo 1\n0 ok echo {:echo 1}", &Echo), "");
+    }
+
+    #[test]
+    fn operations_of_another_workload_are_reported() {
+        let report = problems("0 invoke txn []\n0 ok txn []", &GSet);
+        assert!(
+            report.contains("called txn") && report.contains("add, read"),
+            "{report}"
+        );
+    }
+
+    #[test]
+    fn history_with_mostly_unanswered_requests_is_insufficient() {
+        let answered_read = "0 invoke read nil\n0 ok read []\n";
+        let unanswered_add = "0 invoke add 1\n0 info add 1\n";
+        assert_eq!(
+            problems(&[answered_read, unanswered_add].concat(), &GSet),
+            ""
+        );
+        let report = problems(
+            &[answered_read, unanswered_add, unanswered_add].concat(),
+            &GSet,
+        );
+        assert!(report.starts_with("2 of 3 requests"), "{report}");
+        assert!(report.contains("outcome: no reply came."), "{report}");
+        let add_with_error_reply = "0 invoke add 1\n0 info add 1 :error [:crash \"KeyError\"]\n";
+        let report = problems(
+            &[answered_read, add_with_error_reply, add_with_error_reply].concat(),
+            &GSet,
+        );
+        assert!(report.contains("the replies were errors"), "{report}");
+    }
+
+    #[test]
+    fn final_phase_without_a_successful_read_is_insufficient() {
+        let add = "0 invoke add 1\n0 ok add 1\n";
+        let read =
+            |completion| format!("0 invoke read nil :final? true\n0 {completion} :final? true\n");
+        assert_eq!(problems(&[add, &read("ok read 1")].concat(), &GCounter), "");
+        let failed_final_read = [add, add, &read("fail read nil")].concat();
+        let report = problems(&failed_final_read, &GCounter);
+        assert!(
+            report.starts_with("none of the 1 requests of the final"),
+            "{report}"
+        );
+        let one_failed_and_one_ok_read = failed_final_read + &read("ok read 2");
+        assert_eq!(problems(&one_failed_and_one_ok_read, &GCounter), "");
+    }
+
+    #[test]
+    fn crash_operations_do_not_count_as_requests() {
+        let crash = "0 invoke crash nil\n0 info crash nil\n";
+        let poll = "0 invoke poll [[:poll]]\n0 ok poll [[:poll {}]]\n";
+        assert_eq!(problems(&[crash, crash, poll].concat(), &Kafka), "");
+    }
+}

@@ -1,0 +1,16 @@
+//! Re-exports the [checkers](eddy_checkers::check), and adds the analysis of a whole run. That analysis depends on the
+//! run's workload and settings.
+
+pub mod evidence;
+pub(crate) mod explanation;
+mod guard;
+mod nodes;
+pub mod results;
+pub mod set_full;
+pub(crate) mod silence;
+
+#[cfg(test)]
+mod tests;
+
+pub use eddy_checkers::check::*;
+pub use results::{Results, check};

@@ -1,0 +1,92 @@
+//! The adversary: a nemesis that observes a running cluster and chooses its faults accordingly.
+//!
+//! Some bugs in replicated systems appear only after a sequence of three or four specific events. Randomly timed faults
+//! rarely produce such a sequence, so the adversary times its faults deliberately.
+//!
+//! It attacks in **rounds**. Each round isolates the apparent leader, called the **victim**. The previous victim is
+//! reconnected at the same instant, so the cluster never has time to recover. The adversary then makes several
+//! **moves**:
+//!
+//! - It sends requests to the victim, which cannot commit them.
+//! - It writes to the nodes that are still connected.
+//! - When a connected node acknowledges a write, the adversary reads the same key from the victim.
+//! - It delivers old messages that it had withheld.
+//!
+//! A round typically ends when a connected node acknowledges a write or takes over as leader.
+//!
+//! The adversary does not depend on the nodes' protocol. The [`traffic`] module infers the leader from the structure of
+//! the messages. The adversary's reads and writes are abstract, and each workload translates them into its own
+//! operations. The [`round`] module generates a random plan for each round, and the [`attack`] module executes the
+//! plan.
+
+mod attack;
+mod moves;
+mod round;
+mod traffic;
+
+pub(crate) use attack::{Attack, Request};
+pub use moves::Moves;
+pub(crate) use moves::{Move, MoveId};
+
+use super::{Action, Fault, FaultContext, FaultRecord};
+use crate::edn::Value;
+
+/// A nemesis that watches the network traffic of a run, and attacks whichever node appears to be the leader.
+///
+/// The adversary cuts links between nodes, and drops or delays their messages. It never duplicates a message. It also
+/// sends its own requests, which are recorded in the history. It works best if the workload sends few or no requests,
+/// because the workload's writes can overwrite the evidence of a lost write.
+///
+/// ```
+/// # use eddy_harness as eddy_bench;
+/// use eddy_bench::nemesis::{Adversary, Fault};
+/// use eddy_bench::simulation::Simulation;
+///
+/// let simulation = Simulation::new(7).nemesis(Adversary::new().with_kills().always());
+/// ```
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Adversary {
+    kills_nodes: bool,
+}
+
+impl Adversary {
+    /// The adversary's name in `--nemesis`. The history entries that describe the adversary's moves have this name as
+    /// their `:f`.
+    pub const NAME: &str = "adversary";
+
+    /// Creates an adversary that attacks only the network.
+    pub fn new() -> Adversary {
+        Adversary::default()
+    }
+
+    /// Lets the adversary also kill nodes and restart them immediately, for example right after a vote or an
+    /// acknowledgement. It sometimes kills all nodes at once, so the nodes must persist their state.
+    pub fn with_kills(self) -> Adversary {
+        Adversary { kills_nodes: true }
+    }
+}
+
+impl Fault for Adversary {
+    fn start(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
+        cx.actions.push(Action::StartAdversary(*self));
+        FaultRecord {
+            f: "start-adversary",
+            request: Value::Nil,
+            result: Value::keyword("done"),
+        }
+    }
+
+    fn stop(&mut self, cx: &mut FaultContext<'_>) -> FaultRecord {
+        cx.actions.push(Action::StopAdversary);
+        FaultRecord {
+            f: "stop-adversary",
+            request: Value::Nil,
+            result: Value::keyword("done"),
+        }
+    }
+
+    fn name(&self) -> String {
+        let suffix = if self.kills_nodes { " with kills" } else { "" };
+        format!("{}{suffix}", Adversary::NAME)
+    }
+}

@@ -1,0 +1,220 @@
+//! Builds tiny excerpts of a failing run. The *shrinker* uses them in its search for a smaller run that still fails.
+//!
+//! The *witnesses* are the operations that demonstrate the failure. An *excerpt* keeps only the witnesses, a few
+//! earlier writes, and the faults that were active around the witnesses. A *trial* replays an excerpt to see whether it
+//! still fails.
+//!
+//! The shrinker also uses delta debugging, which assumes that a run still fails after an irrelevant operation is
+//! removed. That assumption is false if nodes have random timeouts. Every change then leads to different elections, so
+//! a trial reproduces the failure only by chance. Delta debugging needs many such lucky trials. An excerpt needs only
+//! one, because it removes nearly everything at once. Each excerpt is tried several times with different random
+//! numbers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use crate::generator::PinnedOperation;
+use crate::history::{History, Kind, Operation};
+use crate::trace::fault_intervals;
+
+/// The context sizes to try. An excerpt with context size *n* includes the last *n* successful writes before each
+/// witness. These writes establish state, such as the value that a compare-and-set expects.
+const CONTEXT_SIZES: [usize; 3] = [0, 2, 4];
+
+/// The total number of *retries*, which are extra trials with different random numbers. The retries cycle through the
+/// excerpts.
+///
+/// The number is small because the shrinker has a limited budget. If no excerpt can reproduce the failure, the retries
+/// waste budget that delta debugging needs.
+const RETRIES: usize = 24;
+
+/// The extra time that a retry leaves between the operations and the last fault. Operations before the fault run this
+/// much earlier, and operations after the fault run this much later.
+///
+/// With this margin, a write is replicated before the fault begins, and a typical election ends before the next read. A
+/// much larger margin would let lagging nodes catch up, which would hide the failure.
+const FAULT_MARGIN: Duration = Duration::from_millis(500);
+
+/// The witnesses of a failure, together with the related writes and faults. Operations and faults are identified by
+/// position: the run's first operation is operation 0, and its first fault is fault 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Witnesses {
+    /// One set of operations for each of the [`CONTEXT_SIZES`]. Each set contains the witnesses and the writes that
+    /// precede them.
+    ///
+    /// An operation is stored in *pinned* form, which fixes its time and thread for a replay. `None` marks an operation
+    /// that has no such form.
+    operation_sets: Vec<BTreeMap<usize, Option<PinnedOperation>>>,
+    /// The faults that were active between the first and last witnesses, with their time intervals.
+    faults: BTreeMap<usize, RangeInclusive<Duration>>,
+}
+
+/// The operations and faults that a trial keeps.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Excerpt {
+    pub operations: Vec<PinnedOperation>,
+    pub faults: BTreeSet<usize>,
+    /// Whether this is a retry, in which the nodes get different random numbers.
+    pub is_retry: bool,
+}
+
+impl Witnesses {
+    /// Collects the witnesses from a history. `witness_indices` holds the history indices of the witnesses, and
+    /// `thread_count` is the number of client threads in the run.
+    pub fn of(history: &History, witness_indices: &[usize], thread_count: usize) -> Witnesses {
+        let mut witnesses = Witnesses {
+            operation_sets: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
+            faults: BTreeMap::new(),
+        };
+        let (mut times, mut writes) = (BTreeSet::new(), Vec::new());
+        for (position, (invocation, completion)) in history.pairs().enumerate() {
+            let is_witness = |entry: &Operation| witness_indices.contains(&entry.index);
+            if is_witness(invocation) || completion.is_some_and(is_witness) {
+                times.extend([invocation.time, completion.unwrap_or(invocation).time]);
+                for (operation_set, context_size) in
+                    witnesses.operation_sets.iter_mut().zip(CONTEXT_SIZES)
+                {
+                    let preceding_writes = writes.iter().rev().take(context_size).copied();
+                    for (position, invocation) in preceding_writes.chain([(position, invocation)]) {
+                        operation_set.insert(
+                            position,
+                            PinnedOperation::from_invocation(invocation, thread_count),
+                        );
+                    }
+                }
+            }
+            if completion.is_some_and(|entry| entry.kind == Kind::Ok && entry.f != "read") {
+                writes.push((position, invocation));
+            }
+        }
+        if let Some((&from, &to)) = times.first().zip(times.last()) {
+            let faults = fault_intervals(history);
+            // A fault that affects several nodes has one interval per node, but starts with a single history entry. To
+            // find a fault's position, count the earlier start entries instead of the earlier intervals.
+            let start_indices: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
+            let active_faults = faults.iter().filter(|fault| fault.overlaps(from, to));
+            witnesses.faults = active_faults
+                .map(|fault| {
+                    let position = start_indices.range(..fault.index).count();
+                    (position, fault.from..=fault.to)
+                })
+                .collect();
+        }
+        witnesses
+    }
+
+    /// Returns the excerpts in the order in which they should be tried.
+    ///
+    /// A run has a main phase, followed by a final phase that contains operations such as the final reads.
+    /// `main_phase_ops` is the number of operations in the main phase. Excerpts omit all later operations, because
+    /// every trial runs the final phase anyway.
+    pub fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
+        // Skip a set if any of its operations could not be pinned.
+        let mut operation_sets: Vec<Vec<PinnedOperation>> = self
+            .operation_sets
+            .iter()
+            .filter_map(|operation_set| {
+                operation_set
+                    .range(..main_phase_ops)
+                    .map(|(_, operation)| operation.clone())
+                    .collect()
+            })
+            .collect();
+        // An excerpt must remove at least half of the main phase's operations.
+        operation_sets
+            .retain(|operations| !operations.is_empty() && 2 * operations.len() <= main_phase_ops);
+        operation_sets.dedup();
+        let last_fault = self.faults.last_key_value();
+        // Try the last fault alone, and then all faults that were active around the witnesses.
+        let mut fault_sets: Vec<BTreeSet<usize>> = vec![
+            last_fault.iter().map(|(position, _)| **position).collect(),
+            self.faults.keys().copied().collect(),
+        ];
+        fault_sets.dedup();
+
+        let first_attempts = operation_sets.iter().flat_map(|operations| {
+            fault_sets.iter().map(|faults| Excerpt {
+                operations: operations.clone(),
+                faults: faults.clone(),
+                is_retry: false,
+            })
+        });
+        let shift_away_from_fault = |operation: &PinnedOperation| match last_fault {
+            Some((_, interval)) => operation.shifted_away_from(interval, FAULT_MARGIN),
+            None => operation.clone(),
+        };
+        let retries = first_attempts
+            .clone()
+            .cycle()
+            .take(RETRIES)
+            .map(|excerpt| Excerpt {
+                operations: excerpt
+                    .operations
+                    .iter()
+                    .map(shift_away_from_fault)
+                    .collect(),
+                is_retry: true,
+                ..excerpt
+            });
+        first_attempts.chain(retries).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use eddy_checkers::notation;
+
+    use super::*;
+
+    #[test]
+    fn first_excerpt_keeps_only_witnesses_and_last_fault() {
+        let partition = "nemesis info start-partition :one
+            nemesis info start-partition [:isolated {\"n2\" #{\"n0\"}}]
+            nemesis info stop-partition nil
+            nemesis info stop-partition :network-healed";
+        let history = notation::history(&format!(
+            "{partition}
+            0 invoke write 1\n0 ok write 1
+            0 invoke write 2\n0 fail write 2
+            0 invoke write 3\n0 ok write 3
+            {partition}
+            {partition}
+            0 invoke read nil\n0 ok read 1"
+        ));
+        // The witnesses are the write of value 3 (history entry 9) and the read (entry 19).
+        let excerpts = Witnesses::of(&history, &[9, 19], 1).excerpts(100);
+        // Each operation is printed as its time in ms, its thread, its function and its value. The positions of the
+        // faults follow in braces.
+        let describe = |excerpt: &Excerpt| {
+            let operations = excerpt
+                .operations
+                .iter()
+                .map(|operation| format!("{operation}; "));
+            format!("{}{:?}", String::from_iter(operations), excerpt.faults)
+        };
+        assert_eq!(
+            Vec::from_iter(
+                excerpts
+                    .iter()
+                    .filter(|candidate| !candidate.is_retry)
+                    .map(describe)
+            ),
+            [
+                "80 0 write 3; 180 0 read nil; {2}",
+                "80 0 write 3; 180 0 read nil; {1, 2}",
+                "40 0 write 1; 80 0 write 3; 180 0 read nil; {2}",
+                "40 0 write 1; 80 0 write 3; 180 0 read nil; {1, 2}",
+            ]
+        );
+        // The first retry moves both operations away from the last fault.
+        assert_eq!(describe(&excerpts[4]), "0 0 write 3; 680 0 read nil; {2}");
+    }
+
+    #[test]
+    fn small_run_has_no_excerpts() {
+        let history =
+            notation::history("0 invoke write 1\n0 ok write 1\n0 invoke read nil\n0 ok read 2");
+        assert_eq!(Witnesses::of(&history, &[1, 3], 1).excerpts(2), []);
+    }
+}

@@ -1,0 +1,61 @@
+//! Explains a simulated run by listing its important events.
+
+use super::shrink::Replay;
+use super::{Reduction, Run, closure};
+use crate::explanation::Explanation;
+
+pub use crate::explanation::EVENTS_MAX;
+
+/// Returns one line for each event that led to the run's anomaly, in chronological order. If there is no anomaly, the
+/// lines list the run's faults and its first few operations.
+///
+/// The simulation must have recorded all of the run's messages.
+pub fn story(run: &Run) -> Vec<String> {
+    explanation_of(run).lines()
+}
+
+/// Explains a failing run, and verifies the suspected cause by replaying the run. `simulate` must produce the same run
+/// on every call. Returns `None` if the run cannot be replayed, or if there is no anomaly to explain.
+pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
+    // A `Reduction` selects which operations and faults to keep. The default keeps all of them. `closure::replay` calls
+    // `simulate` and intercepts the resulting run, so the return value of `simulate` is not needed.
+    let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
+    replay_and_explain(Reduction::default(), &replay)?
+        .results
+        .diagnosis
+}
+
+/// Replays a run, keeping only the operations and faults that `reduction` selects. If the replayed run shows an
+/// anomaly, this function adds an explanation to its results, and verifies the suspected cause with more replays.
+/// Returns `None` if the replay cannot be performed.
+pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -> Option<Run> {
+    // Record the nodes' states, so that a report can show them.
+    reduction.watches_states = true;
+    let mut run = replay(&reduction).ok()?;
+    let table = run.message_table();
+    // An intervention suppresses some faults in a replay, to test whether those faults cause the anomaly.
+    run.results
+        .explain_by_replay(&run.outcome.history, &table, &|intervention| {
+            let modified_reduction = Reduction {
+                intervention: Some(intervention),
+                ..reduction.clone()
+            };
+            replay(&modified_reduction).ok()?.into_checked_history()
+        });
+    Some(run)
+}
+
+/// Explains a run without replaying it. If there is no anomaly, the explanation lists the run's faults and its first
+/// few operations.
+pub(super) fn explanation_of(run: &Run) -> Explanation {
+    let table = run.message_table();
+    let (results, history) = (run.results(), run.history());
+    let anomaly_explanation = Explanation::of(results, history, Some(&table));
+    anomaly_explanation.unwrap_or_else(|| {
+        let headline = match run.failure() {
+            Some(failure) => format!("the run was aborted: {failure:#}"),
+            None => format!("the verdict is {}", run.verdict().name()),
+        };
+        Explanation::of_operations(results, history, Some(&table), headline)
+    })
+}

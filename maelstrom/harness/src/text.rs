@@ -1,0 +1,122 @@
+//! Helpers for formatting text (lists, plurals, rounding and truncation) and for filtering log lines.
+
+/// Joins items into a list such as `1, 2 and 3`.
+pub fn list(items: impl IntoIterator<Item = String>) -> String {
+    let mut items: Vec<String> = items.into_iter().collect();
+    match (items.pop(), items.is_empty()) {
+        (Some(last), true) => last,
+        (Some(last), false) => format!("{} and {last}", items.join(", ")),
+        (None, _) => String::new(),
+    }
+}
+
+/// Formats a count and a noun, adding a plural `s` if needed. Examples are `1 node` and `2 nodes`.
+pub fn counted(count: usize, noun: &str) -> String {
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{count} {noun}{plural}")
+}
+
+/// Truncates text to at most `max_chars` characters. Truncated text ends in an ellipsis, which counts toward the limit.
+pub fn shortened(text: &str, max_chars: usize) -> String {
+    match text.char_indices().nth(max_chars) {
+        None => text.to_owned(),
+        Some(_) => {
+            let prefix: String = text.chars().take(max_chars.saturating_sub(1)).collect();
+            prefix + "…"
+        }
+    }
+}
+
+/// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's client libraries log
+/// every message, so such lines would fill a log excerpt and hide the node's own output. An error line that quotes a
+/// message does not count as an echo.
+pub(crate) fn is_message_echo(line: &str) -> bool {
+    const VERBS: [&str; 7] = [
+        "received",
+        "receiving",
+        "recv",
+        "got",
+        "sent",
+        "sending",
+        "send",
+    ];
+    let Some((prefix, message)) = line.split_once('{') else {
+        return false;
+    };
+    let prefix = prefix.to_lowercase();
+    let last_word = prefix
+        .rsplit(|c: char| !c.is_alphabetic())
+        .find(|word| !["", "message", "msg"].contains(word));
+    // In an echo, the text before the message either has no words or ends in a phrase such as "sent" or "received
+    // message". That text also does not mention an error.
+    let has_echo_prefix = last_word.is_none_or(|word| VERBS.contains(&word))
+        && !["error", "fail", "panic"]
+            .iter()
+            .any(|word| prefix.contains(word));
+    let has_envelope = ["src", "dest", "body"]
+        .iter()
+        .all(|field| message.contains(field));
+    // Go prints a struct without the names of its fields: `{c1 n0 {"type":"read"}}`.
+    let is_go_struct = message
+        .splitn(3, ' ')
+        .nth(2)
+        .is_some_and(|body| body.starts_with("{\""));
+    has_echo_prefix && (has_envelope || is_go_struct)
+}
+
+/// Keeps the first `max_chars` characters of a line. If the line was longer, appends a space and an ellipsis. The
+/// result can therefore exceed `max_chars`, whereas the result of `shortened` cannot.
+pub fn cut_off(line: &str, max_chars: usize) -> String {
+    let prefix = first_chars(line, max_chars);
+    if prefix.len() < line.len() {
+        format!("{prefix} …")
+    } else {
+        line.to_owned()
+    }
+}
+
+/// Returns the first `max_chars` characters of `text`, or all of it if it is shorter.
+pub(crate) fn first_chars(text: &str, max_chars: usize) -> &str {
+    // Check the byte length first, because most lines are short and counting characters is slow.
+    if text.len() <= max_chars {
+        return text;
+    }
+    let end = text.char_indices().nth(max_chars);
+    end.map_or(text, |(end, _)| &text[..end])
+}
+
+/// Formats a number with at most `decimals` decimal places, without trailing zeros.
+pub fn rounded(number: f64, decimals: usize) -> String {
+    let text = format!("{number:.decimals$}");
+    if text.contains('.') {
+        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    } else {
+        text
+    }
+}
+
+/// Returns the last character boundary at or before the byte offset `max`.
+pub fn floor_char_boundary(text: &str, max: usize) -> usize {
+    let is_boundary = |&offset: &usize| text.is_char_boundary(offset);
+    (0..=max.min(text.len()))
+        .rev()
+        .find(is_boundary)
+        .unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_text_ends_in_an_ellipsis() {
+        assert_eq!(shortened("äöü", 3), "äöü");
+        assert_eq!(shortened("äöüß", 3), "äö…");
+    }
+
+    #[test]
+    fn byte_offset_is_rounded_down_to_a_character_boundary() {
+        assert_eq!(floor_char_boundary("aä", 2), 1);
+        assert_eq!(floor_char_boundary("aä", 9), 3);
+    }
+}

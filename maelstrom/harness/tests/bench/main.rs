@@ -1,0 +1,11 @@
+//! Integration tests of the harness, through its public API.
+
+mod adversary;
+mod explore;
+mod layers;
+mod recovery;
+mod side_channels;
+mod simulation;
+mod steering;
+mod warnings;
+mod workloads;

@@ -1,0 +1,496 @@
+//! Tests the recovery check, also called the convergence check. This check starts after the last operation of a run,
+//! and determines whether the cluster becomes healthy again. The tests use small nodes that recover promptly, recover
+//! slowly, get stuck or lose data.
+//!
+//! `Simulation::check_convergence` enables the check. `Simulation::outages` enables it too, and adds a list of
+//! *outages*. These are further faults, which are injected after the check to see how the cluster recovers from them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use eddy_harness::check::Verdict;
+use eddy_harness::nemesis::{Fault, Partition};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{
+    Load, Outage, RecoveryStatus, Run, Simulation, WarningKind, ms, secs,
+};
+use eddy_harness::workload;
+use glomers::prelude::*;
+
+/// Returns the kinds of the warnings that the recovery check issued.
+fn recovery_warning_kinds(run: &Run) -> Vec<WarningKind> {
+    let kinds = run.warnings().iter().map(|warning| warning.kind);
+    kinds
+        .filter(|kind| kind.recovery_status().is_some())
+        .collect()
+}
+
+/// Returns the description of the first warning of this kind.
+fn warning_text(run: &Run, kind: WarningKind) -> Option<&str> {
+    let matching_warning = run.warnings().iter().find(|warning| warning.kind == kind);
+    matching_warning.map(|warning| &*warning.first)
+}
+
+/// Asserts that the recovery check reported `status`, and that its explanation (`evidence`) contains `expected_text`.
+#[track_caller]
+fn assert_status(run: &Run, status: RecoveryStatus, expected_text: &str) {
+    let recovery = run.recovery();
+    assert_eq!(recovery.status, status, "{recovery:?}");
+    let evidence = recovery.evidence.as_deref().unwrap_or_default();
+    assert!(evidence.contains(expected_text), "{evidence}");
+}
+
+fn refusal() -> Value {
+    json!({ "type": "error", "code": ErrorCode::TemporarilyUnavailable, "text": "busy" })
+}
+
+/// How a `SetNode` replicates its elements, and which defect it has, if any.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SetBehavior {
+    /// Every node sends its whole set to every other node at this interval.
+    Gossip(Duration),
+    /// A node sends its whole set once after each write.
+    SendOnWrite,
+    /// A node sends each new value to each peer, and retries if no acknowledgement arrives within 1 s. Once a peer has
+    /// acknowledged the value, the node never sends it to that peer again.
+    RetryUntilAcked,
+    /// Like `Gossip`, but a node sends one copy of its message in the first interval, two in the second, and so on.
+    GrowingGossip,
+    /// Like `Gossip`, but a node acknowledges the addition of value 3 without storing it.
+    DropsValue,
+    /// Like `Gossip`, but all nodes except n0 refuse reads.
+    OnlyFirstNodeServesReads,
+    /// Like `Gossip`, but a node refuses four out of five reads.
+    RefusesMostReads,
+    /// Like `Gossip`, but a node panics if it receives a write after more than 10 s of uptime.
+    PanicsLater,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum SetRequest {
+    Add { element: i64 },
+    Read,
+    Merge { elements: BTreeSet<i64> },
+}
+
+struct SetNode {
+    behavior: SetBehavior,
+    elements: Rc<RefCell<BTreeSet<i64>>>,
+    read_count: RefCell<u64>,
+    started_at: Instant,
+}
+
+impl SetNode {
+    fn start(behavior: SetBehavior, cx: &Context) -> SetNode {
+        let elements: Rc<RefCell<BTreeSet<i64>>> = Rc::default();
+        let interval = match behavior {
+            SetBehavior::Gossip(interval) => Some(interval),
+            SetBehavior::SendOnWrite | SetBehavior::RetryUntilAcked => None,
+            _ => Some(ms(500)),
+        };
+        if let Some(interval) = interval {
+            let (elements, task_cx) = (elements.clone(), cx.clone());
+            cx.spawn(async move {
+                for round in 1.. {
+                    task_cx.sleep(interval).await;
+                    let copies = if behavior == SetBehavior::GrowingGossip {
+                        round
+                    } else {
+                        1
+                    };
+                    for _ in 0..copies {
+                        send_to_peers(&elements.borrow(), &task_cx);
+                    }
+                }
+            });
+        }
+        SetNode {
+            behavior,
+            elements,
+            read_count: RefCell::default(),
+            started_at: Instant::now(),
+        }
+    }
+}
+
+fn send_to_peers(elements: &BTreeSet<i64>, cx: &Context) {
+    let elements = elements.clone();
+    let message = SetRequest::Merge { elements };
+    for peer in cx.peers() {
+        cx.send(peer, &message);
+    }
+}
+
+fn retry_until_acked(element: i64, cx: &Context) {
+    for peer in cx.peers() {
+        let (peer, task_cx) = (peer.clone(), cx.clone());
+        let message = SetRequest::Merge {
+            elements: [element].into(),
+        };
+        cx.spawn(async move {
+            let call = || task_cx.call_within::<Value>(secs(1), &peer, &message);
+            while call().await.is_err() {}
+        });
+    }
+}
+
+impl Node for SetNode {
+    type Request = SetRequest;
+    type Reply = Value;
+
+    async fn handle(&self, request: SetRequest, cx: &Context) -> Result<Value> {
+        let mut elements = self.elements.borrow_mut();
+        Ok(match request {
+            SetRequest::Add { element } => {
+                let is_late = self.started_at.elapsed() > secs(10);
+                assert!(
+                    !(self.behavior == SetBehavior::PanicsLater && is_late),
+                    "too old"
+                );
+                if self.behavior != SetBehavior::DropsValue || element != 3 {
+                    elements.insert(element);
+                }
+                match self.behavior {
+                    SetBehavior::SendOnWrite => send_to_peers(&elements, cx),
+                    SetBehavior::RetryUntilAcked => retry_until_acked(element, cx),
+                    _ => {}
+                }
+                json!({ "type": "add_ok" })
+            }
+            SetRequest::Read => {
+                let read_count = self.read_count.replace_with(|read_count| *read_count + 1);
+                match self.behavior {
+                    SetBehavior::OnlyFirstNodeServesReads if cx.id() != "n0" => refusal(),
+                    SetBehavior::RefusesMostReads if !read_count.is_multiple_of(5) => refusal(),
+                    _ => json!({ "type": "read_ok", "value": *elements }),
+                }
+            }
+            SetRequest::Merge {
+                elements: new_elements,
+            } => {
+                elements.extend(new_elements);
+                json!({ "type": "merge_ok" })
+            }
+        })
+    }
+}
+
+fn g_set_cluster(behavior: SetBehavior) -> Simulation {
+    Simulation::new(1)
+        .nodes(3, move |cx: &Context| SetNode::start(behavior, cx))
+        .check_convergence()
+}
+
+fn g_set_load() -> Load {
+    Load::of(workload::GSet).rate(30.0).time_limit(secs(3))
+}
+
+fn with_partition(simulation: Simulation) -> Simulation {
+    simulation.nemesis(Partition::one().always())
+}
+
+#[test]
+fn late_values_are_distinguished_from_lost_values() {
+    let fast_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(1)))).run(g_set_load());
+    fast_run.assert_valid();
+    assert_status(&fast_run, RecoveryStatus::Recovered, "");
+
+    let slow_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(25)))).run(g_set_load());
+    assert_eq!(slow_run.verdict(), Verdict::Invalid);
+    assert_eq!(recovery_warning_kinds(&slow_run), [WarningKind::LateValues]);
+    assert!((secs(21)..secs(28)).contains(&slow_run.recovery().time));
+
+    let lossy_run = with_partition(g_set_cluster(SetBehavior::DropsValue)).run(g_set_load());
+    assert_status(&lossy_run, RecoveryStatus::Lost, "lacked value 3");
+}
+
+#[test]
+fn cluster_that_replicates_only_on_writes_is_reported_as_stuck() {
+    let run = with_partition(g_set_cluster(SetBehavior::SendOnWrite)).run(g_set_load());
+    assert!(run.net().dropped > 0);
+    assert_status(&run, RecoveryStatus::Stuck, "had it, with no progress");
+}
+
+#[test]
+fn recovery_check_does_not_change_history_or_results() {
+    let make_node = |cx: &Context| SetNode::start(SetBehavior::Gossip(secs(25)), cx);
+    let cluster = || with_partition(Simulation::new(1).nodes(3, make_node));
+    let unchecked_run = cluster().run(g_set_load());
+    let checked_run = cluster().outages([Outage::Restart]).run(g_set_load());
+    assert!(checked_run.virtual_time() > unchecked_run.virtual_time());
+    assert!(
+        unchecked_run
+            .history()
+            .iter()
+            .eq(checked_run.history().iter())
+    );
+    assert_eq!(
+        unchecked_run.results().to_edn(),
+        checked_run.results().to_edn()
+    );
+}
+
+#[test]
+fn replica_that_refuses_reads_is_reported_as_stuck() {
+    let first_node_only_run =
+        g_set_cluster(SetBehavior::OnlyFirstNodeServesReads).run(g_set_load());
+    // The check gives up after about 60 s. The exact duration varies, so the expected text includes only the first
+    // digit, 6.
+    let evidence = "n1 and n2 refused every read for 6";
+    assert_status(&first_node_only_run, RecoveryStatus::Stuck, evidence);
+
+    let mostly_refused_run = g_set_cluster(SetBehavior::RefusesMostReads).run(g_set_load());
+    assert_status(
+        &mostly_refused_run,
+        RecoveryStatus::Stuck,
+        "of 16 read requests",
+    );
+}
+
+#[test]
+fn crash_after_the_run_causes_a_warning_but_does_not_change_the_verdict() {
+    let run = g_set_cluster(SetBehavior::PanicsLater).run(g_set_load());
+    run.assert_valid();
+    assert_eq!(run.try_recovery(), None);
+    let message = warning_text(&run, WarningKind::AbortedCheck).unwrap();
+    assert!(message.contains("too old"), "{message}");
+}
+
+#[test]
+fn recovery_time_reflects_the_gossip_interval() {
+    let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
+    let run = g_set_cluster(SetBehavior::Gossip(secs(4)))
+        .outages(outages)
+        .run(g_set_load());
+    let recovery = run.recovery();
+    recovery.assert_within(secs(5));
+    assert!(recovery.time > secs(1), "{recovery:?}");
+    recovery.assert_fails_over_within(ms(10));
+    assert_eq!(recovery.failovers.len(), 2);
+}
+
+#[test]
+fn node_that_stays_empty_after_restart_is_reported_as_stuck() {
+    let run = g_set_cluster(SetBehavior::RetryUntilAcked)
+        .outages([Outage::Restart])
+        .run(g_set_load());
+    run.assert_valid();
+    assert_status(&run, RecoveryStatus::Stuck, "was restarted");
+}
+
+#[test]
+fn endless_retries_under_lag_cause_a_warning() {
+    let has_retry_warning = |behavior| {
+        let run = g_set_cluster(behavior)
+            .outages([Outage::Lag])
+            .run(g_set_load());
+        assert_status(&run, RecoveryStatus::Recovered, "");
+        // During `Outage::Lag`, a round trip takes 1200 ms, which exceeds the 1 s timeout of `RetryUntilAcked`.
+        warning_text(&run, WarningKind::EndlessRetry).is_some_and(|text| text.contains("1200 ms"))
+    };
+    assert!(has_retry_warning(SetBehavior::RetryUntilAcked));
+    assert!(!has_retry_warning(SetBehavior::Gossip(ms(500))));
+}
+
+#[test]
+fn only_growing_traffic_causes_a_traffic_warning() {
+    let has_traffic_warning = |behavior| {
+        let run = g_set_cluster(behavior).run(g_set_load());
+        assert_status(&run, RecoveryStatus::Recovered, "");
+        warning_text(&run, WarningKind::GrowingTraffic).is_some()
+    };
+    assert!(has_traffic_warning(SetBehavior::GrowingGossip));
+    assert!(!has_traffic_warning(SetBehavior::Gossip(ms(20))));
+}
+
+/// Determines which requests a `KvNode` serves. All nodes share one map of values, so the history is always
+/// linearizable.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ServingPolicy {
+    /// n0 serves all requests, and the other nodes refuse them.
+    Leader,
+    /// Like `Leader`, but n0 takes half a second per request.
+    SlowLeader,
+    /// Each key belongs to n1 or n2. A node serves only the requests for its own keys.
+    Shards,
+    /// Each node refuses requests while its uptime is between 2 s and the given duration.
+    RefusesUntil(Duration),
+    /// n2 refuses all requests after 8 s of uptime.
+    LosesOneNode,
+    /// Each node serves one request in twenty.
+    OneInTwenty,
+    /// A node serves a request only if n0 and n1 each answer a ping within this timeout.
+    PingsPeers(Duration),
+    /// A node serves a request only if n0 answers a ping. No other node takes over if n0 fails.
+    NeedsLeader,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum KvRequest {
+    Read { key: u64 },
+    Write { key: u64, value: u64 },
+    Cas { key: u64, from: u64, to: u64 },
+    Ping,
+}
+
+struct KvNode {
+    policy: ServingPolicy,
+    values: Rc<RefCell<BTreeMap<u64, u64>>>,
+    started_at: Instant,
+    request_count: RefCell<u64>,
+}
+
+impl KvNode {
+    async fn should_serve(&self, key: u64, cx: &Context) -> bool {
+        let (name, uptime) = (cx.id(), self.started_at.elapsed());
+        let count = self.request_count.replace_with(|count| *count + 1);
+        let is_reachable = async |peer: &str, timeout| {
+            let ping = || cx.call_within::<Value>(timeout, peer, &KvRequest::Ping);
+            peer == name || ping().await.is_ok()
+        };
+        match self.policy {
+            ServingPolicy::Leader => name == "n0",
+            ServingPolicy::SlowLeader if name == "n0" => {
+                cx.sleep(ms(500)).await;
+                true
+            }
+            ServingPolicy::SlowLeader => false,
+            ServingPolicy::Shards => name == format!("n{}", 1 + key % 2),
+            ServingPolicy::RefusesUntil(end) => !(secs(2)..end).contains(&uptime),
+            ServingPolicy::LosesOneNode => name != "n2" || uptime < secs(8),
+            ServingPolicy::OneInTwenty => count.is_multiple_of(20),
+            ServingPolicy::PingsPeers(timeout) => {
+                is_reachable("n0", timeout).await && is_reachable("n1", timeout).await
+            }
+            ServingPolicy::NeedsLeader => is_reachable("n0", ms(300)).await,
+        }
+    }
+}
+
+impl Node for KvNode {
+    type Request = KvRequest;
+    type Reply = Value;
+
+    async fn handle(&self, request: KvRequest, cx: &Context) -> Result<Value> {
+        let (KvRequest::Read { key } | KvRequest::Write { key, .. } | KvRequest::Cas { key, .. }) =
+            request
+        else {
+            return Ok(json!({ "type": "ping_ok" }));
+        };
+        if !self.should_serve(key, cx).await {
+            return Ok(refusal());
+        }
+        let mut values = self.values.borrow_mut();
+        Ok(match (request, values.get(&key).copied()) {
+            (KvRequest::Write { value, .. }, _) => {
+                values.insert(key, value);
+                json!({ "type": "write_ok" })
+            }
+            (KvRequest::Read { .. }, Some(value)) => json!({ "type": "read_ok", "value": value }),
+            (KvRequest::Cas { from, to, .. }, Some(value)) if from == value => {
+                values.insert(key, to);
+                json!({ "type": "cas_ok" })
+            }
+            (_, Some(_)) => json!({ "type": "error", "code": ErrorCode::PreconditionFailed }),
+            (_, None) => json!({ "type": "error", "code": ErrorCode::KeyDoesNotExist }),
+        })
+    }
+}
+
+fn kv_cluster(seed: u64, policy: ServingPolicy) -> Simulation {
+    let values = Rc::default();
+    let make_node = move |_: &Context| KvNode {
+        policy,
+        values: Rc::clone(&values),
+        started_at: Instant::now(),
+        request_count: RefCell::default(),
+    };
+    Simulation::new(seed)
+        .nodes(3, make_node)
+        .check_convergence()
+}
+
+fn kv_load(seconds: u64) -> Load {
+    Load::of(workload::LinKv)
+        .rate(30.0)
+        .time_limit(secs(seconds))
+}
+
+#[test]
+fn cluster_counts_as_recovered_if_each_key_is_served_by_one_node() {
+    for policy in [
+        ServingPolicy::Leader,
+        ServingPolicy::SlowLeader,
+        ServingPolicy::Shards,
+    ] {
+        let run = kv_cluster(1, policy).run(kv_load(20));
+        assert!(run.ok_fraction() < 0.6, "{}", run.ok_fraction());
+        assert_status(&run, RecoveryStatus::Recovered, "");
+    }
+}
+
+#[test]
+fn sharded_cluster_recovers_despite_low_success_rate() {
+    let run = kv_cluster(1, ServingPolicy::Shards).run(kv_load(30).concurrency(24));
+    assert!(run.ok_fraction() < 0.15, "{}", run.ok_fraction());
+    assert_status(&run, RecoveryStatus::Recovered, "");
+}
+
+#[test]
+fn recovery_status_depends_on_how_long_nodes_refuse_requests() {
+    let run = |end| kv_cluster(1, ServingPolicy::RefusesUntil(secs(end))).run(kv_load(5));
+    assert_status(&run(8), RecoveryStatus::Recovered, "");
+    assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
+    // The check gives up after about 60 s. The exact duration varies, so the expected text includes only the first
+    // digit, 6.
+    let evidence = "n0, n1 and n2 refused every read for 6";
+    assert_status(&run(1000), RecoveryStatus::Stuck, evidence);
+}
+
+#[test]
+fn single_failed_node_is_reported_as_stuck() {
+    let run = kv_cluster(1, ServingPolicy::LosesOneNode).run(kv_load(10));
+    run.assert_valid();
+    assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
+}
+
+#[test]
+fn cluster_that_refuses_most_requests_is_reported_as_stuck() {
+    // A 20 s run is long enough to show the problem by itself. After a 5 s run, the check has to send its own requests.
+    for (seconds, evidence) in [(20, "of a run without faults"), (5, "one at a time")] {
+        let run = kv_cluster(1, ServingPolicy::OneInTwenty).run(kv_load(seconds));
+        assert!(recovery_warning_kinds(&run).contains(&WarningKind::RefusedRequests));
+        assert_status(&run, RecoveryStatus::Stuck, evidence);
+    }
+}
+
+#[test]
+fn cluster_with_timeout_below_latency_is_reported_as_slow() {
+    let cluster =
+        kv_cluster(1, ServingPolicy::PingsPeers(ms(50))).latency(Latency::constant(ms(80)));
+    let run = cluster.run(kv_load(5));
+    assert_status(&run, RecoveryStatus::Slow, "lowered the latency");
+}
+
+#[test]
+fn lack_of_failover_is_only_a_warning() {
+    let mut leader_crash_cases = BTreeSet::new();
+    for seed in 1..=6 {
+        let cluster = kv_cluster(seed, ServingPolicy::NeedsLeader);
+        let run = cluster.outages([Outage::Crash]).run(kv_load(2));
+        assert_status(&run, RecoveryStatus::Recovered, "");
+        let failover = &run.recovery().failovers[0];
+        // `minority` lists the nodes that crashed. `time` is `None` if the other nodes failed to resume service.
+        let leader_crashed = failover.minority == ["n0"];
+        assert_eq!(failover.time.is_none(), leader_crashed);
+        assert_eq!(
+            warning_text(&run, WarningKind::UnavailableMajority).is_some(),
+            leader_crashed
+        );
+        leader_crash_cases.insert(leader_crashed);
+    }
+    // The seeds must cover both a crash of the leader and a crash of another node.
+    assert_eq!(leader_crash_cases.len(), 2);
+}

@@ -1,0 +1,477 @@
+//! Plots latency against messages per operation, to show the trade-off between the two. Each program appears as a
+//! point. A challenge (a programming exercise) may limit both metrics. The region within those limits appears as a box.
+//!
+//! The chart has one *panel* for each latency statistic, such as the median or the maximum.
+
+use eddy_harness::svg::{Svg, px};
+use eddy_harness::text::rounded;
+
+/// The style sheet. The chart follows the browser's light or dark theme, which may differ from the theme of the
+/// surrounding page. An opaque background keeps the chart legible in that case.
+const STYLE: &str = "\
+svg{--paper:#fff;--ink:#1f2328;--quiet:#59636e;--grid:#e4e8ec;--limit:#1a7f37;--step:#0969da;--solution:#8250df;--own:#bc4c00}
+@media (prefers-color-scheme:dark){svg{--paper:#0d1117;--ink:#f0f6fc;--quiet:#9198a1;--grid:#262c36;--limit:#3fb950;--step:#58a6ff;--solution:#d2a8ff;--own:#ffa657}}
+text{font:12px system-ui,-apple-system,'Segoe UI','DejaVu Sans',sans-serif;fill:var(--c,var(--quiet))}
+.paper{fill:var(--paper)}.grid{stroke:var(--grid)}.mid{text-anchor:middle}.end{text-anchor:end}
+.title{--c:var(--ink);font-size:16px;font-weight:600}.heading{--c:var(--ink);font-weight:600}
+.limit{--c:var(--limit)}rect.limit{fill:var(--c);fill-opacity:.07;stroke:var(--c);stroke-dasharray:5 4}
+.step{--c:var(--step)}.solution{--c:var(--solution)}.own{--c:var(--own)}.other{--c:var(--quiet)}
+text.solution,text.own{font-weight:600}.range{stroke:var(--c);stroke-width:1.5}.leader{stroke:var(--c);stroke-opacity:.5}
+.mark{fill:var(--c);stroke:var(--c);stroke-width:1.5}.mark.wrong{fill:var(--paper)}";
+
+const WIDTH: f64 = 880.0;
+const HEIGHT: f64 = 480.0;
+
+/// The y coordinates of the top and bottom edges of the panels.
+const TOP: f64 = 92.0;
+const BOTTOM: f64 = 404.0;
+
+/// The width, in pixels, that is reserved for the labels of a panel's y axis.
+const AXIS_WIDTH: f64 = 44.0;
+
+/// The margin around the chart, in pixels.
+const MARGIN: f64 = 16.0;
+
+/// The character width and the line height, in pixels. These are generous estimates, since the font depends on the
+/// browser.
+const CHAR_WIDTH: f64 = 7.0;
+const LINE_HEIGHT: f64 = 13.0;
+
+/// The allowed distances (in pixels) between a point and its label, best first. If a label needs more than the shortest
+/// distance, a line (with the CSS class `leader`) connects it to its point.
+const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
+
+/// A chart of latency against messages per operation. The programs with the best trade-offs form the Pareto frontier,
+/// which gives the type its name.
+pub struct Frontier {
+    /// The title.
+    pub title: String,
+    /// The subtitle, which says how the points were measured.
+    pub subtitle: String,
+    /// The heading of each panel, such as `median latency (ms)`.
+    pub panels: Vec<String>,
+    /// One point per program.
+    pub points: Vec<Point>,
+    /// The limits of the challenges, which are drawn as boxes.
+    pub limits: Vec<Limit>,
+}
+
+/// Where a program comes from. This determines the shape and color of the program's marker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// The user's program.
+    Own,
+    /// This project's final solution to the challenge.
+    Solution,
+    /// An intermediate solution from this project's lesson on the challenge.
+    Step,
+    /// A solution that someone else has published.
+    Published,
+}
+
+/// The range of a metric over several runs.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Span {
+    /// The minimum.
+    pub low: f64,
+    /// The median.
+    pub median: f64,
+    /// The maximum.
+    pub high: f64,
+}
+
+/// One program's measurements.
+pub struct Point {
+    /// The label.
+    pub name: String,
+    /// Where the program comes from.
+    pub kind: Kind,
+    /// Whether the program passes the checker. If not, its marker is hollow.
+    pub is_correct: bool,
+    /// Messages per operation.
+    pub msgs_per_op: Span,
+    /// The latency for each panel, in milliseconds.
+    pub latencies: Vec<Span>,
+}
+
+/// The limits of a challenge.
+pub struct Limit {
+    /// The label.
+    pub name: String,
+    /// The maximum number of messages per operation.
+    pub msgs_per_op: f64,
+    /// The maximum latency for each panel, in milliseconds.
+    pub latencies: Vec<f64>,
+}
+
+impl Span {
+    /// Creates a span whose minimum, median and maximum all equal `value`.
+    pub fn at(value: f64) -> Span {
+        Span {
+            low: value,
+            median: value,
+            high: value,
+        }
+    }
+}
+
+impl Kind {
+    const ALL: [Kind; 4] = [Kind::Own, Kind::Solution, Kind::Step, Kind::Published];
+
+    fn class(self) -> &'static str {
+        match self {
+            Kind::Own => "own",
+            Kind::Solution => "solution",
+            Kind::Step => "step",
+            Kind::Published => "other",
+        }
+    }
+
+    fn legend(self) -> &'static str {
+        match self {
+            Kind::Own => "your program",
+            Kind::Solution => "our solution",
+            Kind::Step => "a step of the lesson",
+            Kind::Published => "a published solution",
+        }
+    }
+}
+
+impl Frontier {
+    /// Returns the chart as an SVG document that follows the browser's light or dark theme.
+    pub fn to_svg(&self) -> String {
+        let label = format!("{}. {}", self.title, self.subtitle);
+        let attributes = [("role", "img".to_owned()), ("aria-label", label)];
+        let mut svg = Svg::new(WIDTH, HEIGHT, &attributes, STYLE);
+        // Draw the background. `empty` closes an SVG element that has no children.
+        svg.rect("paper", (0.0, 0.0), (WIDTH, HEIGHT)).empty();
+        svg.text("title", (MARGIN, 28.0), &self.title);
+        svg.text("subtitle", (MARGIN, 48.0), &self.subtitle);
+        for panel in 0..self.panels.len() {
+            self.draw_panel(&mut svg, panel);
+        }
+        self.draw_legend(&mut svg);
+        svg.finish()
+    }
+
+    fn draw_panel(&self, svg: &mut Svg, panel: usize) {
+        let width = (WIDTH - MARGIN) / self.panels.len() as f64;
+        let start = MARGIN + width * panel as f64;
+        let (left, right) = (start + AXIS_WIDTH, start + width - MARGIN);
+        let bounds = |span: Span| [span.low, span.high];
+        let (points, limits) = (&self.points, &self.limits);
+        let xs = points.iter().flat_map(|point| bounds(point.msgs_per_op));
+        let xs = xs.chain(limits.iter().map(|limit| limit.msgs_per_op));
+        let ys = points
+            .iter()
+            .flat_map(|point| bounds(point.latencies[panel]));
+        let ys = ys.chain(limits.iter().map(|limit| limit.latencies[panel]));
+        let (x_axis, y_axis) = (
+            Axis::covering(xs, left, right),
+            Axis::covering(ys, BOTTOM, TOP),
+        );
+
+        svg.text("heading", (start, TOP - 14.0), &self.panels[panel]);
+        let caption = "messages per operation";
+        svg.text(
+            "heading mid",
+            ((left + right) / 2.0, BOTTOM + 36.0),
+            caption,
+        );
+        for tick in x_axis.ticks() {
+            let position = x_axis.position(tick);
+            svg.line("grid", (position, TOP), (position, BOTTOM));
+            svg.text("mid", (position, BOTTOM + 16.0), &rounded(tick, 4));
+        }
+        for tick in y_axis.ticks() {
+            let position = y_axis.position(tick);
+            svg.line("grid", (left, position), (right, position));
+            svg.text("end", (left - 6.0, position + 4.0), &rounded(tick, 4));
+        }
+
+        let mut placer = LabelPlacer {
+            frame: Rect::from_corners((left, TOP), (right + MARGIN, BOTTOM)),
+            occupied_areas: Vec::new(),
+        };
+        for limit in limits {
+            let corner = (
+                x_axis.position(limit.msgs_per_op),
+                y_axis.position(limit.latencies[panel]),
+            );
+            svg.rect("limit", (left, BOTTOM), corner).empty();
+            // Many points lie near the top right corner of the box, so the limit's label goes at the top left.
+            let area = Rect::text_bounds(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
+            svg.text("limit", (area.left, area.baseline()), &limit.name);
+            placer.occupied_areas.push(area);
+        }
+        let center = |point: &Point| {
+            let latency = point.latencies[panel];
+            (
+                x_axis.position(point.msgs_per_op.median),
+                y_axis.position(latency.median),
+            )
+        };
+        for point in points {
+            let (position, class) = (center(point), point.kind.class());
+            let [low_x, high_x] = bounds(point.msgs_per_op).map(|value| x_axis.position(value));
+            let [low_y, high_y] =
+                bounds(point.latencies[panel]).map(|value| y_axis.position(value));
+            svg.line(
+                &format!("range {class}"),
+                (low_x, position.1),
+                (high_x, position.1),
+            );
+            svg.line(
+                &format!("range {class}"),
+                (position.0, low_y),
+                (position.0, high_y),
+            );
+            draw_marker(svg, point.kind, point.is_correct, position);
+            let marker_area = Rect::from_corners(
+                (position.0 - 5.0, position.1 - 5.0),
+                (position.0 + 5.0, position.1 + 5.0),
+            );
+            placer.occupied_areas.push(marker_area);
+        }
+        for kind in Kind::ALL {
+            for point in points.iter().filter(|point| point.kind == kind) {
+                placer.draw(svg, &point.name, kind.class(), center(point));
+            }
+        }
+    }
+
+    fn draw_legend(&self, svg: &mut Svg) {
+        let has_points = |kind: &Kind| self.points.iter().any(|point| point.kind == *kind);
+        let kinds = Kind::ALL.into_iter().filter(has_points);
+        let mut entries: Vec<_> = kinds.map(|kind| (kind, true, kind.legend())).collect();
+        if self.points.iter().any(|point| !point.is_correct) {
+            entries.push((Kind::Published, false, "hollow: incorrect"));
+        }
+        let (mut x, y) = (MARGIN + 6.0, HEIGHT - 18.0);
+        for (kind, is_correct, text) in entries {
+            draw_marker(svg, kind, is_correct, (x, y));
+            svg.text("legend", (x + 11.0, y + 4.0), text);
+            x += 32.0 + CHAR_WIDTH * text.len() as f64;
+        }
+        let hint = "lower and further left is better";
+        svg.text("end", (WIDTH - MARGIN, y + 4.0), hint);
+    }
+}
+
+/// Draws a point's marker: a diamond, a square or a circle. The shape depends on `kind`, so that the chart does not
+/// rely on color alone.
+fn draw_marker(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) {
+    let class_if_incorrect = if is_correct { "" } else { " wrong" };
+    let shape = match kind {
+        Kind::Own => "m0-6l6 6-6 6-6-6z",
+        Kind::Solution => "m-4-4h8v8h-8z",
+        Kind::Step | Kind::Published => "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
+    };
+    svg.element("path")
+        .with(
+            "class",
+            format!("mark {}{class_if_incorrect}", kind.class()),
+        )
+        .with("d", format!("M{} {}{shape}", px(x), px(y)))
+        .empty();
+}
+
+/// An axis of a panel. The scale is logarithmic if all values are positive, and linear otherwise.
+struct Axis {
+    is_logarithmic: bool,
+    low: f64,
+    high: f64,
+    /// The pixel positions of `low` and `high`.
+    pixels: (f64, f64),
+}
+
+impl Axis {
+    /// Creates an axis that covers `values` with some padding. The low end of the axis is at pixel `start_px`, and the
+    /// high end at `end_px`.
+    fn covering(values: impl Iterator<Item = f64>, start_px: f64, end_px: f64) -> Axis {
+        let (min, max) = values.fold((f64::INFINITY, 0.0f64), |(min, max), value| {
+            (min.min(value), max.max(value))
+        });
+        let is_logarithmic = min > 0.0 && min.is_finite();
+        let (low, high) = if is_logarithmic {
+            (min / 1.6, max * 1.6)
+        } else {
+            let high = if max > 0.0 { 1.15 * max } else { 1.0 };
+            (-0.05 * high, high)
+        };
+        Axis {
+            is_logarithmic,
+            low,
+            high,
+            pixels: (start_px, end_px),
+        }
+    }
+
+    /// Returns the pixel position of a value.
+    fn position(&self, value: f64) -> f64 {
+        let scaled = |value: f64| {
+            if self.is_logarithmic {
+                value.ln()
+            } else {
+                value
+            }
+        };
+        let fraction = (scaled(value) - scaled(self.low)) / (scaled(self.high) - scaled(self.low));
+        self.pixels.0 + fraction * (self.pixels.1 - self.pixels.0)
+    }
+
+    fn ticks(&self) -> Vec<f64> {
+        let tick_candidates = |digits: &'static [f64]| {
+            (-4..9).flat_map(move |power| digits.iter().map(move |digit| digit * 10f64.powi(power)))
+        };
+        let mut ticks: Vec<f64> = if !self.is_logarithmic {
+            let spacing =
+                tick_candidates(&[1.0, 2.0, 5.0]).find(|spacing| 6.0 * spacing >= self.high);
+            (0..=6)
+                .map(|i| f64::from(i) * spacing.unwrap_or(self.high))
+                .collect()
+        } else if self.high / self.low > 2000.0 {
+            tick_candidates(&[1.0]).collect()
+        } else {
+            tick_candidates(&[1.0, 2.0, 5.0]).collect()
+        };
+        ticks.retain(|tick| (self.low..=self.high).contains(tick));
+        ticks
+    }
+}
+
+/// A rectangle in pixels.
+#[derive(Clone, Copy)]
+struct Rect {
+    left: f64,
+    top: f64,
+    right: f64,
+    bottom: f64,
+}
+
+impl Rect {
+    fn from_corners((left, top): (f64, f64), (right, bottom): (f64, f64)) -> Rect {
+        Rect {
+            left,
+            top,
+            right,
+            bottom,
+        }
+    }
+
+    /// Returns the bounding box of `text`. The text is anchored at `(x, y)` and extends in the direction `(dx, dy)`.
+    /// Each of `dx` and `dy` is -1, 0 or 1, where 0 centers the text on the anchor.
+    fn text_bounds(text: &str, (x, y): (f64, f64), (dx, dy): (f64, f64)) -> Rect {
+        let width = CHAR_WIDTH * text.chars().count() as f64;
+        let left = x + (dx - 1.0) * width / 2.0;
+        let top = y + (dy - 1.0) * LINE_HEIGHT / 2.0;
+        Rect::from_corners((left, top), (left + width, top + LINE_HEIGHT))
+    }
+
+    fn baseline(self) -> f64 {
+        self.bottom - 2.5
+    }
+
+    /// Returns the area of the intersection of two rectangles, in square pixels.
+    fn overlap(self, other: Rect) -> f64 {
+        let width = self.right.min(other.right) - self.left.max(other.left);
+        let height = self.bottom.min(other.bottom) - self.top.max(other.top);
+        width.max(0.0) * height.max(0.0)
+    }
+}
+
+/// Places labels so that they overlap neither markers nor other labels.
+struct LabelPlacer {
+    /// The rectangle that labels should stay within.
+    frame: Rect,
+    occupied_areas: Vec<Rect>,
+}
+
+impl LabelPlacer {
+    /// The allowed directions from a point to its label, best first: right, left, above, below, then the diagonals.
+    const DIRECTIONS: [(f64, f64); 8] = [
+        (1.0, 0.0),
+        (-1.0, 0.0),
+        (0.0, -1.0),
+        (0.0, 1.0),
+        (1.0, -1.0),
+        (1.0, 1.0),
+        (-1.0, -1.0),
+        (-1.0, 1.0),
+    ];
+
+    fn draw(&mut self, svg: &mut Svg, text: &str, class: &str, point: (f64, f64)) {
+        let anchor = |distance: f64, (dx, dy): (f64, f64)| {
+            (point.0 + dx * distance, point.1 + dy * distance)
+        };
+        let area =
+            |distance, direction| Rect::text_bounds(text, anchor(distance, direction), direction);
+        let obscured_pixel_count = |&(distance, direction): &(f64, (f64, f64))| {
+            let area = area(distance, direction);
+            // `area.overlap(area)` is the size of the whole label, in square pixels.
+            let pixels_outside_frame = area.overlap(area) - area.overlap(self.frame);
+            let overlapping_pixels: f64 = self
+                .occupied_areas
+                .iter()
+                .map(|&other| area.overlap(other))
+                .sum();
+            (pixels_outside_frame + overlapping_pixels).round() as u64
+        };
+        let (distance, direction) = LABEL_DISTANCES
+            .into_iter()
+            .flat_map(|distance| LabelPlacer::DIRECTIONS.map(|direction| (distance, direction)))
+            .min_by_key(obscured_pixel_count)
+            .expect("there are places to try");
+        let (anchor, area) = (anchor(distance, direction), area(distance, direction));
+        if distance > LABEL_DISTANCES[0] {
+            svg.line(&format!("leader {class}"), point, anchor);
+        }
+        let alignment = ["end ", "mid ", ""][(direction.0 + 1.0) as usize];
+        svg.text(
+            &format!("{alignment}{class}"),
+            (anchor.0, area.baseline()),
+            text,
+        );
+        self.occupied_areas.push(area);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn labels_of_coincident_points_do_not_overlap() {
+        let mut placer = LabelPlacer {
+            frame: Rect::from_corners((0.0, 0.0), (300.0, 300.0)),
+            occupied_areas: Vec::new(),
+        };
+        let mut svg = Svg::new(300.0, 300.0, &[], "");
+        for _ in 0..4 {
+            placer.draw(&mut svg, "write-sets", "step", (20.0, 150.0));
+        }
+        for (index, &area) in placer.occupied_areas.iter().enumerate() {
+            assert_eq!(area.overlap(placer.frame), area.overlap(area));
+            assert!(
+                placer.occupied_areas[..index]
+                    .iter()
+                    .all(|&other| area.overlap(other) == 0.0)
+            );
+        }
+    }
+
+    #[test]
+    fn axis_is_linear_if_it_includes_zero() {
+        let ticks = |values: &[f64]| Axis::covering(values.iter().copied(), 0.0, 1.0).ticks();
+        assert_eq!(
+            ticks(&[90.0, 2000.0]),
+            [100.0, 200.0, 500.0, 1000.0, 2000.0]
+        );
+        assert_eq!(ticks(&[0.0, 6.1]), [0.0, 2.0, 4.0, 6.0]);
+        assert!(
+            Axis::covering([0.0].into_iter(), 0.0, 1.0)
+                .position(0.0)
+                .is_finite()
+        );
+    }
+}

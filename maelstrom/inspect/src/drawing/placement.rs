@@ -1,0 +1,233 @@
+//! Computes the positions of the marks on a timeline. A mark is a shape that represents, for example, an operation or a
+//! message. A timeline has one lane per node and one column per point in time.
+//!
+//! Columns are in time order, but the distance between two columns grows only with the logarithm of the elapsed time.
+//! This lets gaps of 0.3 ms and 17 s fit in one picture.
+//!
+//! There are two layouts. Time runs to the right in the wide layout, and downward in the narrow layout.
+//! `layout.wide_or_narrow(a, b)` returns `a` in the wide layout and `b` in the narrow layout. All positions and lengths
+//! are in pixels.
+
+use std::time::Duration;
+
+use eddy_harness::explanation::{Mark, Shape, Timeline};
+
+use super::Layout;
+use super::pen::{Point, text_width, wrap};
+use super::space_time::{Lanes, TimeAxis};
+
+/// Timestamps that are closer together than this share a column.
+const COLUMN_RESOLUTION: Duration = Duration::from_micros(500);
+
+/// The minimum length of a message's arrow along the time axis, in pixels.
+pub(super) const MIN_MESSAGE_LENGTH: f64 = 62.0;
+
+/// A mark, with the columns in which it starts and ends.
+pub(super) struct PlacedMark<'a> {
+    pub mark: &'a Mark,
+    pub start_column: usize,
+    /// `None` if the mark has no end time. For example, a lost message has no end time.
+    pub end_column: Option<usize>,
+}
+
+/// A timeline with the positions of its lanes, columns and marks.
+pub(super) struct Placement<'a> {
+    pub timeline: &'a Timeline,
+    pub layout: Layout,
+    pub marks: Vec<PlacedMark<'a>>,
+    /// The time of each column, in ascending order.
+    pub column_times: Vec<Duration>,
+    /// The position of each column along the time axis.
+    pub column_positions: Vec<f64>,
+    pub lanes: Lanes,
+    /// The position along the time axis at which the lanes end.
+    pub end: f64,
+}
+
+impl<'a> Placement<'a> {
+    /// Lays out a timeline.
+    pub fn new(timeline: &'a Timeline, layout: Layout) -> Placement<'a> {
+        let lane_count = timeline.lanes.len().max(1) as f64;
+        let lane_spacing = layout.wide_or_narrow(88.0, (300.0 / lane_count).max(84.0));
+        let marks = timeline.marks.iter();
+        let mut placement = Placement {
+            timeline,
+            layout,
+            marks: marks
+                .map(|mark| PlacedMark {
+                    mark,
+                    start_column: 0,
+                    end_column: None,
+                })
+                .collect(),
+            column_times: Vec::new(),
+            column_positions: Vec::new(),
+            // `first` is the position of the first lane, and `pitch` is the distance between neighboring lanes.
+            lanes: Lanes {
+                time: layout.wide_or_narrow(TimeAxis::Right, TimeAxis::Down),
+                first: layout.wide_or_narrow(78.0, 62.0 + lane_spacing / 2.0),
+                pitch: lane_spacing,
+            },
+            end: 0.0,
+        };
+        placement.assign_columns();
+        placement.place_columns();
+        placement
+    }
+
+    /// Returns the width and the height of the picture.
+    pub fn size(&self) -> (f64, f64) {
+        // `across(n)` is the position of lane `n`, measured perpendicular to the time axis.
+        let lanes_extent =
+            self.lanes.across(self.timeline.lanes.len().max(1)) - self.lanes.pitch / 2.0;
+        self.layout.wide_or_narrow(
+            (self.end + 8.0, lanes_extent + 34.0),
+            (lanes_extent + 6.0, self.end + 12.0),
+        )
+    }
+
+    /// Assigns the start and end of each mark to a column.
+    fn assign_columns(&mut self) {
+        // Each boundary is the start or the end of a mark: `(time, event index, is_end, mark index)`. Every mark
+        // illustrates an event, and the index of that event breaks ties between equal times.
+        let mut boundaries = Vec::new();
+        for (index, PlacedMark { mark, .. }) in self.marks.iter().enumerate() {
+            boundaries.push((mark.from, mark.event, false, index));
+            boundaries.extend(mark.to.map(|to| (to, mark.event, true, index)));
+        }
+        boundaries.sort();
+        // The lanes that already have an operation in the current column.
+        let mut occupied_lanes: Vec<usize> = Vec::new();
+        for (time, _, is_end, index) in boundaries {
+            let PlacedMark {
+                mark, start_column, ..
+            } = self.marks[index];
+            let is_operation = mark.shape == Shape::Operation;
+            let was_sent_in_this_column = is_end
+                && mark.shape == Shape::Message
+                && start_column + 1 == self.column_times.len();
+            let is_lane_occupied = is_operation && occupied_lanes.contains(&mark.lanes[0]);
+            let is_same_time = self
+                .column_times
+                .last()
+                .is_some_and(|last| time.saturating_sub(*last) < COLUMN_RESOLUTION);
+            if !is_same_time || was_sent_in_this_column || is_lane_occupied {
+                self.column_times.push(time);
+                occupied_lanes.clear();
+            }
+            occupied_lanes.extend(is_operation.then_some(mark.lanes[0]));
+            let column = self.column_times.len() - 1;
+            if is_end {
+                self.marks[index].end_column = Some(column);
+            } else {
+                self.marks[index].start_column = column;
+            }
+        }
+    }
+
+    /// Positions the columns so that no marks overlap. The wide layout also spreads the columns across the width of the
+    /// page.
+    fn place_columns(&mut self) {
+        let log10_of_elapsed_ms =
+            |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
+        let gap_weights = self
+            .column_times
+            .windows(2)
+            .map(|pair| 1.0 + 0.5 * log10_of_elapsed_ms(pair));
+        let gap_weights: Vec<f64> = gap_weights.collect();
+        let name_extent = |name: &String| {
+            self.layout
+                .wide_or_narrow(14.0 + text_width(name, 20.0), 30.0)
+        };
+        // For each lane, the position at which its free space starts. Initially, only the lane's name takes up space.
+        // Each operation on the lane then moves this position forward.
+        let mut free_space_starts: Vec<f64> = self.timeline.lanes.iter().map(name_extent).collect();
+        let mut position = free_space_starts
+            .iter()
+            .copied()
+            .fold(self.layout.wide_or_narrow(54.0, 30.0), f64::max);
+        position += self.layout.wide_or_narrow(64.0, 48.0);
+        for column in 0..self.column_times.len() {
+            position += column.checked_sub(1).map_or(0.0, |previous| {
+                self.layout.wide_or_narrow(22.0, 18.0) * gap_weights[previous]
+            });
+            for PlacedMark {
+                mark,
+                start_column,
+                end_column,
+            } in &self.marks
+            {
+                match mark.shape {
+                    Shape::Operation if *start_column == column => {
+                        position = position
+                            .max(free_space_starts[mark.lanes[0]] + self.half_length(mark) + 12.0);
+                    }
+                    Shape::Message if *end_column == Some(column) => {
+                        position =
+                            position.max(self.column_positions[*start_column] + MIN_MESSAGE_LENGTH);
+                    }
+                    _ => {}
+                }
+            }
+            for PlacedMark { mark, .. } in self
+                .marks
+                .iter()
+                .filter(|placed_mark| placed_mark.start_column == column)
+            {
+                if mark.shape == Shape::Operation {
+                    free_space_starts[mark.lanes[0]] = position + self.half_length(mark);
+                }
+            }
+            self.column_positions.push(position);
+        }
+        let content_end = free_space_starts.into_iter().fold(position, f64::max)
+            + self.layout.wide_or_narrow(34.0, 22.0);
+        let spare_width = (self.layout.wide_or_narrow(1200.0, 0.0) - content_end).max(0.0);
+        let total_weight: f64 = gap_weights.iter().sum::<f64>().max(1.0);
+        let mut shift = 0.0;
+        for (position, weight) in self
+            .column_positions
+            .iter_mut()
+            .zip([0.0].iter().chain(&gap_weights))
+        {
+            shift += spare_width * weight / total_weight;
+            *position += shift;
+        }
+        self.end = (content_end + shift).max(self.layout.wide_or_narrow(1200.0, 0.0));
+    }
+
+    /// Returns half the length of an operation along the time axis.
+    pub fn half_length(&self, mark: &Mark) -> f64 {
+        let lines = self.label_lines(&mark.label);
+        // `mark.beside` holds the operation's annotations: its client, and possibly the node's state. The narrow layout
+        // draws them above or below the operation. Time runs downward in that layout, so the annotations add to the
+        // operation's length.
+        let annotation_height = if mark.beside.len() > 1 { 32.0 } else { 18.0 };
+        self.layout.wide_or_narrow(
+            text_width(&lines[0], 17.0) / 2.0 + 10.0,
+            lines.len() as f64 * 8.5 + annotation_height,
+        )
+    }
+
+    /// Splits a label into lines that fit the layout.
+    pub fn label_lines(&self, label: &str) -> Vec<String> {
+        match self.layout {
+            Layout::Wide => vec![label.to_owned()],
+            Layout::Narrow => wrap(label, 14.0, self.lanes.pitch - 20.0),
+        }
+    }
+
+    /// Returns a point near `lane`. `position` is measured along the time axis, and `offset` is the sideways distance
+    /// from the lane.
+    pub fn point(&self, position: f64, lane: usize, offset: f64) -> Point {
+        self.lanes
+            .point(position, self.lanes.across(lane) + offset)
+            .into()
+    }
+
+    /// Returns the position of `column` along the time axis. If `column` is `None`, returns a position near the end of
+    /// the lanes.
+    pub fn position_or_end(&self, column: Option<usize>) -> f64 {
+        column.map_or(self.end - 8.0, |column| self.column_positions[column])
+    }
+}

@@ -1,0 +1,283 @@
+//! Draws the events that led to an anomaly, in the form of a labeled space-time diagram.
+//!
+//! Each node has a *lane*, which is a line parallel to the time axis. A *mark* is an element of the diagram, such as an
+//! operation or a message. A *column* is a position on the time axis at which marks start or end.
+//!
+//! Time runs to the right in the wide layout, and downward in the narrow layout. Positions are therefore given as
+//! `along` (parallel to the time axis) and `across` (perpendicular to it).
+
+use eddy_harness::explanation::{Mark, Shape, Timeline, Tone};
+
+use super::Layout;
+use super::pen::{self, Pen, Point, text_width};
+use super::placement::{MIN_MESSAGE_LENGTH, PlacedMark, Placement};
+use super::space_time::{OnLane, cross};
+
+/// Draws a timeline as SVG.
+pub(super) fn draw(timeline: &Timeline, title: &str, layout: Layout) -> String {
+    let placement = Placement::new(timeline, layout);
+    pen::draw(placement.size(), title, layout, |pen| {
+        for layer in 0..4 {
+            let marks = placement.marks.iter();
+            for placed_mark in marks.filter(|placed_mark| layer_of(placed_mark.mark.shape) == layer)
+            {
+                let Mark { event, tone, .. } = *placed_mark.mark;
+                pen.event_group(event, tone, |pen| placement.draw_mark(pen, placed_mark));
+            }
+            match layer {
+                0 => placement.draw_lanes(pen),
+                2 => placement.draw_contradiction(pen),
+                _ => {}
+            }
+        }
+    })
+}
+
+/// Returns a shape's z-order. Higher layers are drawn on top.
+fn layer_of(shape: Shape) -> usize {
+    match shape {
+        // A `Band` shows a fault of the whole network, and a `Cut` shows a fault of one node or one link.
+        Shape::Band | Shape::Cut => 0,
+        // A `Span` is a bar that shows how long a node was in some state.
+        Shape::Span => 1,
+        Shape::Message | Shape::Note => 2,
+        Shape::Operation => 3,
+    }
+}
+
+impl Placement<'_> {
+    /// Draws the lanes, their names and the time labels.
+    fn draw_lanes(&self, pen: &mut Pen<'_>) {
+        let (height, lanes) = (self.size().1, &self.timeline.lanes);
+        let (mut last_label_position, mut last_label) = (f64::MIN, String::new());
+        for (time, &position) in self.column_times.iter().zip(&self.column_positions) {
+            // `pitch` is the distance between neighboring lanes.
+            let start = self.lanes.across(0) - self.lanes.pitch * 0.36;
+            let end = self.lanes.across(lanes.len() - 1) + self.lanes.pitch * 0.42;
+            self.lanes.tick(pen.svg, position, start..end);
+            let seconds = format!("{:.3}", time.as_secs_f64());
+            if position - last_label_position >= self.layout.wide_or_narrow(74.0, 17.0)
+                && seconds != last_label
+            {
+                let unit = self.layout.wide_or_narrow(" s", "");
+                let label_point = self
+                    .layout
+                    .wide_or_narrow((position, height - 14.0), (52.0, position));
+                let class = self.layout.wide_or_narrow("small", "small end");
+                pen.text(class, label_point, &format!("{seconds}{unit}"));
+                (last_label_position, last_label) = (position, seconds);
+            }
+        }
+        for (lane, name) in lanes.iter().enumerate() {
+            self.lanes.lane(
+                pen.svg,
+                lane,
+                self.column_positions[0] - 34.0..self.position_or_end(None),
+            );
+            let label_point = self.point(self.layout.wide_or_narrow(14.0, 18.0), lane, 0.0);
+            pen.text(
+                self.layout.wide_or_narrow("name start", "name"),
+                label_point,
+                name,
+            );
+        }
+    }
+
+    fn draw_mark(&self, pen: &mut Pen<'_>, placed_mark: &PlacedMark<'_>) {
+        let (mark, [from_lane, to_lane]) = (placed_mark.mark, placed_mark.mark.lanes);
+        let (start, end) = (
+            self.column_positions[placed_mark.start_column],
+            self.position_or_end(placed_mark.end_column),
+        );
+        let point_on_lane = |along: f64, across: f64| self.point(along, from_lane, across);
+        let on_lane = |lane: usize, along: f64| OnLane { lane, along };
+        match mark.shape {
+            Shape::Operation => self.draw_operation(pen, mark, point_on_lane(start, 0.0)),
+            Shape::Message if placed_mark.end_column.is_some() => {
+                let ends = [on_lane(from_lane, start), on_lane(to_lane, end)];
+                self.lanes.message(pen.svg, "arrow", ends, 0.0..self.end);
+                pen.badge(
+                    self.lanes.between(ends[0], ends[1], 0.5).into(),
+                    &mark.label,
+                );
+            }
+            // This message has no end column, which means that it never arrived.
+            Shape::Message => {
+                let ends = [
+                    on_lane(from_lane, start),
+                    on_lane(to_lane, start + MIN_MESSAGE_LENGTH),
+                ];
+                let lost_at = self.lanes.lost_message(pen.svg, "arrow", ends, 0.62);
+                pen.badge(
+                    self.lanes.between(ends[0], ends[1], 0.28).into(),
+                    &mark.label,
+                );
+                if mark.tone == Tone::Wrong {
+                    cross(pen.svg, lost_at);
+                }
+            }
+            Shape::Span => {
+                let width = self.layout.wide_or_narrow(26.0, 16.0);
+                self.lanes
+                    .bar(pen.svg, "span", from_lane, start..end, width);
+                self.draw_span_label(pen, mark, start, end);
+            }
+            // A `Note` says that an expected event did not happen. It is drawn next to the lane.
+            Shape::Note if self.layout == Layout::Wide => {
+                let (class, label_offset) =
+                    if text_width(&mark.label, 17.0) < self.end - start - 20.0 {
+                        ("note-text start halo", 8.0)
+                    } else {
+                        ("note-text end halo", -8.0)
+                    };
+                pen.line(
+                    "note",
+                    point_on_lane(start, 14.0),
+                    point_on_lane(start, 40.0),
+                );
+                pen.text(
+                    class,
+                    point_on_lane(start + label_offset, 40.0),
+                    &mark.label,
+                );
+            }
+            Shape::Note => {
+                let label_point = (self.size().0 - 8.0, start + 14.0);
+                pen.text("note-text end halo", label_point, &mark.label);
+            }
+            Shape::Band | Shape::Cut => self.draw_band(pen, mark, [start, end]),
+        }
+    }
+
+    /// Draws an operation as a pill-shaped label. Its annotations (`mark.beside`) go above the pill, or below the pill
+    /// if the operation's result is wrong.
+    fn draw_operation(&self, pen: &mut Pen<'_>, mark: &Mark, center: Point) {
+        let lines = self.label_lines(&mark.label);
+        pen.pill("pill", center, &lines);
+        let (single_line, separate_lines) = (vec![mark.beside.join(" · ")], mark.beside.clone());
+        let texts = self.layout.wide_or_narrow(single_line, separate_lines);
+        let side = if mark.tone == Tone::Wrong { 1.0 } else { -1.0 };
+        for (index, text) in texts.iter().enumerate() {
+            let distance = pen.pill_size(&lines).1 / 2.0 + 10.0 + 14.0 * index as f64;
+            pen.text(
+                "small halo",
+                Point::new(center.x, center.y + side * distance),
+                text,
+            );
+        }
+    }
+
+    /// Labels the bar that shows a node's state. The label is drawn only in the wide layout, and only if it fits
+    /// between the operations on the node's lane.
+    fn draw_span_label(&self, pen: &mut Pen<'_>, mark: &Mark, start: f64, end: f64) {
+        let lane = mark.lanes[0];
+        let marks = self
+            .marks
+            .iter()
+            .filter(|other| other.mark.lanes[0] == lane);
+        let operations = marks.filter(|other| other.mark.shape == Shape::Operation);
+        let operation_extents = operations.map(
+            |PlacedMark {
+                 mark, start_column, ..
+             }| {
+                let (center, half_length) =
+                    (self.column_positions[*start_column], self.half_length(mark));
+                [center - half_length, center + half_length]
+            },
+        );
+        let operation_extents: Vec<[f64; 2]> = operation_extents.collect();
+        let extents_at_start = operation_extents
+            .iter()
+            .filter(|[from, to]| *from <= start && start <= *to);
+        let label_start = extents_at_start
+            .map(|[_, to]| *to)
+            .fold(start + 26.0, f64::max)
+            + 12.0;
+        let later_operation_starts = operation_extents
+            .iter()
+            .map(|[from, _]| *from)
+            .filter(|from| *from > label_start);
+        let label_fits = label_start + text_width(&mark.label, 15.0)
+            < later_operation_starts.fold(end, f64::min);
+        if self.layout == Layout::Wide && label_fits {
+            pen.text(
+                "span-text start",
+                self.point(label_start, lane, 0.0),
+                &mark.label,
+            );
+        }
+    }
+
+    /// Shades the period during which a fault is active. For a partition, also draws a line between the separated
+    /// lanes.
+    fn draw_band(&self, pen: &mut Pen<'_>, mark: &Mark, [start, end]: [f64; 2]) {
+        // For a partition, these lanes are the two ends of a blocked link. For any other fault, they are the same lane.
+        let ([sender_lane, receiver_lane], margin) = (mark.lanes, self.lanes.pitch * 0.45);
+        let [first_lane, last_lane] = if sender_lane == receiver_lane && mark.shape == Shape::Cut {
+            [sender_lane, sender_lane]
+        } else {
+            [0, self.timeline.lanes.len() - 1]
+        };
+        let corner = self.point(start, first_lane, -margin);
+        let across = self.lanes.across(first_lane) - margin..self.lanes.across(last_lane) + margin;
+        self.lanes
+            .band(pen.svg, "band", start..end.max(start + 3.0), across);
+        if sender_lane != receiver_lane {
+            // Draw the partition line next to `receiver_lane`, on the side that faces `sender_lane`.
+            let lane_before_line = if sender_lane < receiver_lane {
+                receiver_lane - 1
+            } else {
+                receiver_lane
+            };
+            self.lanes
+                .partition_line(pen.svg, lane_before_line, start..end);
+        }
+        let wide_label_point = (corner.x + 6.0, corner.y - 10.0);
+        let label_point = self
+            .layout
+            .wide_or_narrow(wide_label_point, (4.0, corner.y + 14.0));
+        pen.text("band-text start halo", label_point, &mark.label);
+    }
+
+    /// Draws a line between the two operations that contradict each other (`timeline.clash`).
+    fn draw_contradiction(&self, pen: &mut Pen<'_>) {
+        let Some((correct_event, wrong_event)) = self.timeline.clash else {
+            return;
+        };
+        let locate_operation = |event: usize| {
+            let mut marks = self
+                .marks
+                .iter()
+                .filter(|placed_mark| placed_mark.mark.event == event);
+            let operation = marks.find(|placed_mark| placed_mark.mark.shape == Shape::Operation)?;
+            Some((
+                self.column_positions[operation.start_column],
+                operation.mark.lanes[0],
+            ))
+        };
+        let (Some((from, from_lane)), Some((to, to_lane))) = (
+            locate_operation(correct_event),
+            locate_operation(wrong_event),
+        ) else {
+            return;
+        };
+        pen.event_group(wrong_event, Tone::Wrong, |pen| {
+            // If both operations are on the same lane, route the line alongside that lane.
+            let line_offset = if from_lane == to_lane {
+                self.lanes.pitch * 0.4
+            } else {
+                0.0
+            };
+            let [start, end] = [
+                self.point(from, from_lane, line_offset),
+                self.point(to, to_lane, line_offset),
+            ];
+            if from_lane == to_lane {
+                pen.line("clash", self.point(from, from_lane, 0.0), start);
+                pen.line("clash", end, self.point(to, to_lane, 0.0));
+            }
+            pen.line("clash", start, end);
+            pen.contradiction_symbol(start.interpolate(end, 0.5));
+        });
+    }
+}

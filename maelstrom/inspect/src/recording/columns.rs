@@ -1,0 +1,246 @@
+//! Serializes a run's messages and operations for the HTML reports. The format is columnar, with one array per
+//! attribute, which compresses well. Each column has a short key, usually one letter.
+
+use std::collections::BTreeSet;
+use std::fmt::{self, Display, Formatter};
+use std::time::Duration;
+
+use serde::ser::SerializeMap;
+use serde::{Serialize, Serializer};
+
+use eddy_checkers::history::{History, Kind, Operation};
+use eddy_harness::explanation::value_in_words;
+use eddy_harness::net::Fate;
+use eddy_harness::text::shortened;
+use eddy_harness::trace::MessageRow;
+
+/// The maximum length, in characters, of the text that shows an operation's value.
+const MAX_VALUE_CHARS: usize = 160;
+
+/// The limit that replaces `MAX_VALUE_CHARS` for operations that are evidence of an anomaly. Such an operation's value
+/// may be a long list, and users need to search that list for the element that matters.
+const MAX_EVIDENCE_CHARS: usize = 20_000;
+
+/// The messages as columns of numbers, which are computed lazily during serialization.
+pub struct MessageColumns<'a> {
+    pub rows: &'a [MessageRow],
+    /// The *display position* of each endpoint (client, node or service). Reports list the endpoints in the order of
+    /// these positions.
+    pub positions: Vec<usize>,
+    /// The history index of each operation's invocation. The operations are in the same order as in `OperationColumns`.
+    pub invocations: Vec<usize>,
+}
+
+impl Serialize for MessageColumns<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let (rows, all_fate_names) = (|| self.rows.iter(), fate_names());
+        let fate_index = |row: &MessageRow| {
+            let name = row.fate.map_or("unknown", Fate::name);
+            all_fate_names
+                .iter()
+                .position(|candidate| *candidate == name)
+                .unwrap_or(0)
+        };
+        // Each message's time in flight, in microseconds, or -1 if it is unknown.
+        let durations =
+            rows().map(|row| row.ended_us.map_or(-1, |ended_us| ended_us - row.sent_us));
+        // The operation that caused each message, as a row of `OperationColumns`, or -1 if it is unknown.
+        let operation_rows = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
+        let operation_rows = operation_rows.map(|row| row.map_or(-1, |row| row as i64));
+        let mut columns = serializer.serialize_map(None)?;
+        columns.serialize_entry("id", &Column(delta_encode(rows().map(|row| row.id as i64))))?;
+        columns.serialize_entry("t", &Column(delta_encode(rows().map(|row| row.sent_us))))?;
+        columns.serialize_entry("l", &Column(durations))?;
+        columns.serialize_entry("s", &Column(rows().map(|row| self.positions[row.src])))?;
+        columns.serialize_entry("d", &Column(rows().map(|row| self.positions[row.dest])))?;
+        columns.serialize_entry("f", &Column(rows().map(fate_index)))?;
+        columns.serialize_entry("c", &Column(rows().map(|row| u8::from(row.is_duplicated))))?;
+        columns.serialize_entry("k", &Column(rows().map(|row| row.kind)))?;
+        columns.serialize_entry("o", &Column(operation_rows))?;
+        columns.end()
+    }
+}
+
+/// An operation: its invocation, and its completion if there is one.
+type Pair<'a> = (&'a Operation, Option<&'a Operation>);
+
+/// The operations of a history as columns. The columns are computed lazily during serialization, because a large run
+/// has millions of values.
+pub struct OperationColumns<'a> {
+    workload: &'a str,
+    pairs: Vec<Pair<'a>>,
+    functions: Vec<&'a str>,
+    /// The display position of each operation's client.
+    clients: Vec<i64>,
+    /// The history indices of the operations that are evidence of an anomaly.
+    evidence_indices: BTreeSet<usize>,
+}
+
+/// Returns the operations of a history as columns. Also returns a list of the distinct function names, such as `read`.
+/// Column `f` holds indices into that list.
+///
+/// `client_position` returns the display position of an operation's client. `evidence_indices` holds the history
+/// indices of the operations that are evidence of an anomaly. Long values are normally truncated, but the limit is much
+/// higher for those operations.
+pub fn operation_columns<'a>(
+    workload: &'a str,
+    history: &'a History,
+    evidence_indices: BTreeSet<usize>,
+    client_position: &dyn Fn(&Operation) -> i64,
+) -> (OperationColumns<'a>, Vec<&'a str>) {
+    let pairs: Vec<_> = history.pairs().collect();
+    let mut functions: Vec<&str> = Vec::new();
+    for (invocation, _) in &pairs {
+        if !functions.contains(&&*invocation.f) {
+            functions.push(&invocation.f);
+        }
+    }
+    let columns = OperationColumns {
+        workload,
+        clients: pairs.iter().map(|(op, _)| client_position(op)).collect(),
+        functions: functions.clone(),
+        pairs,
+        evidence_indices,
+    };
+    (columns, functions)
+}
+
+impl Serialize for OperationColumns<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let pairs = self.pairs.iter();
+        let invocations = pairs.clone().map(|(invocation, _)| *invocation);
+        let completion_column = |measure: fn(&Operation, &Operation) -> i64| {
+            let operations = pairs.clone();
+            Column(operations.map(move |(start, end)| end.map_or(-1, |end| measure(start, end))))
+        };
+        let duration =
+            |start: &Operation, end: &Operation| micros(end.time.saturating_sub(start.time));
+        let function_index = |op: &Operation| self.functions.iter().position(|name| *name == op.f);
+        let is_evidence = |op: &Operation| self.evidence_indices.contains(&op.index);
+        let summaries = pairs.clone().map(|&(invocation, completion)| {
+            AsString(OperationSummary {
+                workload: self.workload,
+                invocation,
+                completion,
+                is_evidence: is_evidence(invocation) || completion.is_some_and(is_evidence),
+            })
+        });
+        let indices = invocations.clone().map(|op| op.index as i64);
+        let times = invocations.clone().map(|op| micros(op.time));
+        let processes = invocations.clone().map(|op| AsString(op.process));
+        let mut columns = serializer.serialize_map(None)?;
+        columns.serialize_entry("i", &Column(delta_encode(indices)))?;
+        columns.serialize_entry("t", &Column(delta_encode(times)))?;
+        // Column `l` is the time from invocation to completion, in microseconds. Column `e` is the completion's history
+        // index minus the invocation's history index. Both columns hold -1 for an operation that never completed.
+        columns.serialize_entry("l", &completion_column(duration))?;
+        columns.serialize_entry(
+            "e",
+            &completion_column(|start, end| (end.index - start.index) as i64),
+        )?;
+        columns.serialize_entry("p", &Column(processes))?;
+        columns.serialize_entry("f", &Column(invocations.map(function_index)))?;
+        columns.serialize_entry(
+            "o",
+            &Column(pairs.clone().map(|(_, end)| outcome_code(*end))),
+        )?;
+        columns.serialize_entry("c", &self.clients)?;
+        columns.serialize_entry("v", &Column(summaries))?;
+        columns.end()
+    }
+}
+
+/// Serializes an iterator as a list, without collecting it.
+struct Column<I>(I);
+
+impl<I: Iterator<Item: Serialize> + Clone> Serialize for Column<I> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.0.clone())
+    }
+}
+
+/// Serializes a value as a string through its `Display` implementation.
+struct AsString<T>(T);
+
+impl<T: Display> Serialize for AsString<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&self.0)
+    }
+}
+
+fn micros(time: Duration) -> i64 {
+    time.as_micros() as i64
+}
+
+/// Encodes an operation's outcome for column `o`. The code 3 means that the operation never completed.
+fn outcome_code(completion: Option<&Operation>) -> u8 {
+    match completion.map(|completion| completion.kind) {
+        Some(Kind::Ok) => 0,
+        Some(Kind::Info) => 1,
+        Some(Kind::Fail) => 2,
+        _ => 3,
+    }
+}
+
+/// Displays the result of a successful operation, or the argument of any other operation. If the operation has an
+/// error, the error comes last.
+struct OperationSummary<'a> {
+    workload: &'a str,
+    invocation: &'a Operation,
+    completion: Option<&'a Operation>,
+    /// Whether the operation is evidence of an anomaly.
+    is_evidence: bool,
+}
+
+impl Display for OperationSummary<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let value = match self.completion {
+            Some(completion) if completion.kind == Kind::Ok => &completion.value,
+            _ => &self.invocation.value,
+        };
+        let max_chars = if self.is_evidence {
+            MAX_EVIDENCE_CHARS
+        } else {
+            MAX_VALUE_CHARS
+        };
+        let text = value_in_words(self.workload, &self.invocation.f, value, usize::MAX);
+        f.write_str(&shortened(&text, max_chars))?;
+        let error = self
+            .completion
+            .and_then(|completion| completion.error.as_deref());
+        let error = error.map(|error| shortened(&error.to_prose(), MAX_VALUE_CHARS));
+        let separator = if text.is_empty() { "" } else { " · " };
+        match error.filter(|error| !error.is_empty()) {
+            Some(error) => write!(f, "{separator}{error}"),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Returns the names of all possible message *fates*, such as received or lost. Column `f` of `MessageColumns` holds
+/// indices into this list.
+pub(crate) fn fate_names() -> Vec<&'static str> {
+    // Duplication has its own column, `c`.
+    let recorded_fates = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
+    ["unknown"]
+        .into_iter()
+        .chain(recorded_fates.map(|fate| fate.name()))
+        .collect()
+}
+
+/// Delta-encodes an ascending list, so that it compresses well.
+fn delta_encode(values: impl Iterator<Item = i64> + Clone) -> impl Iterator<Item = i64> + Clone {
+    values.scan(0, |previous, value| {
+        Some(value - std::mem::replace(previous, value))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ascending_list_is_delta_encoded() {
+        assert!(delta_encode([5, 7, 7, 12].into_iter()).eq([5, 2, 0, 5]));
+    }
+}

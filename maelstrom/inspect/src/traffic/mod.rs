@@ -1,0 +1,249 @@
+//! Computes statistics about the messages between servers. The statistics need no knowledge of the nodes' protocol.
+
+mod advice;
+mod net_journal;
+mod spread;
+#[cfg(test)]
+mod tests;
+mod values;
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::{Map, Value as Json};
+
+use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
+use eddy_harness::values::is_reply;
+
+pub use advice::{Advice, advise};
+pub use net_journal::{NET_JOURNAL, read_net_journal};
+pub use spread::{Hop, Path, Untraceable, ValueStats};
+
+/// Statistics about the messages between servers in one run. As in Maelstrom, the servers are the nodes and the
+/// key-value services.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Traffic {
+    /// The number of operations that clients invoked.
+    pub operations: usize,
+    /// The number of messages.
+    pub messages: usize,
+    /// The total size of the message bodies, in bytes.
+    pub bytes: usize,
+    /// The number of bodies that were truncated because of their length. For such a body, `bytes` counts only the part
+    /// that was kept.
+    pub truncated: usize,
+    /// The message counts by type, most frequent first.
+    pub types: Vec<TypeCount>,
+    /// The number of replies.
+    pub replies: usize,
+    /// The number of error replies, such as the reply to a failed compare-and-set.
+    pub errors: usize,
+    /// The number of retries. A retry is a message that repeats an unanswered request.
+    pub retries: usize,
+    /// The number of unnecessary retries. A retry is necessary only if the network dropped the previous attempt or its
+    /// reply.
+    pub needless_retries: usize,
+    /// The number of messages that the network dropped.
+    pub dropped: usize,
+    /// The number of messages to or from a service.
+    pub with_services: usize,
+    /// The node that sent and received the most messages.
+    pub busiest: Option<NodeCount>,
+    /// Statistics on how values propagated between nodes. These statistics exist only for the `broadcast` and `g-set`
+    /// workloads.
+    pub values: Option<ValueStats>,
+    /// If the values of a `broadcast` or `g-set` run could not be traced through the messages, this field gives the
+    /// reason.
+    pub untraceable: Option<Untraceable>,
+}
+
+/// The number and size of the messages of one type.
+#[derive(Debug, Serialize)]
+pub struct TypeCount {
+    /// The message type. If a service is involved, its name follows in parentheses, as in `read (seq-kv)`.
+    pub name: String,
+    /// The number of messages.
+    pub messages: usize,
+    /// The total size of the message bodies, in bytes.
+    pub bytes: usize,
+}
+
+/// The message count of one node.
+#[derive(Debug, Serialize)]
+pub struct NodeCount {
+    /// The name of the node.
+    pub node: String,
+    /// The number of messages that the node sent or received.
+    pub messages: usize,
+    /// The mean number of messages per node in the whole cluster, for comparison.
+    pub mean: f64,
+}
+
+/// A message between servers.
+struct Message<'a> {
+    /// The index of the row in the message table.
+    row_index: usize,
+    row: &'a MessageRow,
+    kind: &'a str,
+    is_reply: bool,
+}
+
+impl Traffic {
+    /// Measures the traffic of a run of `workload`. `operations` is the number of operations that clients invoked.
+    pub fn of(table: &MessageTable, workload: &str, operations: usize) -> Traffic {
+        let roles: Vec<EndpointRole> = table.endpoints.iter().map(|name| role(name)).collect();
+        let messages: Vec<Message<'_>> = table
+            .rows
+            .iter()
+            .enumerate()
+            .filter(|(_, row)| ![roles[row.src], roles[row.dest]].contains(&EndpointRole::Client))
+            .map(|(row_index, row)| Message {
+                row_index,
+                row,
+                kind: &table.kinds[row.kind],
+                is_reply: is_reply(table, row),
+            })
+            .collect();
+        let count = |is_counted: &dyn Fn(&Message<'_>) -> bool| {
+            messages
+                .iter()
+                .filter(|message| is_counted(message))
+                .count()
+        };
+        let types = count_by_type(table, &messages);
+        let retried_requests = retried_requests(table, &messages);
+        let is_needless = |earlier_attempt: &&&MessageRow| {
+            let reply = earlier_attempt.answer.map(|reply| &table.rows[reply]);
+            !is_dropped(earlier_attempt) && !reply.is_some_and(is_dropped)
+        };
+        let (values, untraceable) = match ValueStats::from_messages(table, &messages, workload) {
+            Ok(stats) => (stats, None),
+            Err(reason) => (None, Some(reason)),
+        };
+        Traffic {
+            operations,
+            messages: messages.len(),
+            bytes: types.iter().map(|kind| kind.bytes).sum(),
+            truncated: count(&|message| table.is_body_truncated(message.row)),
+            types,
+            replies: count(&|message| message.is_reply),
+            errors: count(&|message| message.kind == "error"),
+            retries: retried_requests.len(),
+            needless_retries: retried_requests.iter().filter(is_needless).count(),
+            dropped: count(&|message| is_dropped(message.row)),
+            with_services: count(&|message| service_name(table, message.row).is_some()),
+            busiest: busiest_node(table, &messages),
+            values,
+            untraceable,
+        }
+    }
+
+    /// Returns `count` as a fraction of all messages.
+    pub fn share(&self, count: usize) -> f64 {
+        count as f64 / self.messages.max(1) as f64
+    }
+
+    /// Returns `count` divided by the number of operations.
+    pub fn per_op(&self, count: usize) -> f64 {
+        count as f64 / self.operations.max(1) as f64
+    }
+}
+
+/// Returns the fields of a message body, or an empty map if the body was truncated.
+fn body_fields(table: &MessageTable, row: &MessageRow) -> Map<String, Json> {
+    serde_json::from_str(table.body(row)).unwrap_or_default()
+}
+
+/// Returns whether the network dropped a message. A message that was still in flight at the end of the run does not
+/// count as dropped. The `fate` of such a message is `None`.
+fn is_dropped(row: &MessageRow) -> bool {
+    row.received_us.is_none() && row.fate.is_some()
+}
+
+/// Returns the service that sends or receives a message, or `None` if no service is involved.
+fn service_name<'a>(table: &'a MessageTable, row: &MessageRow) -> Option<&'a str> {
+    table
+        .ends(row)
+        .into_iter()
+        .find(|name| role(name) == EndpointRole::Service)
+}
+
+fn count_by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
+    let mut counts: BTreeMap<(&str, Option<&str>), (usize, usize)> = BTreeMap::new();
+    for Message { row, kind, .. } in messages {
+        let (messages, bytes) = counts.entry((kind, service_name(table, row))).or_default();
+        *messages += 1;
+        *bytes += table.body(row).len();
+    }
+    let mut types: Vec<TypeCount> = counts
+        .into_iter()
+        .map(|((kind, service), (messages, bytes))| {
+            let kind = if kind.is_empty() { "(no type)" } else { kind };
+            TypeCount {
+                name: service.map_or_else(|| kind.to_owned(), |name| format!("{kind} ({name})")),
+                messages,
+                bytes,
+            }
+        })
+        .collect();
+    types.sort_by_key(|kind| std::cmp::Reverse(kind.messages));
+    types
+}
+
+/// Finds all retries, and returns the request that each retry repeats. A message is a retry if it has the same sender,
+/// receiver and content as an earlier request that is still unanswered.
+///
+/// Message types that never get a reply are excluded, so that repeated heartbeats do not count as retries. Requests to
+/// services are also excluded, because two separate operations often send identical reads at the same time.
+fn retried_requests<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
+    let mut kind_gets_replies = vec![false; table.kinds.len()];
+    for Message { row, .. } in messages {
+        kind_gets_replies[row.kind] |= row.answer.is_some();
+    }
+    let mut last_attempts = foldhash::HashMap::default();
+    let mut retried_requests = Vec::new();
+    for &Message { row, is_reply, .. } in messages {
+        if is_reply || !kind_gets_replies[row.kind] || service_name(table, row).is_some() {
+            continue;
+        }
+        let mut content = body_fields(table, row);
+        if content.remove("msg_id").is_none() {
+            continue;
+        }
+        let attempt = (row.src, row.dest, Json::Object(content).to_string());
+        if let Some(earlier_attempt) = last_attempts.insert(attempt, row) {
+            let reply_received_us = earlier_attempt
+                .answer
+                .and_then(|reply| table.rows[reply].received_us);
+            if reply_received_us.is_none_or(|reply_received_us| reply_received_us > row.sent_us) {
+                retried_requests.push(earlier_attempt);
+            }
+        }
+    }
+    retried_requests
+}
+
+fn busiest_node(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCount> {
+    let mut counts = vec![0; table.endpoints.len()];
+    for Message { row, .. } in messages {
+        counts[row.src] += 1;
+        counts[row.dest] += usize::from(row.dest != row.src);
+    }
+    let nodes = node_endpoints(table);
+    let node = *nodes.iter().rev().max_by_key(|&&node| counts[node])?;
+    let total: usize = nodes.iter().map(|&node| counts[node]).sum();
+    (total > 0).then(|| NodeCount {
+        node: table.endpoints[node].clone(),
+        messages: counts[node],
+        mean: total as f64 / nodes.len() as f64,
+    })
+}
+
+/// Returns the endpoint indices of the nodes, sorted by node name.
+fn node_endpoints(table: &MessageTable) -> Vec<usize> {
+    // `order` returns all endpoints, grouped by role and sorted by name.
+    let mut nodes = table.order();
+    nodes.retain(|&endpoint| role(&table.endpoints[endpoint]) == EndpointRole::Node);
+    nodes
+}

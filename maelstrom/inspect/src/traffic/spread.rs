@@ -1,0 +1,321 @@
+//! Measures how values spread from node to node after clients add them to a replicated set.
+
+use foldhash::{HashMap, HashSet};
+use serde::Serialize;
+use std::collections::hash_map::Entry;
+
+use super::values::TracedValues;
+use super::{Message, is_dropped, node_endpoints};
+use eddy_harness::trace::{MessageRow, MessageTable};
+
+/// The reason why values cannot be traced through the messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Untraceable {
+    /// Some messages were so long that they were truncated when they were recorded.
+    LongMessages,
+    /// The messages do not contain the values as plain integers.
+    NotInMessages,
+}
+
+/// Statistics on the propagation of the values that clients added.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ValueStats {
+    /// The number of values that clients added.
+    pub values: usize,
+    /// The number of values that clients added per second.
+    pub per_second: f64,
+    /// The number of values that did not reach every node. A value has reached a node if the node received it or
+    /// returned it in a read.
+    pub incomplete: usize,
+    /// The number of delivered messages that carried at least one value.
+    pub carriers: usize,
+    /// The number of times that a value arrived at a node.
+    pub deliveries: usize,
+    /// The number of deliveries of a value that the receiver already had from a different source.
+    pub duplicates: usize,
+    /// The number of deliveries that repeated an earlier delivery, with the same sender, receiver and value.
+    pub resent: usize,
+    /// The number of links over which values arrived. Each direction between two nodes is a link.
+    pub links: usize,
+    /// The number of links in a spanning tree of the cluster. Each edge of the tree counts as two links.
+    pub tree_links: usize,
+    /// The slowest path that any value took to reach a node.
+    pub slowest: Option<Path>,
+    /// Whether the network dropped a value on some link, and the sender later resent the value on that link.
+    #[serde(skip)]
+    pub(super) has_retries: bool,
+    /// The breakdown of the messages by purpose.
+    #[serde(skip)]
+    pub(super) costs: Costs,
+}
+
+/// The number of delivered messages in each category.
+///
+/// Each value in a message is classified separately. If a message has `n` values, each value counts as `1 / n` of a
+/// message. A message is *useful* if its values are new to the receiver, and *wasted* otherwise.
+///
+/// An *empty reply* is a reply that carries no value. Empty replies to useful messages are counted in
+/// `acknowledgements`. An empty reply to a wasted message is counted in the same category as that message.
+#[derive(Debug, Default)]
+pub(super) struct Costs {
+    /// Messages with values that were new to the receiver.
+    pub useful: f64,
+    /// The total number of empty replies. Each of them is also counted in another field.
+    pub empty_replies: f64,
+    /// The empty replies to useful messages.
+    pub acknowledgements: f64,
+    /// The empty replies to duplicates. These replies are also counted in `duplicates`.
+    pub replies_to_duplicates: f64,
+    /// Messages with values that had already come from another node.
+    pub duplicates: f64,
+    /// Messages with values that had already come from the same node.
+    pub resent: f64,
+    /// Messages in which every value had already come from the same node. These messages are also counted in `resent`.
+    pub fully_resent: f64,
+    /// Messages that carry no value and are not replies, plus the empty replies to them.
+    pub empty: f64,
+    /// Messages that carried values over a *redundant* link. If a spanning tree has `k` links, all but the `k` busiest
+    /// links count as redundant.
+    pub on_redundant_links: f64,
+}
+
+/// The route that a value took through the cluster. It starts at the node that received the value from a client.
+#[derive(Debug, Serialize)]
+pub struct Path {
+    /// The value.
+    pub value: i64,
+    /// The messages that carried the value.
+    pub hops: Vec<Hop>,
+}
+
+/// One message on a path.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Hop {
+    /// The sender.
+    pub from: String,
+    /// The receiver.
+    pub to: String,
+    /// How long the sender had the value before it sent this message.
+    pub waiting_ms: f64,
+    /// How long the message was in the network.
+    pub network_ms: f64,
+}
+
+impl Path {
+    /// Returns the time that the value spent in the network.
+    pub fn network_ms(&self) -> f64 {
+        self.hops.iter().map(|hop| hop.network_ms).sum()
+    }
+
+    /// Returns the time that the value waited at nodes.
+    pub fn waiting_ms(&self) -> f64 {
+        self.hops.iter().map(|hop| hop.waiting_ms).sum()
+    }
+}
+
+/// A node's first receipt of a value: the time, and the message that carried the value. `message` is `None` if the
+/// value came from a client.
+#[derive(Clone, Copy)]
+struct Receipt<'a> {
+    at_us: i64,
+    message: Option<&'a MessageRow>,
+}
+
+/// The first receipt of each value at each node, keyed by node and value.
+type Receipts<'a> = HashMap<(usize, i64), Receipt<'a>>;
+
+impl ValueStats {
+    /// Traces the values through the messages. Returns `None` if the workload is not broadcast or g-set, or if there
+    /// are no values or no messages.
+    pub(super) fn from_messages(
+        table: &MessageTable,
+        messages: &[Message<'_>],
+        workload: &str,
+    ) -> Result<Option<ValueStats>, Untraceable> {
+        if !["broadcast", "g-set"].contains(&workload) || messages.is_empty() {
+            return Ok(None);
+        }
+        let Some(traced_values) = TracedValues::from_messages(table, messages)? else {
+            return Ok(None);
+        };
+        let origins = &traced_values.origins;
+        let mut receipts: Receipts<'_> = origins
+            .iter()
+            .map(|(&value, origin)| {
+                let at_us = origin.at_us;
+                (
+                    (origin.node, value),
+                    Receipt {
+                        at_us,
+                        message: None,
+                    },
+                )
+            })
+            .collect();
+        let nodes = node_endpoints(table);
+        let tree_links = 2 * nodes.len().saturating_sub(1);
+        let mut stats = ValueStats::classify_deliveries(
+            messages,
+            &traced_values.values_by_message,
+            tree_links,
+            &mut receipts,
+        );
+
+        let has_value = |node: usize, value: i64| {
+            receipts.contains_key(&(node, value)) || traced_values.has_sighting(node, value)
+        };
+        let is_incomplete = |&&value: &&i64| nodes.iter().any(|&node| !has_value(node, value));
+        let add_times = || origins.values().map(|origin| origin.at_us);
+        let span_us = add_times().max().unwrap_or(0) - add_times().min().unwrap_or(0);
+        stats.has_retries = has_retries(messages, &traced_values.values_by_message);
+        stats.values = origins.len();
+        stats.per_second = (origins.len() - 1) as f64 * 1e6 / span_us.max(1) as f64;
+        stats.incomplete = origins.keys().filter(is_incomplete).count();
+        stats.slowest = receipts
+            .iter()
+            .filter(|(_, receipt)| receipt.message.is_some())
+            .map(|(&(node, value), receipt)| (receipt.at_us - origins[&value].at_us, value, node))
+            .max()
+            .and_then(|(_, value, node)| trace_path(table, &receipts, value, node));
+        Ok(Some(stats))
+    }
+
+    /// Classifies the messages in arrival order. Also adds an entry to `receipts` whenever a node receives a new value.
+    fn classify_deliveries<'a>(
+        messages: &[Message<'a>],
+        values_by_message: &[Vec<i64>],
+        tree_links: usize,
+        receipts: &mut Receipts<'a>,
+    ) -> ValueStats {
+        let mut arrivals: Vec<(i64, usize)> = messages
+            .iter()
+            .enumerate()
+            .filter_map(|(index, message)| Some((message.row.received_us?, index)))
+            .collect();
+        arrivals.sort();
+        let mut stats = ValueStats::default();
+        let mut past_deliveries = HashSet::default();
+        let mut counts_by_link: HashMap<(usize, usize), usize> = HashMap::default();
+        let mut empty_replies = 0.0;
+        for (at_us, index) in arrivals {
+            let Message { row, is_reply, .. } = messages[index];
+            let values = &values_by_message[index];
+            if values.is_empty() {
+                if is_reply {
+                    empty_replies += 1.0;
+                } else {
+                    stats.costs.empty += 1.0;
+                }
+                continue;
+            }
+            stats.carriers += 1;
+            *counts_by_link.entry((row.src, row.dest)).or_default() += 1;
+            stats.deliveries += values.len();
+            if values
+                .iter()
+                .all(|&value| past_deliveries.contains(&(row.src, row.dest, value)))
+            {
+                stats.costs.fully_resent += 1.0;
+            }
+            let weight = 1.0 / values.len() as f64;
+            for &value in values {
+                if !past_deliveries.insert((row.src, row.dest, value)) {
+                    stats.resent += 1;
+                    stats.costs.resent += weight;
+                } else if let Entry::Vacant(receipt) = receipts.entry((row.dest, value)) {
+                    let message = Some(row);
+                    receipt.insert(Receipt { at_us, message });
+                    stats.costs.useful += weight;
+                } else {
+                    stats.duplicates += 1;
+                    stats.costs.duplicates += weight;
+                }
+            }
+        }
+        let mut messages_per_link: Vec<usize> = counts_by_link.into_values().collect();
+        messages_per_link.sort();
+        stats.links = messages_per_link.len();
+        stats.tree_links = tree_links;
+        stats.costs.on_redundant_links = messages_per_link
+            .iter()
+            .rev()
+            .skip(tree_links)
+            .sum::<usize>() as f64;
+        stats.costs.distribute_replies(empty_replies);
+        stats
+    }
+
+    /// Returns the mean number of values per message. Messages without values are not counted.
+    pub fn per_message(&self) -> f64 {
+        self.deliveries as f64 / self.carriers.max(1) as f64
+    }
+}
+
+impl Costs {
+    /// Distributes the empty replies among the categories, in proportion to each category's size. This is an estimate,
+    /// because many replies do not identify their request.
+    fn distribute_replies(&mut self, replies: f64) {
+        let requests = self.useful + self.duplicates + self.resent + self.empty;
+        let per_request = replies / requests.max(1.0);
+        self.empty_replies = replies;
+        self.acknowledgements = self.useful * per_request;
+        self.replies_to_duplicates = self.duplicates * per_request;
+        for wasted_messages in [
+            &mut self.duplicates,
+            &mut self.resent,
+            &mut self.fully_resent,
+            &mut self.empty,
+            &mut self.on_redundant_links,
+        ] {
+            *wasted_messages *= 1.0 + per_request;
+        }
+    }
+}
+
+/// Returns whether the network dropped a value on some link, and the sender later resent the value on that link.
+fn has_retries(messages: &[Message<'_>], values_by_message: &[Vec<i64>]) -> bool {
+    let mut dropped_deliveries = HashSet::default();
+    messages
+        .iter()
+        .zip(values_by_message)
+        .any(|(Message { row, .. }, values)| {
+            let mut deliveries = values.iter().map(|&value| (row.src, row.dest, value));
+            if is_dropped(row) {
+                !deliveries.all(|delivery| dropped_deliveries.insert(delivery))
+            } else {
+                deliveries.any(|delivery| dropped_deliveries.contains(&delivery))
+            }
+        })
+}
+
+/// Traces `value` backward, from `node` to the node that received the value from a client. Returns `None` if the path
+/// has a gap: some node forwarded the value, but no recorded message had delivered the value to that node.
+fn trace_path(
+    table: &MessageTable,
+    receipts: &Receipts<'_>,
+    value: i64,
+    node: usize,
+) -> Option<Path> {
+    let milliseconds = |micros: i64| micros as f64 / 1000.0;
+    let mut hops = Vec::new();
+    let mut receipt = receipts[&(node, value)];
+    while let Some(row) = receipt.message {
+        let previous = *receipts.get(&(row.src, value))?;
+        if previous.at_us > row.sent_us || hops.len() > table.endpoints.len() {
+            return None;
+        }
+        let [from, to] = table.ends(row).map(str::to_owned);
+        hops.push(Hop {
+            from,
+            to,
+            waiting_ms: milliseconds(row.sent_us - previous.at_us),
+            network_ms: milliseconds(receipt.at_us - row.sent_us),
+        });
+        receipt = previous;
+    }
+    hops.reverse();
+    Some(Path { value, hops })
+}

@@ -1,0 +1,244 @@
+//! Converts the operations in a history file to a canonical form. This keeps the data models, such
+//! as `register` and `queue`, independent of file formats.
+//!
+//! Three other modules prepare the conversion. Module [`wrapping`](super::wrapping) unwraps
+//! arguments, so that `{"value": 5}` becomes `5`, for example. Module
+//! [`conventions`](super::conventions) infers where the file stores keys. Module
+//! [`responses`](super::responses) interprets the responses. This module then turns each operation
+//! into a [`Call`] with these values:
+//!
+//! | operation | argument | result |
+//! |---|---|---|
+//! | a query, such as `read` | `nil` | the response |
+//! | an update, such as `write` | the argument | the argument |
+//! | `cas` | `[from to]` | `[from to]` |
+//! | `add` to a counter | the delta | the counter's new total, or `nil` if it is unknown |
+//!
+//! The outcome of a call is `fail` if the system rejected the operation, and `info` if it is
+//! unknown whether the operation took effect.
+
+use super::catalog::REGISTER_READ;
+use super::conventions::{Conventions, ReturnedTotal};
+use super::objects::OperationPair;
+use super::operations::Role;
+use super::responses::ResponseMeanings;
+use super::{CasReturns, Keys};
+use eddy_checkers::edn::{Cell, Value};
+use eddy_checkers::history::{Kind, Transcript};
+
+/// An operation in canonical form. The parsed file is called the *transcript*, and a `Cell` is a
+/// compact handle to one value in the transcript.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Call {
+    pub argument: Cell,
+    /// The result, as defined by the table in the module comment.
+    pub result: Cell,
+    /// The positions of the invocation and the completion in the transcript. If there is no
+    /// completion, the invocation's position appears twice.
+    pub positions: [u32; 2],
+    /// The index of the operation's function (such as `read`) in the model's list of functions.
+    pub function: u8,
+    /// The outcome, which is `info` if there is no completion.
+    pub outcome: Kind,
+}
+
+/// Keeps `Call` small, because a history can have millions of calls.
+const _: () = assert!(size_of::<Call>() <= 32);
+
+/// Splits each operation of a file into its key, its argument and its response. An operation is
+/// given as an `OperationPair`, which holds the invocation and the completion.
+pub(super) struct OperationSplitter<'a> {
+    pub transcript: &'a Transcript,
+    pub conventions: &'a Conventions,
+}
+
+impl OperationSplitter<'_> {
+    /// Returns the key of an operation. Returns `Some(Cell::ABSENT)` if the file does not use keys
+    /// at all. Returns `None` if the file uses keys, but this operation has no key.
+    pub fn key(&self, pair: &OperationPair<'_>) -> Option<Cell> {
+        let key = match self.conventions.keys {
+            Keys::None => return Some(Cell::ABSENT),
+            Keys::Field => pair.field_value(self.conventions.key_field, self.transcript),
+            Keys::Value => {
+                // The key is the first element of the operation's value. Some clients record the
+                // key only in the completion.
+                let recorded_value = if pair.invocation.value.is_nil_or_absent() {
+                    pair.completion.value
+                } else {
+                    pair.invocation.value
+                };
+                match self.transcript.cells.as_seq(recorded_value) {
+                    Some(parts) => *parts.first()?,
+                    None => recorded_value,
+                }
+            }
+        };
+        Some(key).filter(|key| !key.is_nil_or_absent())
+    }
+
+    /// Returns the argument without the key. Some clients record the argument only in the completion.
+    pub fn argument(&self, pair: &OperationPair<'_>) -> Cell {
+        let is_argument_in_completion = matches!(pair.role, Role::Update | Role::Cas)
+            && pair.invocation.value.is_nil_or_absent()
+            && self.conventions.stats[pair.function].is_argument_in_completion();
+        let entry = if is_argument_in_completion {
+            pair.completion
+        } else {
+            pair.invocation
+        };
+        match (pair.role, self.conventions.keys) {
+            (Role::Query | Role::Lock, _) => Cell::NIL,
+            (_, Keys::Value) => self.without_key_prefix(entry.value),
+            _ => entry.value,
+        }
+    }
+
+    /// Returns the response without the key. Many clients repeat the key in the response.
+    pub fn response(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
+        let (cells, response) = (&self.transcript.cells, pair.completion.value);
+        match cells.as_seq(response) {
+            _ if pair.completion.found_nothing && pair.role == Role::Query => Cell::NIL,
+            Some([first, ..])
+                if self.conventions.keys == Keys::Value && cells.are_equal(*first, key) =>
+            {
+                self.without_key_prefix(response)
+            }
+            _ => response,
+        }
+    }
+
+    /// Returns whether the response to an update merely echoes the argument.
+    pub fn is_echo(&self, pair: &OperationPair<'_>, response: Cell) -> bool {
+        let argument = match pair.role {
+            Role::Lock if pair.is_value_a_response(self.transcript) => return false,
+            Role::Lock => pair.invocation.value,
+            _ => self.argument(pair),
+        };
+        !argument.is_nil_or_absent() && self.transcript.cells.are_equal(response, argument)
+    }
+
+    /// Converts an operation to a `Call`. `key` identifies the object on which the operation acts.
+    pub fn build_call(
+        &self,
+        pair: &OperationPair<'_>,
+        key: Cell,
+        meanings: &ResponseMeanings,
+    ) -> Call {
+        let (argument, response) = (self.argument(pair), self.response(pair, key));
+        let response_outcome = || {
+            if self.is_echo(pair, response) {
+                Some(Kind::Ok)
+            } else {
+                meanings.classifiers[pair.function].outcome(response)
+            }
+        };
+        let (outcome, result) = match (pair.completion.kind, pair.role) {
+            (None | Some(Kind::Invoke), _) => (Kind::Info, argument),
+            (Some(Kind::Fail), Role::Query) if pair.completion.found_nothing => {
+                (Kind::Ok, Cell::NIL)
+            }
+            (Some(Kind::Ok), Role::Query) => match meanings.query_result(response) {
+                Some(result) => (Kind::Ok, result),
+                None => (Kind::Info, argument),
+            },
+            (Some(Kind::Ok), Role::Increment) => {
+                match self.total_after_increment(response, argument) {
+                    Some(total) => (Kind::Ok, total),
+                    None => (response_outcome().unwrap_or(Kind::Ok), Cell::NIL),
+                }
+            }
+            (Some(Kind::Ok), Role::Cas) => {
+                let found_empty_register =
+                    response.is_nil_or_absent() && meanings.cas_may_return_nil;
+                let outcome = response_outcome().filter(|_| !found_empty_register);
+                match outcome.or_else(|| self.cas_outcome(response, argument, meanings.cas_returns))
+                {
+                    Some(outcome) => (outcome, argument),
+                    None => return cas_as_read(pair, response),
+                }
+            }
+            (Some(Kind::Ok), _) => (response_outcome().unwrap_or(Kind::Ok), argument),
+            (Some(kind), _) => (kind, argument),
+        };
+        Call {
+            argument,
+            result,
+            positions: pair.positions,
+            function: pair.function as u8,
+            outcome,
+        }
+    }
+
+    /// Infers the outcome of a compare-and-set that returned a value instead of reporting success
+    /// or failure. The outcome is `info` if the value does not show whether the operation took
+    /// effect.
+    ///
+    /// Returns `None` if the value shows that the comparison failed. The caller then treats the
+    /// operation as a read of that value.
+    fn cas_outcome(
+        &self,
+        response: Cell,
+        argument: Cell,
+        cas_returns: Option<CasReturns>,
+    ) -> Option<Kind> {
+        let [response, argument] =
+            [response, argument].map(|cell| self.transcript.cells.value(cell));
+        let argument = cas_arguments(argument);
+        match (cas_returns, argument.as_seq()) {
+            _ if cas_arguments(response.clone()) == argument => Some(Kind::Ok),
+            (None, _) => Some(Kind::Info),
+            // The response is the value that the operation found in the register.
+            (Some(CasReturns::Found), Some([from, _])) => (response == *from).then_some(Kind::Ok),
+            // The response is the value that the operation left in the register. Even if it equals
+            // `to`, the operation may have failed, because the register may already have held `to`.
+            (Some(CasReturns::Left), Some([_, to])) => (response == *to).then_some(Kind::Info),
+            _ => Some(Kind::Ok),
+        }
+    }
+
+    /// Returns the counter's total after an increment, or `None` if the history's increments do not
+    /// return a total.
+    fn total_after_increment(&self, response: Cell, argument: Cell) -> Option<Cell> {
+        let total = self.transcript.cells.coerce_to_int(response)?;
+        Cell::int(match self.conventions.returned_total? {
+            ReturnedTotal::After => total,
+            ReturnedTotal::Before => total.saturating_add(argument.as_int().unwrap_or(1)),
+        })
+    }
+
+    /// Returns the part of a value that follows the key.
+    fn without_key_prefix(&self, value: Cell) -> Cell {
+        match self.transcript.cells.as_seq(value) {
+            Some([_, value]) => *value,
+            Some([_, _, ..]) => self.transcript.cells.without_first_element(value),
+            _ => Cell::NIL,
+        }
+    }
+}
+
+/// Converts a failed compare-and-set to a read that returned `found_value`.
+fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
+    Call {
+        argument: Cell::NIL,
+        result: found_value.or(Cell::NIL),
+        positions: pair.positions,
+        function: REGISTER_READ,
+        outcome: Kind::Ok,
+    }
+}
+
+/// Converts a compare-and-set argument such as `{:old 1 :new 2}` to the form `[from to]`. Other
+/// values are returned unchanged.
+pub(super) fn cas_arguments(value: Value) -> Value {
+    // Each string lists alternative names for one field.
+    let from = value
+        .field_values("from old expected expect compare")
+        .next();
+    let to = value
+        .field_values("to new replacement update value swap")
+        .next();
+    match from.zip(to) {
+        Some((from, to)) => Value::vector([from.clone(), to.clone()]),
+        None => value,
+    }
+}

@@ -1,0 +1,118 @@
+//! Defines `CheckResult`, the result of checking a history against a data model such as a register
+//! or a queue.
+
+use super::operations::Attempt;
+use eddy_checkers::check::findings::{indented, to_edn};
+use eddy_checkers::check::{Analysis, Contradiction, Finding, Verdict};
+use eddy_checkers::edn::Value;
+
+/// A verdict and its findings.
+#[derive(Clone, Debug, Default)]
+pub(super) struct CheckResult {
+    pub verdict: Verdict,
+    pub findings: Vec<Finding>,
+    /// A sequential order of the operations that is consistent with the history. The list holds the
+    /// history indices of the operations that took effect. The list is empty if no such order is
+    /// known.
+    pub order: Vec<usize>,
+}
+
+impl CheckResult {
+    /// Creates a result with the verdict `Invalid`. `operations` holds the history indices of the
+    /// operations that prove the anomaly.
+    pub(super) fn invalid(anomaly: &str, text: String, operations: Vec<usize>) -> CheckResult {
+        CheckResult {
+            verdict: Verdict::Invalid,
+            findings: vec![Finding::new(anomaly, text, operations)],
+            order: Vec::new(),
+        }
+    }
+
+    /// Creates a result with the verdict `Invalid`. Its text is `summary`, followed by a list of
+    /// the operations in `proof`. Each element of `proof` holds an operation (an `Attempt`) and a
+    /// history index. The finding cites that index, which refers to the operation's invocation or
+    /// completion.
+    pub(super) fn with_proof(
+        anomaly: &str,
+        summary: &str,
+        proof: &[(&Attempt, usize)],
+    ) -> CheckResult {
+        let lines = proof.iter().map(|(attempt, _)| attempt.describe());
+        let text = format!("{summary}:{}", format_operation_list(lines));
+        let mut operations: Vec<usize> = proof.iter().map(|(_, index)| *index).collect();
+        operations.sort_unstable();
+        CheckResult::invalid(anomaly, text, operations)
+    }
+
+    /// Creates a result with the verdict `Unknown`. `text` gives the reason.
+    pub(super) fn unknown(text: impl Into<String>) -> CheckResult {
+        CheckResult {
+            verdict: Verdict::Unknown,
+            findings: vec![Finding::new("undecided", text, [])],
+            order: Vec::new(),
+        }
+    }
+}
+
+impl Analysis for CheckResult {
+    fn verdict(&self) -> Verdict {
+        self.verdict
+    }
+
+    fn to_edn(&self) -> Value {
+        let order = (!self.order.is_empty()).then(|| Value::vector(self.order.iter().copied()));
+        let entries = [
+            Some(("valid?", self.verdict.to_edn())),
+            Some(("findings", to_edn(&self.findings))),
+            order.map(|order| ("order", order)),
+        ];
+        Value::map(entries.into_iter().flatten())
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        self.findings.clone()
+    }
+}
+
+/// Wraps an analysis and adds a list of remarks to it. A remark is a note for the user, and does
+/// not affect the verdict.
+#[derive(Debug)]
+pub(super) struct WithRemarks<A: ?Sized>(pub Vec<String>, pub Box<A>);
+
+impl<A: Analysis + ?Sized> Analysis for WithRemarks<A> {
+    fn verdict(&self) -> Verdict {
+        self.1.verdict()
+    }
+
+    fn proves_anomaly(&self) -> bool {
+        self.1.proves_anomaly()
+    }
+
+    fn to_edn(&self) -> Value {
+        self.1.to_edn()
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        self.1.findings()
+    }
+
+    fn contradictions(&self) -> Vec<Contradiction> {
+        self.1.contradictions()
+    }
+
+    fn explanation(&self) -> Option<String> {
+        self.1.explanation()
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        self.0.iter().cloned().chain(self.1.remarks()).collect()
+    }
+}
+
+/// The maximum number of operations that an explanation lists.
+pub(super) const MAX_LISTED_OPERATIONS: usize = 12;
+
+/// Formats operations as an indented list, one per line, to append to an explanation.
+pub(super) fn format_operation_list(lines: impl ExactSizeIterator<Item = String>) -> String {
+    indented(lines, MAX_LISTED_OPERATIONS)
+}

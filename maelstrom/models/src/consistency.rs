@@ -1,0 +1,99 @@
+//! Checks the options of `eddy check` against the data model, and classifies the consistency models
+//! that `--consistency` requests.
+//!
+//! A *data model*, such as `register` or `queue`, supports only some of the options. If an
+//! unsupported option is given, the verdict is unknown.
+
+use super::{Checker, NamedModel, Options};
+use crate::exact::Level;
+use eddy_checkers::check::txn::model_names;
+
+/// Returns every name that [`Options::consistency`] accepts.
+pub fn consistency_names() -> Vec<&'static str> {
+    let mut names = model_names();
+    names.push("eventual");
+    names
+}
+
+/// Returns an error message if the data model does not support one of the given options.
+pub(super) fn unsupported_option_error(
+    model: &NamedModel,
+    options: &Options<'_>,
+) -> Option<String> {
+    let model_is_one_of = |names: &[&str]| names.contains(&model.name);
+    let supports_initial = model_is_one_of(&["register", "cas-register", "counter", "string-kv"])
+        || matches!(model.checker, Checker::Transactions(..));
+    let supports_keys = matches!(model.checker, Checker::Objects(..));
+    let supports_consistency = !model_is_one_of(&["bank", "log"]);
+    // Each row holds an option's name, whether the option was given, and whether the data model
+    // supports it.
+    let (option, ..) = [
+        ("--initial", !options.initial.is_nil(), supports_initial),
+        (
+            "--consistency",
+            !options.consistency.is_empty(),
+            supports_consistency,
+        ),
+        ("--keys", options.keys.is_some(), supports_keys),
+        // With `--strict-nil`, a read that returns `nil` means that the object is empty. The option
+        // affects only registers. `counter` rejects the option. All other models accept it, because
+        // they always treat `nil` this way.
+        (
+            "--strict-nil",
+            options.strict_nil,
+            !model_is_one_of(&["counter"]),
+        ),
+        (
+            "--increments-return",
+            options.increments_return_sums.is_some(),
+            model_is_one_of(&["counter"]),
+        ),
+        (
+            "--cas-returns",
+            options.cas_returns.is_some(),
+            model_is_one_of(&["register", "cas-register"]),
+        ),
+        (
+            "--numbers-as-text",
+            options.numbers_as_text,
+            supports_keys && !model_is_one_of(&["bank", "mutex"]),
+        ),
+        (
+            "--total",
+            options.total.is_some(),
+            model_is_one_of(&["bank"]),
+        ),
+        (
+            "--overdrafts",
+            options.overdrafts,
+            model_is_one_of(&["bank"]),
+        ),
+    ]
+    .into_iter()
+    .find(|(_, is_given, is_supported)| *is_given && !is_supported)?;
+    Some(format!(
+        "{option} does not apply to the model {}, so the history was not checked",
+        model.name
+    ))
+}
+
+/// Returns whether `consistency` is `"eventual"` and the data model supports eventual consistency.
+pub(super) fn is_eventual(model: &NamedModel, consistency: &str) -> bool {
+    matches!(model.name, "set" | "counter") && consistency == "eventual"
+}
+
+/// Returns whether any requested consistency model depends on the real-time order of operations
+/// across clients. Returns true if no model was requested, because the default model depends on
+/// that order.
+pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
+    let is_real_time = |name: &String| Level::from_name(name).is_none_or(Level::respects_real_time);
+    options.consistency.is_empty() || options.consistency.iter().any(is_real_time)
+}
+
+/// Returns whether all requested consistency models are weaker than linearizability. Returns false
+/// if no model was requested, because the default is linearizability.
+pub(super) fn is_weaker_than_linearizability(options: &Options<'_>) -> bool {
+    let is_linearizable =
+        |name: &String| Level::from_name(name).is_some_and(Level::is_linearizable);
+    !options.consistency.is_empty() && !options.consistency.iter().any(is_linearizable)
+}

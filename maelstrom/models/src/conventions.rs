@@ -1,0 +1,449 @@
+//! Infers two conventions of a history file: where its operations record their keys, and what a
+//! counter's increment operation returns.
+//!
+//! A single operation is often ambiguous. For example, `[1 2]` can be a key and a value, or a
+//! single value that is a list. The file as a whole is rarely ambiguous. If reads are invoked with
+//! `nil`, the history has no keys and describes a single object, such as one register. If reads are
+//! invoked with arguments like `[1 nil]`, the history has one object per key.
+//!
+//! This module uses these terms:
+//!
+//! * A *function* is a type of operation, such as `read` (Jepsen's `:f`).
+//! * A *query* is a read, or a removal such as `dequeue`.
+//! * A *label* is a field that might hold the key, such as `name` or `topic`.
+//! * A `Transcript` is the parsed file, and a `Cell` is a handle to one value in it.
+
+use super::objects::{OperationPair, PairedOperations};
+use super::operations::{Function, Role};
+use super::{Keys, Options};
+use eddy_checkers::edn::{Cell, Cells};
+use eddy_checkers::history::Kind;
+use eddy_checkers::reader::{CliOption, Field, Transcript, format_option};
+
+/// The conventions that all operations of a file follow.
+#[derive(Debug)]
+pub(super) struct Conventions {
+    /// Where the operations record their keys.
+    pub keys: Keys,
+    /// The field that holds the keys. It is meaningless if the file has no such field.
+    pub key_field: Field,
+    /// Which total an increment returns, or `None` if increments do not return a total.
+    pub returned_total: Option<ReturnedTotal>,
+    /// The statistics for each function, by function index.
+    pub stats: Vec<FunctionStats>,
+    /// Whether the file follows Jepsen's conventions: reads return numbers or `nil`, and updates
+    /// echo their argument.
+    pub is_jepsen_style: bool,
+}
+
+/// The counter value that an increment returns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ReturnedTotal {
+    /// The total after the increment, like Redis's `INCR`.
+    After,
+    /// The total before the increment, like fetch-and-add.
+    Before,
+}
+
+/// The shape of an argument or a response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Shape {
+    /// `nil`, or a missing value.
+    Nothing,
+    /// `[key nil]` or `[key]`.
+    OnlyKey,
+    /// `[a b]`.
+    Pair,
+    /// `[a [b c]]`.
+    Nested,
+    /// `[a b c]`.
+    Triple,
+    Other,
+}
+
+/// The number of values of each shape, indexed by `Shape as usize`.
+type ShapeCounts = [usize; 6];
+
+/// The shapes that a key-value pair can have.
+const KEYED_SHAPES: [Shape; 3] = [Shape::Pair, Shape::Nested, Shape::Triple];
+
+impl Shape {
+    fn classify(value: Cell, cells: &Cells) -> Shape {
+        match cells.as_seq(value) {
+            _ if value.is_nil_or_absent() => Shape::Nothing,
+            Some([_]) => Shape::OnlyKey,
+            Some([_, second]) if second.is_nil_or_absent() => Shape::OnlyKey,
+            Some([_, second]) if cells.as_seq(*second).is_some_and(|inner| inner.len() == 2) => {
+                Shape::Nested
+            }
+            Some([_, _]) => Shape::Pair,
+            Some([_, _, _]) => Shape::Triple,
+            _ => Shape::Other,
+        }
+    }
+}
+
+/// The shapes of the arguments and responses of one function.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FunctionStats {
+    arguments: ShapeCounts,
+    responses: ShapeCounts,
+    /// The number of operations for which the file records a response but no argument. This happens
+    /// in files that record only one value per operation.
+    response_only_count: usize,
+}
+
+impl FunctionStats {
+    /// Returns whether the file records this function's arguments only in completions. This is
+    /// assumed if no invocation holds more than a key, but some completion holds a value.
+    pub fn is_argument_in_completion(&self) -> bool {
+        // Skip `Nothing` and `OnlyKey` in the arguments, and `Nothing` in the responses.
+        let [_, _, arguments @ ..] = self.arguments;
+        let [_, responses @ ..] = self.responses;
+        arguments.iter().sum::<usize>() == 0 && responses.iter().sum::<usize>() > 0
+    }
+}
+
+impl Conventions {
+    /// Infers the conventions from all operations of a file. `keys` says where the keys are, if the
+    /// caller already knows. Whenever this function has to guess, it appends a note for the user to
+    /// `notes`.
+    pub fn infer(
+        transcript: &Transcript,
+        paired_operations: &PairedOperations,
+        keys: Option<Keys>,
+        options: &Options<'_>,
+        notes: &mut Vec<String>,
+    ) -> Conventions {
+        let (cells, functions) = (&transcript.cells, paired_operations.functions);
+        let mut stats = vec![FunctionStats::default(); functions.len()];
+        let mut is_jepsen_style = !functions.iter().any(Function::is_removal);
+        let is_number_or_nil = |cell: &Cell| cell.is_nil_or_absent() || cell.as_int().is_some();
+        for pair in paired_operations.pairs(transcript) {
+            let stats = &mut stats[pair.function];
+            let is_value_a_response = pair.is_value_a_response(transcript);
+            stats.response_only_count += usize::from(is_value_a_response);
+            let argument = if is_value_a_response {
+                Cell::NIL
+            } else {
+                pair.invocation.value
+            };
+            stats.arguments[Shape::classify(argument, cells) as usize] += 1;
+            if pair.completion.kind != Some(Kind::Ok) {
+                continue;
+            }
+            let response = pair.completion.value;
+            stats.responses[Shape::classify(response, cells) as usize] += 1;
+            is_jepsen_style &= match (pair.role, cells.as_seq(response)) {
+                (Role::Query, Some(parts)) => parts.last().is_none_or(is_number_or_nil),
+                (Role::Query, None) => is_number_or_nil(&response),
+                _ => cells.are_equal(response, argument),
+            };
+        }
+        let has_field = |field| {
+            let mut pairs = paired_operations.pairs(transcript);
+            transcript.has_any_field(&[field])
+                && pairs.any(|pair| !pair.field_value(field, transcript).is_absent())
+        };
+        let (keys, key_field) = match keys {
+            _ if has_field(Field::Key) => (keys.unwrap_or(Keys::Field), Field::Key),
+            Some(keys) => (keys, Field::Label),
+            None => match infer_keys_in_values(functions, &stats, notes) {
+                Keys::None if should_use_labels_as_keys(transcript, paired_operations, notes) => {
+                    (Keys::Field, Field::Label)
+                }
+                keys => (keys, Field::Label),
+            },
+        };
+        Conventions {
+            keys,
+            key_field,
+            returned_total: infer_returned_total(transcript, paired_operations, options, notes),
+            stats,
+            is_jepsen_style,
+        }
+    }
+
+    /// Returns the command-line options that reproduce these conventions. `has_nonstandard_keys` is
+    /// true if the file records keys differently from Jepsen.
+    pub fn cli_options(
+        &self,
+        transcript: &Transcript,
+        paired_operations: &PairedOperations,
+        options: &Options<'_>,
+        has_nonstandard_keys: bool,
+    ) -> Vec<CliOption> {
+        let location = match self.keys {
+            Keys::Field => "field",
+            Keys::Value => "value",
+            Keys::None => "none",
+        };
+        let keys = format!("--keys {location}");
+        let mut cli_options = vec![if has_nonstandard_keys && options.keys.is_none() {
+            CliOption::inferred(keys)
+        } else {
+            CliOption::not_inferred(keys)
+        }];
+        // Omit `--keys none` if it merely restates the default. The explicit option has a side
+        // effect: Eddy no longer checks whether an unrecognized field might hold keys.
+        cli_options
+            .retain(|_| self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some());
+        let first = paired_operations.pairs(transcript).next();
+        let label =
+            first.and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
+        if let Some(label) =
+            label.filter(|_| (self.keys, self.key_field) == (Keys::Field, Field::Label))
+        {
+            cli_options.push(CliOption::inferred(format_option("field", "key", label)));
+        }
+        if paired_operations
+            .functions
+            .iter()
+            .any(|function| function.role == Role::Increment)
+        {
+            let returns_total = self.returned_total.is_some();
+            let increments_option = format!(
+                "--increments-return {}",
+                if returns_total { "sum" } else { "argument" }
+            );
+            let is_inferred = returns_total && options.increments_return_sums.is_none();
+            cli_options.push(if is_inferred {
+                CliOption::inferred(increments_option)
+            } else {
+                CliOption::not_inferred(increments_option)
+            });
+        }
+        cli_options
+    }
+
+    /// Returns the outer key of an operation that has two keys, or `None` for any other operation.
+    /// The *inner* key is part of the operation's value. The *outer* key is in a separate field,
+    /// which the user has declared to be a key field.
+    pub fn outer_key(&self, pair: &OperationPair<'_>, transcript: &Transcript) -> Option<Cell> {
+        if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
+            return None;
+        }
+        let is_declared = transcript
+            .dialect
+            .is_declared_key(transcript.field_name_for(pair.invocation, Field::Key)?);
+        is_declared.then(|| pair.field_value(Field::Key, transcript))
+    }
+}
+
+/// Returns whether to use the labels as keys, and adds a note if so. Labels are used if every
+/// operation has a label, and at least two labels differ.
+fn should_use_labels_as_keys(
+    transcript: &Transcript,
+    paired_operations: &PairedOperations,
+    notes: &mut Vec<String>,
+) -> bool {
+    let pairs = || paired_operations.pairs(transcript);
+    let labels = || pairs().map(|pair| pair.field_value(Field::Label, transcript));
+    let are_all_labels_equal = || labels().is_sorted_by(|a, b| a == b);
+    let name = pairs()
+        .next()
+        .and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
+    let Some(name) =
+        name.filter(|_| !labels().any(Cell::is_nil_or_absent) && !are_all_labels_equal())
+    else {
+        return false;
+    };
+    let ignore = format_option("field", "ignore", name);
+    notes.push(format!(
+        "the field {name:?} was read as the key; if there is one object, use {ignore}"
+    ));
+    true
+}
+
+/// Infers whether each operation's value begins with a key, as in `[key value]`. Returns
+/// `Keys::Value` if so, and `Keys::None` otherwise.
+fn infer_keys_in_values(
+    functions: &[Function],
+    stats: &[FunctionStats],
+    notes: &mut Vec<String>,
+) -> Keys {
+    let count = |roles: &[Role],
+                 counts_of: fn(&FunctionStats) -> &ShapeCounts,
+                 shapes: &[Shape]|
+     -> usize {
+        let stats = functions.iter().zip(stats);
+        let stats = stats.filter(|(function, _)| roles.contains(&function.role));
+        let counts = stats
+            .flat_map(|(_, stats)| shapes.iter().map(|shape| counts_of(stats)[*shape as usize]));
+        counts.sum()
+    };
+    let count_arguments = |role, shapes: &[Shape]| count(&[role], |stats| &stats.arguments, shapes);
+    let update_roles = [Role::Update, Role::Cas, Role::Increment];
+    let count_updates = |shapes: &[Shape]| count(&update_roles, |stats| &stats.arguments, shapes);
+    let unkeyed_shapes = [Shape::Nothing, Shape::OnlyKey, Shape::Other];
+    let updates_have_keys = count_updates(&KEYED_SHAPES) > 0 && count_updates(&unkeyed_shapes) == 0;
+
+    // Queries are the best evidence, because a query's only possible argument is a key.
+    let queries_without_argument = count_arguments(Role::Query, &[Shape::Nothing]);
+    if count_arguments(Role::Query, &[Shape::OnlyKey]) > 0
+        || (queries_without_argument == 0
+            && count_arguments(Role::Query, &[Shape::Pair, Shape::Nested]) > 0)
+        || (queries_without_argument == 0
+            && count_arguments(Role::Cas, &[Shape::Nested, Shape::Triple]) > 0)
+        || (updates_have_keys && count_arguments(Role::Query, &[Shape::Other]) > 0)
+    {
+        return Keys::Value;
+    }
+    if queries_without_argument > 0 {
+        let count_responses =
+            |shapes: &[Shape]| count(&[Role::Query], |stats| &stats.responses, shapes);
+        let has_other_shapes = count_responses(&[Shape::Triple, Shape::Other]) > 0;
+        if !updates_have_keys
+            || has_other_shapes
+            || count_responses(&[Shape::OnlyKey, Shape::Pair, Shape::Nested]) == 0
+        {
+            return Keys::None;
+        }
+        // Updates and responses look like `[key value]`, but the queries show no key. If the file
+        // records only the responses of queries, their keys may simply be unrecorded, so assume
+        // that there are keys. Otherwise assume a single object whose values are pairs.
+        let are_queries_response_only = stats
+            .iter()
+            .map(|stats| stats.response_only_count)
+            .sum::<usize>()
+            == queries_without_argument;
+        let (assumption, alternative) = if are_queries_response_only {
+            ("as keys with values; if there is one object", "none")
+        } else {
+            ("as a whole; if they begin with a key", "value")
+        };
+        notes.push(format!(
+            "values such as [1 2] were read {assumption}, use --keys {alternative}"
+        ));
+        return if are_queries_response_only {
+            Keys::Value
+        } else {
+            Keys::None
+        };
+    }
+    if count_arguments(Role::Cas, &[Shape::Pair]) > 0 {
+        return Keys::None;
+    }
+    let locks_with_key = count_arguments(Role::Lock, &[Shape::OnlyKey]);
+    if count_arguments(Role::Lock, &[Shape::Other]) > 0
+        && locks_with_key + count_arguments(Role::Lock, &[Shape::Nothing]) == 0
+    {
+        notes.push(
+            "the values of locks were read as their names; if there is one lock, use --keys none"
+                .to_owned(),
+        );
+        return Keys::Value;
+    }
+    if locks_with_key > 0 || updates_have_keys {
+        Keys::Value
+    } else {
+        Keys::None
+    }
+}
+
+const ASSUMED_TOTALS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only \
+                                 acknowledge it, use --increments-return argument";
+
+/// Infers whether an increment returns the counter's old total or its new total. Returns `None` if
+/// it returns neither, for example because it only echoes its argument.
+fn infer_returned_total(
+    transcript: &Transcript,
+    paired_operations: &PairedOperations,
+    options: &Options<'_>,
+    notes: &mut Vec<String>,
+) -> Option<ReturnedTotal> {
+    let (functions, pairs) = (
+        paired_operations.functions,
+        paired_operations.pairs(transcript),
+    );
+    if !functions
+        .iter()
+        .any(|function| function.role == Role::Increment)
+    {
+        return None;
+    }
+    let as_number = |value: Cell| match transcript.cells.as_seq(value) {
+        Some([_, last]) => transcript.cells.coerce_to_int(*last),
+        _ => transcript.cells.coerce_to_int(value),
+    };
+    // The number of increments with a numeric response.
+    let mut response_count = 0;
+    // A new total is normally at least the counter's initial value plus the amount added. A lower
+    // response therefore suggests that increments return the old total.
+    let (mut has_non_echo_response, mut has_response_too_low_for_new_total) = (false, false);
+    // That reasoning fails if there are subtractions, because a new total can then be lower too.
+    let has_subtractions = pairs.clone().any(|pair| {
+        let function = &functions[pair.function];
+        let is_negative = as_number(pair.invocation.value).is_some_and(i64::is_negative);
+        function.role == Role::Increment && is_negative != (function.name == "subtract")
+    });
+    // Whether the function has a name like `incr` in the file, rather than `add` or `subtract`.
+    // Functions with such names usually return the total.
+    let mut has_incr_like_name = false;
+    let (mut smallest_response, mut largest_response, mut largest_read) = (i64::MAX, 0, 0);
+    let initial = options.initial.as_int().unwrap_or(0);
+    for pair in pairs.filter(|pair| pair.completion.kind == Some(Kind::Ok)) {
+        let (response, function) = (pair.completion.value, &functions[pair.function]);
+        let Some(number) = as_number(response) else {
+            continue;
+        };
+        if function.role == Role::Query {
+            largest_read = largest_read.max(number);
+        }
+        if function.role != Role::Increment || pair.completion.has_single_value {
+            continue;
+        }
+        let argument = as_number(pair.invocation.value);
+        let is_subtraction = function.name == "subtract";
+        let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
+        let recorded_name = transcript.cells.interned_text(pair.invocation.function);
+        response_count += 1;
+        has_non_echo_response |= argument != Some(number)
+            || !transcript
+                .field_value(pair.completion, Field::Answer)
+                .is_absent();
+        has_response_too_low_for_new_total |= delta > 0 && number < initial.saturating_add(delta);
+        has_incr_like_name |= !recorded_name.eq_ignore_ascii_case(function.name);
+        (smallest_response, largest_response) =
+            (smallest_response.min(number), largest_response.max(number));
+    }
+    let returned_total = if has_response_too_low_for_new_total && !has_subtractions {
+        ReturnedTotal::Before
+    } else {
+        ReturnedTotal::After
+    };
+    let returns_total = match options.increments_return_sums {
+        Some(returns_total) => returns_total,
+        // All increments returned the same number, although reads show that the counter changed.
+        // That number is a mere acknowledgment, not a total.
+        None if has_non_echo_response
+            && response_count > 2
+            && smallest_response == largest_response
+            && largest_read > 1
+            && largest_read != largest_response =>
+        {
+            notes.push(format!(
+                "all increments were answered with {smallest_response}, which was read as an acknowledgement; \
+                 if it is the sum, use --increments-return sum"
+            ));
+            false
+        }
+        None if has_non_echo_response => {
+            notes.extend(
+                (smallest_response == largest_response).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
+            );
+            true
+        }
+        // Every response equals its argument, so the responses are probably echoes, as in Jepsen.
+        // Treat them as totals if the function has a name like `incr`, and no read returned more
+        // than the largest response.
+        None => {
+            let returns_total = has_incr_like_name && largest_read <= largest_response;
+            notes.extend(
+                (returns_total && response_count > 1).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
+            );
+            returns_total
+        }
+    };
+    (returns_total && response_count > 0).then_some(returned_total)
+}

@@ -1,0 +1,392 @@
+//! Groups the operations of a history file by the object that they act on. An object is, for
+//! example, a lock, a queue or one of many registers.
+//!
+//! A *transcript* is the parsed file, and a `Cell` is a compact handle to a value in the
+//! transcript. The data model defines several *functions* (kinds of operation), such as `read`. A
+//! `Call` is one operation of the history in *canonical form*, a representation that is the same
+//! for all file formats.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use foldhash::HashMap;
+
+use super::canonical::{Call, OperationSplitter, cas_arguments};
+use super::check_result::CheckResult;
+use super::conventions::Conventions;
+use super::operations::{Attempt, Function, Role, find};
+use super::responses::ResponseMeanings;
+use super::{Keys, NamedModel, Options, unknown_operation_result, wrapping};
+use eddy_checkers::check::Analysis;
+use eddy_checkers::edn::{Cell, Value};
+use eddy_checkers::history::{History, Kind, Operation, Process};
+use eddy_checkers::reader::{CliOption, Entry, Field, Transcript, format_option};
+
+/// All objects in a history file, with the calls on each object.
+pub(super) struct Objects<'t> {
+    pub transcript: Cow<'t, Transcript>,
+    pub functions: &'static [Function],
+    /// The key and the calls of each object, in order of appearance. A file without keys has a
+    /// single object.
+    calls: Vec<(Cell, Vec<Call>)>,
+    /// Notes for the user. Each note states an assumption about the file, and explains how to
+    /// override it.
+    pub notes: Vec<String>,
+    /// The settings that were inferred from the file, expressed as command-line options. The list
+    /// is complete only if [`Options::strict`] is set.
+    pub cli_options: Vec<CliOption>,
+    /// A message about an unrecognized response. It suggests command-line options with which the
+    /// user can declare what the response means. `None` if all responses were recognized.
+    pub unknown_response_hint: Option<String>,
+    /// Where the file records the key of each operation.
+    pub keys: Keys,
+    /// In a file with keys, the history index of the first operation that has no key. Such an
+    /// operation belongs to no object.
+    pub first_keyless_operation: Option<usize>,
+    /// Whether reads in this file report a missing value with an explicit "not found" response.
+    pub has_explicit_not_found: bool,
+}
+
+/// The operations of a file. Each operation consists of an invocation, its completion, and the
+/// matching function of the model.
+pub(super) struct PairedOperations {
+    pub functions: &'static [Function],
+    /// One `([invocation, completion], function)` tuple per operation. `invocation` and
+    /// `completion` are positions in the transcript, and `function` is an index into `functions`.
+    operations: Vec<([u32; 2], u8)>,
+    /// The `--operation` options that map the file's operation names to the model's functions.
+    cli_options: Vec<CliOption>,
+}
+
+/// An invocation and its completion, as recorded in the file.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct OperationPair<'t> {
+    /// The index of the function in the model's list of functions.
+    pub function: usize,
+    pub role: Role,
+    /// The positions of the invocation and the completion in the transcript. If there is no
+    /// completion, both positions refer to the invocation.
+    pub positions: [u32; 2],
+    pub invocation: &'t Entry,
+    pub completion: &'t Entry,
+}
+
+impl OperationPair<'_> {
+    /// Returns the value of `field` in the invocation. If the invocation lacks that field, returns
+    /// its value in the completion.
+    pub fn field_value(&self, field: Field, transcript: &Transcript) -> Cell {
+        match transcript.field_value(self.invocation, field) {
+            Cell::ABSENT => transcript.field_value(self.completion, field),
+            value => value,
+        }
+    }
+
+    /// Returns whether the operation has just one value, and that value is a response. Some files
+    /// record only one value per operation, which can be either the argument or the response.
+    pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
+        let is_recognized_response = || {
+            let value = transcript.cells.value(self.invocation.value);
+            value.as_name().is_none_or(|name| name.len() > 1)
+                && transcript.answer_kind(&value).is_some()
+        };
+        self.invocation.has_single_value
+            && (self.role == Role::Query || self.role == Role::Lock && is_recognized_response())
+    }
+}
+
+impl PairedOperations {
+    fn new(
+        transcript: &Transcript,
+        model: &NamedModel,
+    ) -> Result<PairedOperations, Box<dyn Analysis>> {
+        // For each invocation, `counterparts` holds the position of its completion.
+        let (counterparts, is_well_formed) = transcript.pair_entries();
+        // Maps each operation name (by its interned ID) to an index into `model.functions`.
+        let mut function_cache: Vec<Option<u8>> = Vec::new();
+        let mut function_index_of = |entry: &Entry| {
+            let name = entry.function as usize;
+            if let Some(Some(function)) = function_cache.get(name) {
+                return Ok(*function);
+            }
+            function_cache.resize(function_cache.len().max(name + 1), None);
+            find_function_index(entry, transcript, model)
+                .inspect(|function| function_cache[name] = Some(*function))
+        };
+        let (mut operations, mut all_functions_match) =
+            (Vec::with_capacity(counterparts.len() / 2), true);
+        for ((invocation, position), completion) in
+            transcript.entries.iter().zip(0..).zip(counterparts)
+        {
+            if invocation.kind == Some(Kind::Invoke) && invocation.client().is_some() {
+                let function_index = function_index_of(invocation)?;
+                all_functions_match &=
+                    function_index == function_index_of(&transcript.entries[completion as usize])?;
+                operations.push(([position, completion], function_index));
+            }
+        }
+        if !is_well_formed || !all_functions_match {
+            let well_formed = transcript.to_history().well_formed();
+            return Err(Box::new(
+                well_formed.expect_err("some completion does not match its invocation"),
+            ));
+        }
+        let cli_options = (0..).zip(function_cache).filter_map(|(name, function)| {
+            let (name, meaning) = (
+                transcript.cells.interned_text(name),
+                model.functions[usize::from(function?)].name,
+            );
+            (**name != *meaning)
+                .then(|| CliOption::inferred(format_option("operation", meaning, name)))
+        });
+        Ok(PairedOperations {
+            cli_options: cli_options.collect(),
+            functions: model.functions,
+            operations,
+        })
+    }
+
+    /// Returns the operations in invocation order.
+    pub fn pairs<'t>(
+        &'t self,
+        transcript: &'t Transcript,
+    ) -> impl Iterator<Item = OperationPair<'t>> + Clone {
+        self.operations
+            .iter()
+            .map(|&(positions, function)| OperationPair {
+                function: function.into(),
+                role: self.functions[usize::from(function)].role,
+                positions,
+                invocation: &transcript.entries[positions[0] as usize],
+                completion: &transcript.entries[positions[1] as usize],
+            })
+    }
+}
+
+/// One object and the calls on it.
+#[derive(Clone, Copy)]
+pub(super) struct Object<'o> {
+    pub objects: &'o Objects<'o>,
+    key: Cell,
+    pub calls: &'o [Call],
+}
+
+impl<'t> Objects<'t> {
+    /// Groups the operations of a transcript by object.
+    pub fn new(
+        transcript: &'t Transcript,
+        model: &NamedModel,
+        options: &Options<'_>,
+    ) -> Result<Objects<'t>, Box<dyn Analysis>> {
+        let mut transcript = if transcript.lacks_invocations {
+            Cow::Owned(transcript.with_invocations())
+        } else {
+            Cow::Borrowed(transcript)
+        };
+        let paired_operations = PairedOperations::new(&transcript, model)?;
+        let (mut notes, mut cli_options) = (Vec::new(), paired_operations.cli_options.clone());
+        let keys = wrapping::unwrap_arguments(
+            &mut transcript,
+            &paired_operations,
+            options,
+            &mut notes,
+            &mut cli_options,
+        )
+        .map_err(|message| Box::new(CheckResult::unknown(message)) as Box<dyn Analysis>)?;
+        let conventions = Conventions::infer(
+            &transcript,
+            &paired_operations,
+            options.keys.or(keys),
+            options,
+            &mut notes,
+        );
+        cli_options.extend(conventions.cli_options(
+            &transcript,
+            &paired_operations,
+            options,
+            keys.is_some() || !notes.is_empty(),
+        ));
+        let responses = ResponseMeanings::new(
+            &mut transcript,
+            &paired_operations,
+            &conventions,
+            options,
+            &mut notes,
+        );
+        let splitter = OperationSplitter {
+            transcript: &transcript,
+            conventions: &conventions,
+        };
+        let (mut calls, mut first_keyless_operation) = (Vec::new(), None);
+        // An `(index, key)` pair for each object that has a composite key. Such a key has two
+        // parts: the outer part is in a field of its own, and the inner part is in the operation's
+        // value.
+        let mut objects_with_composite_keys = Vec::new();
+        let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
+        for pair in paired_operations.pairs(&transcript) {
+            let Some(key) = splitter.key(&pair) else {
+                first_keyless_operation.get_or_insert(pair.invocation.index as usize);
+                continue;
+            };
+            let next_index = calls.len();
+            if let Some(outer_key) = conventions.outer_key(&pair, &transcript) {
+                let composite_key =
+                    Value::vector([outer_key, key].map(|cell| transcript.cells.value(cell)));
+                let index = *index_by_value
+                    .entry(composite_key.clone())
+                    .or_insert(next_index);
+                if index == next_index {
+                    calls.push((key, Vec::new()));
+                    objects_with_composite_keys.push((index, composite_key));
+                }
+                calls[index]
+                    .1
+                    .push(splitter.build_call(&pair, key, &responses));
+                continue;
+            }
+            let index = match transcript.cells.as_seq(key) {
+                // The key is a list. Look it up by value, because equal lists may be in different
+                // cells.
+                Some(_) => index_by_value
+                    .entry(transcript.cells.value(key))
+                    .or_insert(next_index),
+                None => index_by_cell.entry(key).or_insert(next_index),
+            };
+            if *index == next_index {
+                calls.push((key, Vec::new()));
+            }
+            calls[*index]
+                .1
+                .push(splitter.build_call(&pair, key, &responses));
+        }
+        for (index, key) in objects_with_composite_keys {
+            calls[index].0 = transcript.to_mut().cells.store_value(&key);
+        }
+        cli_options.extend(responses.cli_options);
+        Ok(Objects {
+            cli_options,
+            unknown_response_hint: responses.unknown_response_hint,
+            keys: conventions.keys,
+            transcript,
+            functions: model.functions,
+            calls,
+            notes,
+            first_keyless_operation,
+            has_explicit_not_found: responses.has_explicit_not_found,
+        })
+    }
+
+    /// Returns the number of objects.
+    pub fn len(&self) -> usize {
+        self.calls.len()
+    }
+
+    /// Returns the object with this index.
+    pub fn get(&self, index: usize) -> Object<'_> {
+        let (key, calls) = &self.calls[index];
+        Object {
+            objects: self,
+            key: *key,
+            calls,
+        }
+    }
+}
+
+impl Object<'_> {
+    /// Returns the key, or `None` if the file has no keys.
+    pub fn key(&self) -> Option<Value> {
+        (!self.key.is_absent()).then(|| self.objects.transcript.cells.value(self.key))
+    }
+
+    /// Returns the role of a call's function, which determines how to interpret the argument and
+    /// the response.
+    pub fn role(&self, call: &Call) -> Role {
+        self.objects.functions[usize::from(call.function)].role
+    }
+
+    /// Returns the object's *attempts* in invocation order. An attempt is an operation that
+    /// succeeded or whose outcome is unknown.
+    pub fn attempts(&self) -> Vec<Attempt> {
+        let Objects {
+            transcript,
+            functions,
+            ..
+        } = self.objects;
+        let calls = self.calls.iter().filter(|call| call.outcome != Kind::Fail);
+        let attempts = calls.map(|call| {
+            let [invocation, completion] = call
+                .positions
+                .map(|position| &transcript.entries[position as usize]);
+            let is_ok = call.outcome == Kind::Ok;
+            Attempt {
+                f: functions[usize::from(call.function)].name,
+                role: functions[usize::from(call.function)].role,
+                process: Process::Client(invocation.client().unwrap_or_default()),
+                argument: transcript.cells.value(call.argument),
+                result: is_ok.then(|| transcript.cells.value(call.result)),
+                invocation_index: invocation.index as usize,
+                completion_index: if is_ok {
+                    completion.index as usize
+                } else {
+                    usize::MAX
+                },
+            }
+        });
+        attempts.collect()
+    }
+
+    /// Returns all operations on the object, in canonical form.
+    pub fn history(&self) -> History {
+        self.history_with_mapped_values(|value| value)
+    }
+
+    /// Like `history`, but applies `map_value` to each operation's value.
+    pub fn history_with_mapped_values(&self, map_value: impl Fn(Value) -> Value) -> History {
+        let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
+        let mut entries = Vec::with_capacity(2 * self.calls.len());
+        for call in self.calls {
+            let [invocation, completion] = call.positions;
+            entries.push((invocation, Kind::Invoke, call.argument, call));
+            if invocation != completion {
+                entries.push((completion, call.outcome, call.result, call));
+            }
+        }
+        entries.sort_unstable_by_key(|(position, ..)| *position);
+        let mut history = History::short_lived();
+        for (position, kind, cell, call) in entries {
+            let recorded_value = match (self.role(call), transcript.cells.value(cell)) {
+                (Role::Cas, recorded_value) => cas_arguments(recorded_value),
+                (_, recorded_value) => recorded_value,
+            };
+            let f = functions[usize::from(call.function)].name.into();
+            let entry = &transcript.entries[position as usize];
+            history.push_numbered(Operation {
+                kind,
+                ..transcript.operation(entry, f, map_value(recorded_value))
+            });
+        }
+        history
+    }
+}
+
+/// Returns the index in `model.functions` of the function that `entry` calls.
+fn find_function_index(
+    entry: &Entry,
+    transcript: &Transcript,
+    model: &NamedModel,
+) -> Result<u8, Box<dyn Analysis>> {
+    let name = transcript.cells.interned_text(entry.function);
+    let Some(function) = find(model.functions, name) else {
+        let names: Vec<&str> = model
+            .functions
+            .iter()
+            .map(|candidate| candidate.name)
+            .collect();
+        return Err(Box::new(unknown_operation_result(
+            entry.index as usize,
+            name,
+            model.name,
+            &names,
+        )));
+    };
+    Ok(function as u8)
+}

@@ -1,0 +1,568 @@
+//! Interprets the responses in a history file that was written by another tool. Some responses are
+//! plain stored values, but others are wrapped values or status messages.
+//!
+//! For example, a read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and an
+//! update may return `"OK"` or `"busy"`. Each of these responses could also be a stored value. A
+//! response is treated as a stored value if some client wrote that same value.
+//!
+//! Terms used in this file:
+//!
+//! - *Answer* is a synonym for response. It appears in identifiers and command-line options.
+//! - An *echo* is a response that repeats the operation's argument.
+//! - A *function* is a kind of operation, such as `read` or `cas`.
+//! - A *query* is a read, or a removal such as `dequeue`.
+//! - A meaning is *declared* if the user gave it in an option, and *inferred* otherwise.
+//! - A `Transcript` is the parsed history file, and a `Cell` is a compact handle for a value in it.
+
+use std::borrow::Cow;
+
+use foldhash::{HashMap, HashSet};
+
+use super::canonical::{OperationSplitter, cas_arguments};
+use super::conventions::Conventions;
+use super::objects::PairedOperations;
+use super::operations::{Function, Role, truncate_for_display};
+use super::wrapping::{field_with_meaning, inferred_field_options};
+use super::{CasReturns, Options};
+use eddy_checkers::edn::{Cell, Value};
+use eddy_checkers::history::Kind;
+use eddy_checkers::reader::{
+    AnswerKind, CliOption, Field, Payload, ResponseClassifier, Transcript, format_answer_option,
+    format_option, format_option_value, mentioned_outcome,
+};
+
+/// The meanings of the responses in a file.
+#[derive(Debug)]
+pub(super) struct ResponseMeanings {
+    /// One response classifier for each of the model's functions. Responses to queries are looked
+    /// up in `results` instead.
+    pub classifiers: Vec<ResponseClassifier>,
+    /// Maps a query response to the value that it represents, or to `None` if that value is
+    /// unknown. Responses that are plain values have no entry.
+    results: HashMap<Cell, Option<Cell>>,
+    /// Whether the file explicitly marks reads that found nothing, for example with `"not found"`.
+    /// Without such a marker, `nil` may also mean that the client did not record a result.
+    pub has_explicit_not_found: bool,
+    /// The kind of data that a compare-and-set returns, if known.
+    pub cas_returns: Option<CasReturns>,
+    /// Whether a `nil` response to a compare-and-set means that the register was empty.
+    pub cas_may_return_nil: bool,
+    /// The command-line options that reproduce the inferred settings. Some options are collected
+    /// only if [`Options::strict`] is set.
+    pub cli_options: Vec<CliOption>,
+    /// A message about the first unrecognized response. It asks the user what the response means,
+    /// and suggests options that declare a meaning.
+    pub unknown_response_hint: Option<String>,
+}
+
+/// The values that clients wrote. A response that matches one of these values is data, not a status
+/// message.
+#[derive(Debug, Default)]
+struct WrittenValues {
+    /// The written values. Positive integers are omitted, because they never look like status
+    /// messages.
+    values: HashSet<Cell>,
+    has_strings: bool,
+    has_lists: bool,
+    has_maps: bool,
+    /// Whether the user specified that reads return numbers as strings.
+    numbers_as_text: bool,
+}
+
+/// The meaning of a response to a query.
+enum QueryResponse {
+    /// The response contains this value in another form. For example, the string `"5"` stands for
+    /// the number `5`.
+    Value(Value),
+    /// The query found nothing.
+    NotFound,
+    /// An error, or an acknowledgment without the value.
+    Unknown,
+}
+
+impl ResponseMeanings {
+    /// Interprets all responses of a file.
+    pub fn new(
+        transcript: &mut Cow<'_, Transcript>,
+        paired_operations: &PairedOperations,
+        conventions: &Conventions,
+        options: &Options<'_>,
+        notes: &mut Vec<String>,
+    ) -> ResponseMeanings {
+        let classifiers = paired_operations.functions.iter().map(|function| {
+            let payload = match function.role {
+                Role::Lock => Payload::Token,
+                Role::Cas => Payload::CasValue,
+                _ => Payload::Any,
+            };
+            ResponseClassifier::new(function.name, payload)
+        });
+        let mut meanings = ResponseMeanings {
+            classifiers: classifiers.collect(),
+            cas_returns: options.cas_returns,
+            cas_may_return_nil: false,
+            cli_options: Vec::from_iter(
+                options
+                    .cas_returns
+                    .map(|cas_returns| CliOption::not_inferred(cas_returns.option())),
+            ),
+            unknown_response_hint: None,
+            results: HashMap::default(),
+            has_explicit_not_found: transcript.has_explicit_not_found,
+        };
+        if conventions.is_jepsen_style && !transcript.dialect.has_declared_answers() {
+            return meanings;
+        }
+        let splitter = OperationSplitter {
+            transcript,
+            conventions,
+        };
+        let written_values = WrittenValues {
+            numbers_as_text: options.numbers_as_text,
+            ..WrittenValues::new(&splitter, paired_operations, &options.initial)
+        };
+        let is_declared_for_cas = |answer| {
+            let answer = transcript.cells.value(answer);
+            transcript
+                .dialect
+                .declared_answer_kind("cas", &answer)
+                .is_some()
+        };
+        // Collect the distinct query responses that need interpretation, each with its function.
+        let (mut query_responses, mut seen) = (Vec::new(), HashSet::default());
+        for pair in paired_operations
+            .pairs(transcript)
+            .filter(|pair| pair.completion.kind == Some(Kind::Ok))
+        {
+            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let classifier = &mut meanings.classifiers[pair.function];
+            let is_number = answer.as_int().is_some();
+            match pair.role {
+                Role::Query if answer.is_nil_or_absent() => {}
+                Role::Query => {
+                    let needs_interpretation = answer.as_int().is_none_or(|n| n <= 0)
+                        || transcript.dialect.has_declared_answers();
+                    if needs_interpretation
+                        && !written_values.values.contains(&answer)
+                        && seen.insert(answer)
+                    {
+                        query_responses.push((answer, paired_operations.functions[pair.function]));
+                    }
+                }
+                _ if splitter.is_echo(&pair, answer) => classifier.record_echo(),
+                Role::Increment if is_number => {}
+                // The user specified what a compare-and-set returns, so a number is data. In
+                // particular, 0 and 1 do not stand for failure and success. Record the number as if
+                // it were an echo, because either response may be the store's way to report
+                // success.
+                Role::Cas
+                    if is_number
+                        && options.cas_returns.is_some()
+                        && !is_declared_for_cas(answer) =>
+                {
+                    classifier.record_echo()
+                }
+                _ if is_number
+                    || answer.is_nil_or_absent()
+                    || !written_values.values.contains(&answer) =>
+                {
+                    classifier.record(answer, transcript)
+                }
+                _ => {}
+            }
+        }
+        if meanings
+            .classifiers
+            .iter()
+            .any(ResponseClassifier::has_success_word)
+        {
+            // At least one function reports success with a word such as `"OK"`. A successful
+            // compare-and-set would presumably return such a word too, so a `nil` response may mean
+            // that the compare-and-set was rejected.
+            let functions = paired_operations
+                .functions
+                .iter()
+                .zip(&mut meanings.classifiers);
+            for (_, classifier) in functions.filter(|(function, _)| function.role == Role::Cas) {
+                classifier.expect_explicit_success();
+            }
+        }
+        notes.extend(meanings.unchecked_data_note(&splitter, paired_operations));
+        meanings.infer_cas_returns(&splitter, paired_operations, options);
+        // `nil` can be data if a compare-and-set returns the register's previous value (`Found`) or
+        // its resulting value (`Left`).
+        meanings.cas_may_return_nil = !is_declared_for_cas(Cell::NIL)
+            && matches!(
+                meanings.cas_returns,
+                Some(CasReturns::Found | CasReturns::Left)
+            );
+        for (function, classifier) in paired_operations
+            .functions
+            .iter()
+            .zip(&meanings.classifiers)
+        {
+            let nil_may_be_data = function.role == Role::Cas && meanings.cas_may_return_nil;
+            meanings.unknown_response_hint = meanings
+                .unknown_response_hint
+                .take()
+                .or_else(|| classifier.unknown_response_hint(transcript, nil_may_be_data));
+            if options.strict {
+                meanings
+                    .cli_options
+                    .extend(classifier.cli_options(transcript));
+            }
+            notes.extend(
+                classifier
+                    .assumed_success_note()
+                    .filter(|_| !nil_may_be_data),
+            );
+            notes.extend(
+                classifier
+                    .error_note(transcript)
+                    .filter(|note| !notes.contains(note)),
+            );
+        }
+        meanings.interpret_query_responses(transcript, &query_responses, &written_values, notes);
+        // If a response is a map, it is interpreted field by field, so each field needs its own
+        // command-line option.
+        for (cell, function) in query_responses.iter().filter(|_| options.strict) {
+            let answer = transcript.cells.value(*cell);
+            if answer.as_map().is_some() && meanings.results.contains_key(cell) {
+                meanings
+                    .cli_options
+                    .extend(transcript.inferred_options_for_response(function.name, &answer));
+                meanings.cli_options.extend(inferred_field_options(
+                    &answer,
+                    &[Field::Value, Field::Answer],
+                    transcript,
+                ));
+            }
+        }
+        meanings
+    }
+
+    /// Returns a note to tell the user that the data returned by updates was not checked. For
+    /// example, an append may return the previous value, but no model checks that value. Returns
+    /// `None` if no update returned data.
+    fn unchecked_data_note(
+        &self,
+        splitter: &OperationSplitter<'_>,
+        paired_operations: &PairedOperations,
+    ) -> Option<String> {
+        let transcript = splitter.transcript;
+        let mut updates = paired_operations
+            .pairs(transcript)
+            .filter(|pair| pair.role == Role::Update && pair.completion.kind == Some(Kind::Ok));
+        updates.find_map(|pair| {
+            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            if answer.is_nil_or_absent()
+                || splitter.is_echo(&pair, answer)
+                || splitter.argument(&pair).is_nil_or_absent()
+            {
+                return None;
+            }
+            let value = transcript.cells.value(answer);
+            let data = field_with_meaning(&value, Field::Value, transcript).unwrap_or(&value);
+            let is_data =
+                data != &value || self.classifiers[pair.function].outcome(answer).is_none();
+            let is_blank = data.is_nil() || data.as_str() == Some("");
+            let function = paired_operations.functions[pair.function].name;
+            (is_data && !is_blank).then(|| {
+                format!(
+                    "the values that {function} returned, such as {}, were not checked",
+                    truncate_for_display(data.to_json().to_string())
+                )
+            })
+        })
+    }
+
+    /// Infers whether a compare-and-set returns the previous value (`CasReturns::Found`) or the
+    /// resulting value (`CasReturns::Left`).
+    ///
+    /// If any compare-and-set returned its expected value, the store is assumed to return the
+    /// previous value. Otherwise, if any compare-and-set returned its new value, the store is
+    /// assumed to return the resulting value. Nothing is inferred if a compare-and-set returned a
+    /// value that no client wrote.
+    fn infer_cas_returns(
+        &mut self,
+        splitter: &OperationSplitter<'_>,
+        paired_operations: &PairedOperations,
+        options: &Options<'_>,
+    ) {
+        let (transcript, mut returned_values, mut inferred_kind) =
+            (splitter.transcript, Vec::new(), None);
+        let value = |cell| transcript.cells.value(cell);
+        for pair in paired_operations
+            .pairs(transcript)
+            .filter(|pair| pair.role == Role::Cas)
+        {
+            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let is_data = pair.completion.kind == Some(Kind::Ok)
+                && !splitter.is_echo(&pair, answer)
+                && self.classifiers[pair.function].outcome(answer).is_none();
+            if is_data {
+                let (answer, argument) = (
+                    value(answer),
+                    cas_arguments(value(splitter.argument(&pair))),
+                );
+                match argument.as_seq() {
+                    Some([from, _]) if *from == answer => inferred_kind = Some(CasReturns::Found),
+                    Some([_, to]) if *to == answer => {
+                        _ = inferred_kind.get_or_insert(CasReturns::Left)
+                    }
+                    _ => {}
+                }
+                returned_values.push(answer);
+            }
+        }
+        let Some(first) = returned_values.first() else {
+            return;
+        };
+        if self.cas_returns.is_some() {
+            return;
+        }
+        let mut written_values: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
+        for pair in paired_operations.pairs(transcript) {
+            let argument = value(splitter.argument(&pair));
+            match (pair.role, cas_arguments(argument.clone()).as_seq()) {
+                (Role::Cas, Some(values)) => written_values.extend(values.iter().cloned()),
+                _ => _ = written_values.insert(argument),
+            }
+        }
+        self.cas_returns = inferred_kind.filter(|_| {
+            returned_values
+                .iter()
+                .all(|returned_value| written_values.contains(returned_value))
+        });
+        if let Some(inferred_kind) = self.cas_returns {
+            self.cli_options
+                .push(CliOption::inferred(inferred_kind.option()));
+        } else {
+            self.unknown_response_hint = Some(format!(
+                "it is not known what {first} means as the answer to cas: use --cas-returns found if it is the value \
+                 that the cas found, or --cas-returns version if it shows that the cas succeeded"
+            ));
+        }
+    }
+
+    /// Interprets the responses to queries.
+    fn interpret_query_responses(
+        &mut self,
+        transcript: &mut Cow<'_, Transcript>,
+        query_responses: &[(Cell, Function)],
+        written_values: &WrittenValues,
+        notes: &mut Vec<String>,
+    ) {
+        let mut noted_meanings: Vec<&str> = Vec::new();
+        for &(cell, function) in query_responses {
+            let answer = transcript.cells.value(cell);
+            let declared_kind = transcript
+                .dialect
+                .declared_answer_kind(function.name, &answer);
+            let Some(response) = written_values.interpret_response(
+                &answer,
+                declared_kind,
+                function.is_removal(),
+                transcript,
+            ) else {
+                // No client wrote this value, so it may be an error message. The function `get` is
+                // an exception. In a store of strings, `get` returns concatenations of written
+                // values, so its responses often match no single write.
+                let may_be_error_message = declared_kind.is_none() && function.name != "get";
+                if may_be_error_message && answer.as_name().and_then(mentioned_outcome).is_some() {
+                    self.results.insert(cell, None);
+                    self.unknown_response_hint.get_or_insert_with(|| {
+                        let [info, empty, value] = ["info", "empty", "value"]
+                            .map(|meaning| format_option("answer", meaning, &format_option_value(&answer)));
+                        format!(
+                            "no client wrote {answer}, which a {} returned: use {info} if it is an error, {empty} if \
+                             it means that there is no value, or {value} if it is a value",
+                            function.name
+                        )
+                    });
+                }
+                continue;
+            };
+            let cli_option = match response {
+                _ if declared_kind.is_some() || answer.as_map().is_some() => None,
+                QueryResponse::Value(_) => Some("--numbers-as-text".to_owned()),
+                QueryResponse::NotFound => Some(format_answer_option(
+                    function.name,
+                    AnswerKind::Empty,
+                    &answer,
+                )),
+                QueryResponse::Unknown => Some(format_answer_option(
+                    function.name,
+                    AnswerKind::Indeterminate,
+                    &answer,
+                )),
+            };
+            if let Some(option) = cli_option.filter(|text| {
+                self.cli_options
+                    .last()
+                    .is_none_or(|last| last.option != *text)
+            }) {
+                let is_declared =
+                    written_values.numbers_as_text && matches!(response, QueryResponse::Value(_));
+                self.cli_options.push(if is_declared {
+                    CliOption::not_inferred(option)
+                } else {
+                    CliOption::inferred(option)
+                });
+            }
+            let is_not_found = matches!(response, QueryResponse::NotFound)
+                && transcript.answer_kind(&answer) == Some(AnswerKind::Empty);
+            let (result, meaning) = match response {
+                QueryResponse::Value(value) => {
+                    let number = value.as_int().and_then(Cell::int);
+                    let cell =
+                        number.unwrap_or_else(|| transcript.to_mut().cells.store_value(&value));
+                    (Some(cell), "the number that it shows")
+                }
+                QueryResponse::NotFound => (Some(Cell::NIL), "no value"),
+                QueryResponse::Unknown => (None, "a message without a value"),
+            };
+            self.results.insert(cell, result);
+            self.has_explicit_not_found |=
+                is_not_found || (result == Some(Cell::NIL) && answer.as_map().is_none());
+            let is_certain =
+                (answer.as_map().is_some() && result.is_some()) || declared_kind.is_some();
+            if !is_certain && !noted_meanings.contains(&meaning) {
+                noted_meanings.push(meaning);
+                let option = format_option("answer", "value", &answer.to_prose());
+                notes.push(format!(
+                    "the answer {answer}, which no client wrote, was read as {meaning}; if it is a value, use {option}"
+                ));
+            }
+        }
+    }
+
+    /// Returns the value that a query response represents, which is `nil` if nothing was found.
+    /// Returns `None` if the response does not show the value, for example because it is an error.
+    pub fn query_result(&self, answer: Cell) -> Option<Cell> {
+        if self.results.is_empty() {
+            Some(answer)
+        } else {
+            self.results.get(&answer).copied().unwrap_or(Some(answer))
+        }
+    }
+}
+
+impl CasReturns {
+    fn option(self) -> String {
+        let name = match self {
+            CasReturns::Found => "found",
+            CasReturns::Left => "left",
+            CasReturns::Version => "version",
+        };
+        format!("--cas-returns {name}")
+    }
+}
+
+impl WrittenValues {
+    fn new(
+        splitter: &OperationSplitter<'_>,
+        paired_operations: &PairedOperations,
+        initial: &Value,
+    ) -> WrittenValues {
+        let (mut written_values, cells) = (WrittenValues::default(), &splitter.transcript.cells);
+        written_values.values.extend(cells.find(initial));
+        for pair in paired_operations.pairs(splitter.transcript) {
+            let argument = splitter.argument(&pair);
+            let values = match (pair.role, cells.as_seq(argument)) {
+                (Role::Cas, Some(values)) => values,
+                (Role::Update, _) => std::slice::from_ref(&argument),
+                _ => continue,
+            };
+            for value in values
+                .iter()
+                .filter(|value| value.as_int().is_none_or(|n| n <= 0))
+            {
+                written_values.has_strings |= cells.as_name(*value).is_some();
+                written_values.has_maps |= cells
+                    .as_full_value(*value)
+                    .is_some_and(|value| value.as_map().is_some());
+                written_values.has_lists |= cells.as_seq(*value).is_some();
+                written_values.values.insert(*value);
+            }
+        }
+        written_values
+    }
+
+    /// Interprets a response that matches no written value. Returns `None` if the response should
+    /// still be treated as a plain value.
+    fn interpret_response(
+        &self,
+        answer: &Value,
+        declared_kind: Option<AnswerKind>,
+        is_removal: bool,
+        transcript: &Transcript,
+    ) -> Option<QueryResponse> {
+        let answer_kind = declared_kind.or_else(|| match answer {
+            // `false`, 0, -1, `""` and `[]` mean "empty" only in response to a removal from a
+            // collection. In a register, any of them could be the initial value.
+            Value::Bool(false) => is_removal.then_some(AnswerKind::Empty),
+            Value::Int(n) => (is_removal && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
+            Value::Str(text) if text.is_empty() => is_removal.then_some(AnswerKind::Empty),
+            Value::Vector(items) if items.is_empty() => {
+                (is_removal && !self.has_lists).then_some(AnswerKind::Empty)
+            }
+            Value::Str(text) | Value::Keyword(text) if text.len() > 1 => {
+                transcript.answer_kind(answer)
+            }
+            Value::Map(_) if !self.has_maps => transcript.answer_kind(answer),
+            _ => None,
+        });
+        let inner = [Field::Value, Field::Answer]
+            .map(|meaning| field_with_meaning(answer, meaning, transcript));
+        match (
+            answer_kind,
+            inner[0].or(inner[1]).filter(|_| !self.has_maps),
+        ) {
+            (Some(AnswerKind::Data), _) => None,
+            (Some(AnswerKind::Empty), _) => Some(QueryResponse::NotFound),
+            (Some(AnswerKind::Failure | AnswerKind::Indeterminate), _) => {
+                Some(QueryResponse::Unknown)
+            }
+            // Wrappers can be nested, as in `{"result": {"value": 5, "err": ""}}`.
+            (_, Some(inner)) if field_with_meaning(inner, Field::Value, transcript).is_some() => {
+                self.interpret_response(inner, None, is_removal, transcript)
+            }
+            (_, Some(inner)) => Some(QueryResponse::Value(
+                self.parse_numeric_strings(inner, transcript)
+                    .unwrap_or(inner.clone()),
+            )),
+            _ if answer.as_map().is_some_and(|map| map.is_empty()) && !self.has_maps => {
+                Some(QueryResponse::NotFound)
+            }
+            (Some(AnswerKind::Success), None) => Some(QueryResponse::Unknown),
+            _ => self
+                .parse_numeric_strings(answer, transcript)
+                .map(QueryResponse::Value),
+        }
+    }
+
+    /// Parses a string as a number, or a list of strings as a list of numbers. Data stores such as
+    /// Redis return every value as a string.
+    ///
+    /// Strings are parsed if the user passed `--numbers-as-text`. They are also parsed if the file
+    /// is JSON and clients wrote neither strings nor lists. In all other cases, the result is
+    /// `None`.
+    fn parse_numeric_strings(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
+        let number = |text: &Value| Value::integer(text.as_str()?);
+        match answer.as_seq() {
+            _ if !self.numbers_as_text
+                && (self.has_strings || self.has_lists || !transcript.is_json) =>
+            {
+                None
+            }
+            Some([]) => None,
+            Some(texts) => texts
+                .iter()
+                .map(number)
+                .collect::<Option<Vec<_>>>()
+                .map(Value::vector),
+            None => number(answer),
+        }
+    }
+}

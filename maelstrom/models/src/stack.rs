@@ -1,0 +1,145 @@
+//! Finds linearizability violations in the history of a stack. Each element must be pushed only
+//! once.
+//!
+//! In a valid stack, the lifetimes of the elements (from push to pop) are nested like parentheses.
+//! Two kinds of element always fit into the nesting. The first kind has a push and a pop that
+//! overlap in time, so the pop can directly follow the push. The second kind can be pushed before
+//! all other elements and popped after them.
+//!
+//! The algorithm discards such elements one by one. It also splits the history into independent
+//! parts at every point where the stack may have been empty. The history is linearizable if and
+//! only if all elements can be discarded. The algorithm is from Lee and Mathur, "Efficient
+//! Decrease-and-Conquer Linearizability Monitoring", 2025.
+//!
+//! An element is certainly on the stack from the end of its push (`present_from`) until the start
+//! of its pop (`present_until`). It is certainly gone from the end of its pop onward
+//! (`absent_from`).
+
+use super::check_result::CheckResult;
+use super::elements::{Element, split_where_empty, violation_with_proof};
+use eddy_checkers::check::object::minimize;
+
+/// Counterexamples with more elements than this are not minimized.
+const MAX_ELEMENTS_TO_MINIMIZE: usize = 500;
+
+/// Returns the deadline for popping `element`. An element must be popped before any element below
+/// it. The deadline is therefore the earliest time at which the pop of a lower element completes.
+/// Times are history indices, and `usize::MAX` means that there is no deadline.
+pub(super) fn pop_deadline(element: &Element<'_>, all_elements: &[Element<'_>]) -> usize {
+    let is_below = |other: &&Element<'_>| {
+        other.present_from() < element.addition.invocation_index
+            && other.present_until() > element.present_from()
+    };
+    let removal_times = all_elements
+        .iter()
+        .filter(is_below)
+        .map(Element::absent_from);
+    removal_times.min().unwrap_or(usize::MAX)
+}
+
+/// Returns a violation that cites a set of elements whose lifetimes cannot be nested. The set is
+/// minimized unless it is very large. Returns `None` if all lifetimes can be nested.
+pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
+    let mut counterexample = find_unnestable(elements.to_vec())?;
+    if counterexample.len() <= MAX_ELEMENTS_TO_MINIMIZE {
+        // Greedy minimization is sound, because discarding an element never creates a violation.
+        counterexample = minimize(counterexample, |_| false, find_unnestable);
+    }
+    counterexample.sort_by_key(Element::present_from);
+    let summary = match &counterexample[..] {
+        [below, above] => format!("{} was removed from below {}", below.value, above.value),
+        larger_set => format!(
+            "no order of the operations on these {} elements explains them",
+            larger_set.len()
+        ),
+    };
+    Some(violation_with_proof(
+        "not-nested",
+        summary,
+        None,
+        counterexample,
+    ))
+}
+
+/// Returns elements whose lifetimes cannot be nested, or `None` if there are none.
+fn find_unnestable<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
+    let mut parts = vec![elements];
+    while let Some(mut part) = parts.pop() {
+        // Discard the elements that can be popped right after they are pushed.
+        part.retain(|element| element.present_from() < element.present_until());
+        let mut groups = split_where_empty(without_outermost(part));
+        if groups.len() == 1 {
+            return groups.pop().map(|(_, group)| group);
+        }
+        parts.extend(groups.into_iter().map(|(_, part)| part));
+    }
+    None
+}
+
+/// Repeatedly discards an *outermost* element, and returns the elements that remain. An element is
+/// outermost if it can be pushed before all other elements and popped after them.
+fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
+    let mut is_retained = vec![true; elements.len()];
+    let order_by = |key: &dyn Fn(&Element<'_>) -> usize| {
+        let mut order: Vec<usize> = (0..elements.len()).collect();
+        order.sort_by_key(|&position| key(&elements[position]));
+        order
+    };
+    let by_push_start = order_by(&|element| element.addition.invocation_index);
+    let by_push_end = order_by(&|element| element.present_from());
+    let mut by_pop_start = order_by(&|element| element.present_until());
+    by_pop_start.reverse();
+    // `starts` has one index for each of the three sorted lists above, in the same order. Each
+    // index points to the list's first element that has not been discarded.
+    let mut starts = [0; 3];
+    loop {
+        for (start, order) in starts
+            .iter_mut()
+            .zip([&by_push_start, &by_push_end, &by_pop_start])
+        {
+            while order
+                .get(*start)
+                .is_some_and(|&position| !is_retained[position])
+            {
+                *start += 1;
+            }
+        }
+        let first_except = |order: &[usize], position: usize| {
+            order
+                .iter()
+                .copied()
+                .find(|&other| is_retained[other] && other != position)
+        };
+        let is_outermost = |position: usize| {
+            let element = &elements[position];
+            let first_other_pushed = first_except(&by_push_end[starts[1]..], position);
+            let last_other_popped = first_except(&by_pop_start[starts[2]..], position);
+            first_other_pushed.is_none_or(|other| {
+                element.addition.invocation_index < elements[other].present_from()
+            }) && last_other_popped.is_none_or(|other| {
+                // An element that is never popped can stay at the bottom.
+                element.removal.is_none() || element.absent_from() > elements[other].present_until()
+            })
+        };
+        let Some(&first) = by_push_end.get(starts[1]) else {
+            break;
+        };
+        // An element cannot be the first one pushed if its push began after another push had ended.
+        let candidates = by_push_start[starts[0]..]
+            .iter()
+            .copied()
+            .filter(|&position| is_retained[position]);
+        let mut candidates = candidates.take_while(|&position| {
+            elements[position].addition.invocation_index <= elements[first].present_from()
+        });
+        let Some(outermost) = candidates.find(|&position| is_outermost(position)) else {
+            break;
+        };
+        is_retained[outermost] = false;
+    }
+    let elements_with_flags = elements.into_iter().zip(is_retained);
+    elements_with_flags
+        .filter(|(_, is_retained)| *is_retained)
+        .map(|(element, _)| element)
+        .collect()
+}

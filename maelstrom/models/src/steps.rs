@@ -1,0 +1,337 @@
+//! Converts transactions to the canonical form that the checkers expect. In that form, a
+//! transaction is a `txn` operation whose value is a list of *steps* (micro-operations). A read
+//! step is `[:r k v]`. A write step is `[:w k v]` or `[:append k v]`, depending on the model.
+//!
+//! Histories from other tools deviate from this form in several ways. They may use longer step
+//! names such as `read`, give the operation a name other than `txn`, or record each step as its own
+//! operation. A response (also called an *answer*) may omit the steps, or may consist of just a
+//! *status word* such as `ok`.
+
+use std::collections::BTreeSet;
+
+use super::check_result::CheckResult;
+use eddy_checkers::check::Analysis;
+use eddy_checkers::edn::Value;
+use eddy_checkers::history::{History, Kind, Operation};
+use eddy_checkers::reader::{
+    AnswerKind, CliOption, Field, Transcript, format_option, mentioned_outcome,
+};
+
+/// A function that says what a response means, such as success or failure. It returns `None` if it
+/// does not recognize the response.
+type ClassifyAnswer<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
+
+/// An operation's `key` field. Some histories store the key in such a field instead of in a step.
+#[derive(Clone, Copy)]
+struct KeyField<'a> {
+    value: &'a Value,
+    /// Whether the user explicitly declared this field to be a key. If so, the field is combined
+    /// with each step's own key to form the pair `[field_value step_key]`.
+    is_declared: bool,
+}
+
+impl<'a> KeyField<'a> {
+    fn find(operation: &'a Operation, transcript: &Transcript) -> Option<KeyField<'a>> {
+        let is_key =
+            |name: &str| name == "key" || transcript.dialect.field(name) == Some(Field::Key);
+        let (name, value) = operation.extra.iter().find(|(name, _)| is_key(name))?;
+        Some(KeyField {
+            value,
+            is_declared: transcript.dialect.is_declared_key(name),
+        })
+    }
+
+    /// Returns a copy of `step` with the composite key `[field_value step_key]`.
+    fn qualify_step_key(self, step: &Value) -> Value {
+        let mut parts = step_parts(step).to_vec();
+        parts[1] = Value::vector([self.value.clone(), parts[1].clone()]);
+        Value::vector(parts)
+    }
+}
+
+/// Converts a history to canonical form and checks it. `write_name` is the name of the write step:
+/// `w` or `append`. `transcript` holds the parsed history file, and defines what the file's field
+/// names and responses mean.
+pub(super) fn check(
+    history: &History,
+    write_name: &str,
+    transcript: &Transcript,
+    checker: impl Fn(&History) -> Box<dyn Analysis>,
+) -> Box<dyn Analysis> {
+    let is_canonical_step = |step: &Value| match step.as_seq() {
+        Some([Value::Keyword(name), _, value]) => {
+            &**name == "r" || &**name == write_name && value.as_name().is_none()
+        }
+        _ => false,
+    };
+    let is_canonical = |operation: &Operation| {
+        let steps = operation.value.as_seq().filter(|_| operation.f == "txn");
+        steps.is_some_and(|steps| steps.iter().all(is_canonical_step))
+            && KeyField::find(operation, transcript).is_none_or(|key| !key.is_declared)
+    };
+    // Skip the conversion if the history is already canonical, or if `checker` will reject it as
+    // malformed. A history without invocations is malformed too, but `checker` can still check it.
+    if history.clients().all(is_canonical)
+        || history.well_formed().is_err() && history.pairs().next().is_some()
+    {
+        return checker(history);
+    }
+    let mut canonical_history = History::default();
+    for operation in history.iter() {
+        let mut operation = operation.clone();
+        if operation.is_client() {
+            let invocation = history.invocation(&operation).unwrap_or(&operation);
+            let completion = history.completion(invocation).unwrap_or(invocation);
+            let Some((outcome, steps)) = canonical_transaction(
+                invocation,
+                completion,
+                write_name,
+                transcript,
+                &mut |answer| transcript.answer_kind(answer),
+            ) else {
+                let (index, f, value) = (completion.index, &completion.f, &completion.value);
+                return Box::new(CheckResult::unknown(format!(
+                    "operation {index} is not a transaction of steps such as [:r key value] and [:{write_name} key \
+                     value]: {f} {value}. If its steps have other names, use --operation r=NAME and --operation \
+                     {write_name}=NAME. If this is an answer, give it a meaning with --answer"
+                )));
+            };
+            (operation.f, operation.value) = ("txn".into(), Value::vector(steps));
+            if operation.kind == Kind::Ok {
+                operation.kind = outcome;
+            }
+        }
+        canonical_history.push_numbered(operation);
+    }
+    checker(&canonical_history)
+}
+
+/// Returns command-line options that spell out how the file was interpreted. They give the meaning
+/// of each nonstandard step name and of each status word.
+pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliOption> {
+    let history = transcript.to_history_with_responses();
+    let (mut names, mut status_options) = (BTreeSet::new(), Vec::new());
+    for operation in history.clients() {
+        if operation.kind == Kind::Ok {
+            let invocation = history.invocation(operation).unwrap_or(operation);
+            canonical_transaction(
+                invocation,
+                operation,
+                write_name,
+                transcript,
+                &mut |answer| {
+                    status_options.extend(transcript.inferred_options_for_response("", answer));
+                    transcript.answer_kind(answer)
+                },
+            );
+        }
+        let steps = operation.value.as_seq().unwrap_or_default().iter();
+        let listed_steps = steps.filter_map(|step| {
+            step.as_seq()
+                .and_then(<[Value]>::first)
+                .or(step.field_values("f op type action").next())
+        });
+        names.extend(
+            listed_steps
+                .filter_map(Value::as_name)
+                .chain([&*operation.f]),
+        );
+    }
+    let option_for_name = |name: &str| {
+        let name = name.trim_start_matches(':');
+        let meaning = step_name(name, write_name).filter(|meaning| *meaning != name)?;
+        Some(CliOption::inferred(format_option(
+            "operation",
+            meaning,
+            name,
+        )))
+    };
+    names
+        .into_iter()
+        .filter_map(option_for_name)
+        .chain(status_options)
+        .collect()
+}
+
+/// Returns a transaction's outcome and its canonical steps. The read steps contain the values that
+/// were read. Returns `None` if the operation cannot be interpreted as a transaction.
+fn canonical_transaction(
+    invocation: &Operation,
+    completion: &Operation,
+    write_name: &str,
+    transcript: &Transcript,
+    classify_answer: ClassifyAnswer<'_>,
+) -> Option<(Kind, Vec<Value>)> {
+    let key =
+        KeyField::find(invocation, transcript).or_else(|| KeyField::find(completion, transcript));
+    let (invocation_steps, completion_steps) = (
+        extract_steps(invocation, write_name, key),
+        extract_steps(completion, write_name, key),
+    );
+    let Some(invocation_steps) = invocation_steps else {
+        // Some clients record the steps only in the completion.
+        return match (completion_steps, completion.kind) {
+            (Some(completion_steps), _) if invocation.value.is_nil() => {
+                Some((Kind::Ok, completion_steps))
+            }
+            (_, Kind::Fail) if invocation.value.is_nil() => Some((Kind::Fail, Vec::new())),
+            _ => None,
+        };
+    };
+    if completion.kind != Kind::Ok {
+        return Some((completion.kind, invocation_steps));
+    }
+    let is_read = |step: &Value| step_parts(step)[0].as_keyword() == Some("r");
+    let results: Vec<Value> = match (completion_steps, completion.value.as_seq()) {
+        // The transaction is a single write, and the completion does not simply echo it. The
+        // completion might hold a status word in place of the written value.
+        (Some(completion_steps), _)
+            if matches!(&invocation_steps[..], [only_step] if !is_read(only_step))
+                && completion_steps != invocation_steps =>
+        {
+            let answer = completion_steps.first().map(|step| &step_parts(step)[2]);
+            return Some((
+                answer.map_or(Some(Kind::Ok), |answer| {
+                    write_outcome(answer, classify_answer)
+                })?,
+                invocation_steps,
+            ));
+        }
+        (Some(completion_steps), _) => {
+            let is_same_access =
+                |(a, b): (&Value, &Value)| step_parts(a)[..2] == step_parts(b)[..2];
+            if completion_steps.len() != invocation_steps.len()
+                || !completion_steps
+                    .iter()
+                    .zip(&invocation_steps)
+                    .all(is_same_access)
+            {
+                return None;
+            }
+            completion_steps
+                .iter()
+                .map(|step| step_parts(step)[2].clone())
+                .collect()
+        }
+        // The response is a list with one result per step.
+        (None, Some(results)) if results.len() == invocation_steps.len() => results.to_vec(),
+        // If the response is only a status, the values that were read are unknown, so drop the
+        // reads.
+        (None, _) => {
+            let has_reads = invocation_steps.iter().any(is_read);
+            let is_recognized = completion.value.is_nil()
+                || !has_reads
+                || classify_answer(&completion.value).is_some();
+            let outcome =
+                write_outcome(&completion.value, classify_answer).filter(|_| is_recognized)?;
+            return Some((
+                outcome,
+                invocation_steps
+                    .into_iter()
+                    .filter(|step| !is_read(step))
+                    .collect(),
+            ));
+        }
+    };
+    let steps = invocation_steps.iter().zip(results).map(|(step, result)| {
+        if is_read(step) {
+            Value::vector([
+                step_parts(step)[0].clone(),
+                step_parts(step)[1].clone(),
+                result,
+            ])
+        } else {
+            step.clone()
+        }
+    });
+    Some((Kind::Ok, steps.collect()))
+}
+
+/// Returns the outcome of a write, given its response. A response that looks like data rather than
+/// a status word counts as a success. Returns `None` for an unrecognized status word.
+fn write_outcome(answer: &Value, classify_answer: ClassifyAnswer<'_>) -> Option<Kind> {
+    let is_data = answer.as_name().is_none_or(|text| {
+        text.contains(|c: char| c.is_ascii_digit()) && mentioned_outcome(text).is_none()
+    });
+    classify_answer(answer)
+        .map(AnswerKind::outcome)
+        .or(is_data.then_some(Kind::Ok))
+}
+
+/// Returns the three parts of a canonical step: its name, key and value.
+fn step_parts(step: &Value) -> &[Value] {
+    step.as_seq().expect("a step is a vector")
+}
+
+/// Returns an operation's steps in canonical form, or `None` if they are not recognized. A
+/// standalone read or write counts as a transaction with one step.
+fn extract_steps(
+    operation: &Operation,
+    write_name: &str,
+    key: Option<KeyField<'_>>,
+) -> Option<Vec<Value>> {
+    let value = &operation.value;
+    let name = step_name(&operation.f, write_name);
+    // If the operation is named like a step (such as `read`), an empty list is that step's value.
+    // Otherwise an empty list is a transaction without steps.
+    let listed_steps = value
+        .as_seq()
+        .filter(|steps| !steps.is_empty() || name.is_none());
+    let listed_steps: Option<Vec<Value>> = listed_steps.and_then(|steps| {
+        steps
+            .iter()
+            .map(|step| canonical_step(step, write_name))
+            .collect()
+    });
+    if let Some(listed_steps) = listed_steps {
+        return Some(match key {
+            Some(key) if key.is_declared => listed_steps
+                .iter()
+                .map(|step| key.qualify_step_key(step))
+                .collect(),
+            _ => listed_steps,
+        });
+    }
+    let name = Value::keyword(name?);
+    let step = match (key, value.as_seq()) {
+        (Some(key), _) => [name, key.value.clone(), value.clone()],
+        // The value should be `[key value]` or `[key]`. If its first element is a three-element
+        // list, that element is probably not a key but a step that was not recognized above.
+        (None, Some([key, ..])) if key.as_seq().is_some_and(|step| step.len() == 3) => return None,
+        (None, Some([key, value])) => [name, key.clone(), value.clone()],
+        (None, Some([key])) => [name, key.clone(), Value::Nil],
+        _ => return None,
+    };
+    Some(vec![Value::vector(step)])
+}
+
+/// Converts a step to canonical form. Returns `None` if `step` is not recognized as a step.
+fn canonical_step(step: &Value, write_name: &str) -> Option<Value> {
+    let field = |names| step.field_values(names).next();
+    let (function, key, value) = match step.as_seq() {
+        Some([function, key, value]) => (function, key, Some(value)),
+        Some([function, key]) => (function, key, None),
+        Some(_) => return None,
+        None => (
+            field("f op type action")?,
+            field("key k")?,
+            field("value v val result"),
+        ),
+    };
+    let name = Value::keyword(step_name(function.as_name()?, write_name)?);
+    Some(Value::vector([
+        name,
+        key.clone(),
+        value.cloned().unwrap_or_default(),
+    ]))
+}
+
+/// Returns the canonical name (`r` or `write_name`) for a step name such as `get` or `put`.
+pub(super) fn step_name<'a>(name: &str, write_name: &'a str) -> Option<&'a str> {
+    match name.trim().trim_start_matches(':').to_lowercase().as_str() {
+        "r" | "read" | "get" => Some("r"),
+        "append" if write_name == "append" => Some(write_name),
+        "w" | "write" | "put" | "set" if write_name == "w" => Some(write_name),
+        _ => None,
+    }
+}

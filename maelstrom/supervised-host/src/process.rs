@@ -1,0 +1,93 @@
+//! A node process that runs in virtual time. A *supervisor* controls the process's clock, and decides when the process
+//! may run.
+
+use std::time::Duration;
+
+use eddy_supervisor::{Error, Guest};
+use glomers::stable_hash_with;
+
+use eddy_harness::seed::Seed;
+
+/// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It approximates
+/// the pipe and scheduler delays of a real run.
+///
+/// Without this delay, a client operation would take no time at all on a zero-latency network. No two operations would
+/// ever overlap. Also, two nodes that keep answering each other would stop virtual time from advancing.
+///
+/// A much larger delay would distort latency metrics, such as the time that a broadcast takes to reach all nodes.
+const MAX_WAKE_DELAY_US: u64 = 400;
+
+/// The longest delay before a node starts, in nanoseconds. The delay mimics real processes, which start a few
+/// milliseconds apart.
+///
+/// Many programs use the current time as their random seed. Without this delay, all nodes would generate the same IDs
+/// and election timeouts. A much larger delay would lengthen the downtime of a restarted node.
+const MAX_START_DELAY_NS: u64 = 10_000_000;
+
+/// Returns the time at which a process that is spawned at `now` begins to run.
+pub(super) fn start_time(seed: Seed, now: Duration) -> Duration {
+    now + Duration::from_nanos(seed.derive("start").0 % MAX_START_DELAY_NS)
+}
+
+/// A running node. Dropping it kills the process.
+pub(super) struct Process {
+    /// The supervisor's handle to the node's program, including its threads and child processes.
+    pub(super) guest: Guest,
+    pub(super) is_paused: bool,
+    seed: Seed,
+    start_time: Duration,
+    /// The input lines that have not been written to stdin yet.
+    pending_input: Vec<u8>,
+    /// The time at which all of `pending_input` will be written to stdin, or `None` if there is no pending input.
+    input_due_at: Option<Duration>,
+}
+
+impl Process {
+    pub(super) fn new(guest: Guest, seed: Seed, start_time: Duration) -> Process {
+        Process {
+            guest,
+            is_paused: false,
+            seed,
+            start_time,
+            pending_input: Vec::new(),
+            input_due_at: None,
+        }
+    }
+
+    /// Queues an input line that arrived at `now`.
+    pub(super) fn write_line(&mut self, line: &[u8], now: Duration) {
+        self.pending_input.extend_from_slice(line);
+        self.pending_input.push(b'\n');
+        // Derive the delivery delay from a hash of the current time, instead of using a random number generator.
+        // Removing one message from a run then leaves the delays of later messages unchanged. This helps the shrinker,
+        // which minimizes a failing run by removing parts of it.
+        self.input_due_at.get_or_insert_with(|| {
+            let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
+            now + Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US)
+        });
+    }
+
+    /// Returns the number of input bytes that the node has not read yet.
+    pub(super) fn unread_bytes(&self) -> usize {
+        self.pending_input.len() + self.guest.unread_stdin()
+    }
+
+    /// Returns the time at which the process should run next, which may be in the past. Returns `None` if the process
+    /// is paused. Also returns `None` if no wakeup is scheduled and no input is pending.
+    pub(super) fn next_wake(&self) -> Option<Duration> {
+        if self.is_paused {
+            return None;
+        }
+        let wake_times = self.guest.next_wake().into_iter().chain(self.input_due_at);
+        wake_times.min().map(|wake| wake.max(self.start_time))
+    }
+
+    /// Runs the process until all its threads are blocked.
+    pub(super) fn run(&mut self, now: Duration) -> Result<(), Error> {
+        if self.input_due_at.take_if(|due| *due <= now).is_some() {
+            self.guest.write_stdin(&self.pending_input);
+            self.pending_input.clear();
+        }
+        self.guest.run(now)
+    }
+}

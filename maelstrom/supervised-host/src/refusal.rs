@@ -1,0 +1,70 @@
+//! The error that prevents a simulation, which runs a program in virtual time.
+
+use std::fmt;
+
+use eddy_supervisor::Error;
+
+use super::container;
+
+/// The error for a run that cannot be simulated. This error does not mean that the nodes are incorrect.
+#[derive(Debug)]
+pub struct CannotSimulate(String);
+
+impl CannotSimulate {
+    /// Creates the error for a machine that does not support simulation.
+    pub(super) fn for_machine(error: &Error) -> CannotSimulate {
+        CannotSimulate(format!(
+            "cannot simulate here: {error}.\n\
+             Run the test in real time instead, without the option that asks for simulation.\n{}",
+            container::instructions()
+        ))
+    }
+
+    /// Returns only the cause of the error, without the advice that follows it in the full message.
+    pub fn cause(&self) -> &str {
+        let line = self.0.lines().next().unwrap_or_default();
+        line.split_once(": ")
+            .map_or(line, |(_, cause)| cause)
+            .trim_end_matches('.')
+    }
+
+    /// Creates the error for a node that cannot be simulated.
+    pub(super) fn for_node(name: &str, cause: impl fmt::Display) -> CannotSimulate {
+        CannotSimulate(format!(
+            "Node {name} cannot be simulated: {cause}.\nRun the test in real time instead (with --bench eddy, \
+             and without --simulate)."
+        ))
+    }
+}
+
+impl fmt::Display for CannotSimulate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for CannotSimulate {}
+
+#[cfg(test)]
+mod tests {
+    use eddy_supervisor::Unavailable;
+
+    use super::*;
+
+    #[test]
+    fn error_includes_the_cause_and_the_container_command() {
+        let ptrace_denied = Unavailable::Denied {
+            facility: "ptrace",
+            source: std::io::ErrorKind::PermissionDenied.into(),
+        };
+        for (cause, keyword) in [
+            (ptrace_denied, "ptrace"),
+            (Unavailable::OperatingSystem("macos"), "macos"),
+        ] {
+            let text = CannotSimulate::for_machine(&Error::Unavailable(cause)).to_string();
+            let (first_line, advice) = text.split_once('\n').unwrap();
+            assert!(first_line.to_lowercase().contains(keyword), "{text}");
+            assert!(advice.contains("docker run"), "{text}");
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! Helpers that the tests of several packages share.
+
+pub mod attack;
+pub mod book_module;
+pub mod controlled_node;
+pub mod outages;
