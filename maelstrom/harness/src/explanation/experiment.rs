@@ -48,7 +48,7 @@ impl<'a> Experiments<'a> {
     /// Returns the evidence for a cause. If the cause involves a fault or a dropped message, this method replays the
     /// run. Otherwise the only evidence is what the original run recorded. Returns `None` if the replay refutes the
     /// cause or aborts, or if `REPLAYS_MAX` replays have already run.
-    pub fn test_cause(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
+    pub fn test_cause(&mut self, anomaly: &Anomaly<'_>, cause: &dyn Cause) -> Option<Evidence> {
         let records = self.records;
         let Some(intervention) = cause.intervention(records) else {
             return (!cause.needs_replay()).then_some(Evidence::Records);

@@ -1,13 +1,13 @@
 //! Explains what went wrong in a run. An explanation consists of a headline that names the faulty node, and a short
-//! list of the relevant events. Four modules build it in turn:
+//! list of the relevant events. Three modules build it in turn:
 //!
 //! ```text
-//! anomaly  →  detect  →  experiment  →  render
+//! anomaly  →  cause  →  experiment
 //! ```
 //!
-//! The `anomaly` module finds the operations that contradict each other. `detect` searches the run's history, messages
+//! The `anomaly` module finds the operations that contradict each other. `cause` searches the run's history, messages
 //! and faults for possible causes. If the run was simulated, `experiment` replays it to test each cause that involves a
-//! fault. `render` turns the first confirmed cause into text.
+//! fault. The first confirmed cause then describes itself.
 //!
 //! The same [`Explanation`] appears on the console, in the HTML pages, in `results.json` and in the report of a shrunk
 //! (minimized) run. Its [`Picture`] describes how to draw it.
@@ -15,13 +15,11 @@
 mod access;
 mod anomaly;
 mod cause;
-mod detect;
 mod draft;
 mod experiment;
 mod logs;
 mod phrases;
 mod records;
-mod render;
 mod results;
 mod spread;
 mod states;
@@ -40,6 +38,8 @@ pub use experiment::Replay;
 pub use phrases::value_in_words;
 pub use spread::{Receipt, Spread};
 
+use self::anomaly::Anomaly;
+use self::cause::Cause;
 use self::experiment::Experiments;
 use self::records::Records;
 use crate::check::{Results, Verdict};
@@ -91,25 +91,46 @@ impl Explanation {
         let examples = anomaly::examples(&records);
         let clearest_example = examples.first()?;
         let mut experiments = replay.map(|replay| Experiments::new(&records, replay));
-        for (cause, example_index) in detect::causes(&records, &examples) {
+        for (cause, example_index) in cause::find(&records, &examples) {
             let example = &examples[example_index];
             let evidence = match &mut experiments {
-                Some(experiments) => experiments.test_cause(example, &cause),
+                Some(experiments) => experiments.test_cause(example, &*cause),
                 // Without replays, accept only a cause that the recorded data proves on its own.
                 None => (!cause.needs_replay()).then_some(Evidence::Records),
             };
             if evidence.is_some() {
-                return Some(render::explanation(example.clone(), Some(&cause), evidence));
+                return Some(Explanation::render(
+                    example.clone(),
+                    Some(&*cause),
+                    evidence,
+                ));
             }
         }
         let evidence = experiments
             .as_mut()
             .and_then(Experiments::test_without_faults);
-        Some(render::explanation(
+        Some(Explanation::render(
             clearest_example.clone(),
             None,
             evidence,
         ))
+    }
+
+    /// Builds the explanation of an anomaly. If no cause was found, the explanation shows only the operations that
+    /// contradict each other.
+    fn render(
+        mut anomaly: Anomaly<'_>,
+        cause: Option<&dyn Cause>,
+        evidence: Option<Evidence>,
+    ) -> Explanation {
+        let text = cause
+            .map(|cause| cause.render(&mut anomaly))
+            .or(anomaly.detail);
+        Explanation {
+            cause_name: cause.map(Cause::name),
+            evidence,
+            ..anomaly.draft.finish(&anomaly.name, &anomaly.claim, text)
+        }
     }
 
     /// Returns additional explanations: one for each transaction cycle, and one for each anomaly of a Kafka-style log.
@@ -120,7 +141,7 @@ impl Explanation {
         let other_anomalies = anomaly::cycle_and_log_examples(&records)
             .filter(|anomaly| Some(&*anomaly.name) != main_anomaly);
         other_anomalies
-            .map(|anomaly| render::explanation(anomaly, None, None))
+            .map(|anomaly| Explanation::render(anomaly, None, None))
             .collect()
     }
 

@@ -239,8 +239,8 @@ impl<'a> Cycle<'a> {
             })
             .filter_map(|(dependency, _, reader, writer)| {
                 Some(Symptom::MissedWrite(MissedWrite {
-                    first: writer,
-                    second: reader,
+                    write: writer,
+                    missed_by: reader,
                     key: dependency.key.as_ref()?,
                     seen_value: None,
                     expected_value: dependency.next.as_ref()?,

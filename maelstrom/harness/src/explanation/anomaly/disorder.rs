@@ -111,10 +111,10 @@ fn describe_order_conflict<'a>(
             draft.add_labeled_operation(append, append.time, Tone::Plain, [label, text]);
         }
     }
-    let missed_write = appends[0].zip(appends[1]).map(|(first, second)| {
+    let missed_write = appends[0].zip(appends[1]).map(|(write, missed_by)| {
         Symptom::MissedWrite(MissedWrite {
-            first,
-            second,
+            write,
+            missed_by,
             key,
             seen_value: None,
             expected_value: diverging_elements[0],
@@ -198,8 +198,8 @@ fn describe_overwrites<'a>(
     let mut draft = Draft::new(records);
     draft.subject.key = Some(key);
     let missed_write = MissedWrite {
-        first: first_two[0],
-        second: first_two[1],
+        write: first_two[0],
+        missed_by: first_two[1],
         key,
         seen_value: None,
         expected_value: KeyAccess::from_operation(records, first_two[0], key)?.written?,

@@ -85,8 +85,8 @@ fn describe_collision<'a>(
     let (mut draft, sends) = (Draft::new(records), pair.map(|send| send.operation));
     let (offset, message) = pair[0].messages[0];
     let missed_write = MissedWrite {
-        first: sends[0],
-        second: sends[1],
+        write: sends[0],
+        missed_by: sends[1],
         key,
         seen_value: None,
         expected_value: message,
@@ -203,8 +203,8 @@ fn describe_in_grid<'a>(
                     && !poll.messages.contains(&send.messages[0])
             })?;
             Some(Symptom::MissingFromPoll(MissedWrite {
-                first: send.operation,
-                second: poll.operation,
+                write: send.operation,
+                missed_by: poll.operation,
                 key,
                 seen_value: None,
                 expected_value: send.messages[0].1,

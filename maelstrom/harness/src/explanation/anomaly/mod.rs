@@ -1,5 +1,5 @@
 //! Finds examples of anomalies. An example consists of client operations that contradict each other. This module only
-//! describes what the clients observed. The detectors in module `detect` then look for the cause.
+//! describes what the clients observed. The detectors in module `cause` then look for the cause.
 
 mod cycle;
 mod disorder;
@@ -29,7 +29,7 @@ pub(super) struct Anomaly<'a> {
     pub detail: Option<String>,
     /// The explanation under construction. At this stage, it holds only the contradicting operations.
     pub draft: Draft<'a>,
-    /// The symptoms that the detectors in module `detect` should explain.
+    /// The symptoms that the detectors in module `cause` should explain.
     pub symptoms: Vec<Symptom<'a>>,
 }
 
@@ -82,15 +82,15 @@ pub(super) struct MissingElement<'a> {
     pub read: &'a Operation,
 }
 
-/// Two operations on the same key. `second` should have seen the effect of `first`, but did not.
+/// Two operations on the same key. `missed_by` should have seen the effect of `write`, but did not.
 #[derive(Clone, Copy)]
 pub(super) struct MissedWrite<'a> {
-    pub first: &'a Operation,
-    pub second: &'a Operation,
+    pub write: &'a Operation,
+    pub missed_by: &'a Operation,
     pub key: &'a Value,
-    /// The stale value that `second` saw, if any.
+    /// The stale value that `missed_by` saw, if any.
     pub seen_value: Option<&'a Value>,
-    /// The value that `second` should have seen.
+    /// The value that `missed_by` should have seen.
     pub expected_value: &'a Value,
 }
 

@@ -135,8 +135,8 @@ impl<'a> Register<'a> {
         }
         let missed_write = pattern.missed_call.and_then(|missed_call| {
             Some(Symptom::MissedWrite(MissedWrite {
-                first: missed_call.invocation,
-                second: invalid_call.invocation,
+                write: missed_call.invocation,
+                missed_by: invalid_call.invocation,
                 key: self.key,
                 seen_value: invalid_call.access.observed,
                 expected_value: missed_call.value_after()?,

@@ -8,12 +8,15 @@
 //! counter.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
 
 use super::counts::{Counts, Format, sum};
-use crate::explanation::cause::{Merge, MergeRule};
-use crate::explanation::records::Records;
+use super::{Cause, Row};
+use crate::explanation::Tone;
+use crate::explanation::anomaly::Anomaly;
+use crate::explanation::records::{Records, to_history_time};
 use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageTable, role};
 
@@ -32,9 +35,9 @@ const MESSAGES_PER_MISMATCH: usize = 10;
 
 /// Finds the first merge that left a node with a wrong sum. Returns `None` if no rule explains the run. Also returns
 /// `None` if several rules explain the run but disagree about the first wrong merge.
-pub(super) fn find_first_wrong_merge(records: &Records<'_>) -> Option<Merge> {
+pub(super) fn find_first_wrong_merge(records: &Records<'_>) -> Option<WrongMerge> {
     let trace = CounterTrace::new(records);
-    let mut merges: Vec<Merge> = Vec::new();
+    let mut merges: Vec<WrongMerge> = Vec::new();
     for format in trace.candidate_formats() {
         for rule in [MergeRule::Max, MergeRule::Add, MergeRule::Replace] {
             for protects_own_count in [false, true] {
@@ -47,7 +50,7 @@ pub(super) fn find_first_wrong_merge(records: &Records<'_>) -> Option<Merge> {
         }
     }
     let mut first_merge = merges.first()?.clone();
-    let outcome = |merge: &Merge| (merge.message, merge.after);
+    let outcome = |merge: &WrongMerge| (merge.message, merge.after);
     if merges
         .iter()
         .any(|other| outcome(other) != outcome(&first_merge))
@@ -202,7 +205,7 @@ fn replay_with_rule(
     format: &Format,
     rule: MergeRule,
     protects_own_count: bool,
-) -> Option<Merge> {
+) -> Option<WrongMerge> {
     let table = trace.table;
     // `states` holds each node's states in chronological order. `in_flight` maps the row of each undelivered message to
     // the additions that its sum includes.
@@ -258,7 +261,7 @@ fn replay_with_rule(
                         .included_adds(&state.included)
                         .map(|(add, _)| add.index)
                         .collect();
-                    wrong_merge = Some(Merge {
+                    wrong_merge = Some(WrongMerge {
                         message: row,
                         before,
                         received,
@@ -289,6 +292,85 @@ fn replay_with_rule(
     let messages_carry_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
     wrong_merge.filter(|_| messages_carry_sums && trace.reads.iter().all(is_explained))
 }
+
+/// The first wrong merge in a counter run. In a *merge*, a node combines a count from a peer with its own count.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct WrongMerge {
+    message: Row,
+    /// The receiver's count before the merge.
+    before: i128,
+    /// The count in the message.
+    received: i128,
+    /// The receiver's count after the merge.
+    after: i128,
+    /// The count that the merge should have produced.
+    correct: i128,
+    /// The history indices of the `add` operations that contributed to `before` or to `received`.
+    adds: Vec<usize>,
+    /// The merge rule that the node appears to use, or `None` if its merges do not match exactly one rule.
+    rule: Option<MergeRule>,
+    /// Whether messages carry a count per node rather than a single sum.
+    is_per_node: bool,
+}
+
+impl Cause for WrongMerge {
+    fn name(&self) -> &'static str {
+        "wrong-merge"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let draft = &mut anomaly.draft;
+        let WrongMerge {
+            before,
+            received,
+            after,
+            correct,
+            ..
+        } = *self;
+        if self.adds.len() <= MAX_ADDITIONS_SHOWN {
+            for &add in &self.adds {
+                draft.add_operation_by_index(add, Tone::Plain);
+            }
+        }
+        let message = &draft.records.table.rows[self.message];
+        let [from, to] = draft.records.table.ends(message);
+        let kill = draft
+            .records
+            .last_kill(from, Duration::ZERO, to_history_time(message.sent_us));
+        let sender_prefix = if kill.is_some() { "the restarted " } else { "" };
+        let text = format!(
+            "{to} had {before}, received {received} from {sender_prefix}{from}, and then counted {after} instead of {correct}"
+        );
+        draft.add_message(
+            message,
+            Tone::Wrong,
+            &format!("{received}: now {after}, not {correct}"),
+            format!("{text}."),
+        );
+        let assumption = match (self.rule, self.is_per_node) {
+            (None, _) => return text,
+            (Some(MergeRule::Max), false) => "the larger sum included the smaller one",
+            (Some(MergeRule::Max), true) => "the count of a node could only grow",
+            (Some(MergeRule::Add), _) => "it had counted none of that before",
+            (Some(MergeRule::Replace), _) => {
+                "the last message to arrive were always the newest and complete"
+            }
+        };
+        format!("{text}, as if {assumption}")
+    }
+}
+
+/// How a node merges a received count with its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum MergeRule {
+    Max,
+    Add,
+    Replace,
+}
+
+/// The maximum number of additions to show for a wrong merge. If the merge involves more additions than this, the
+/// explanation shows none of them.
+const MAX_ADDITIONS_SHOWN: usize = 4;
 
 #[cfg(test)]
 mod tests {

@@ -11,12 +11,16 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::service::{self, Overwrite};
+use super::faults::{deliver_message, suspend_fault};
+use super::service::{self, AccessSummary, Overwrite, add_access};
+use super::{AnyCause, Cause, Row};
 use crate::check::counter::CounterAnalysis;
+use crate::explanation::Tone;
 use crate::explanation::access::Access;
-use crate::explanation::cause::{Cause, Row};
+use crate::explanation::anomaly::Anomaly;
 use crate::explanation::records::{Records, amount, to_history_time};
 use crate::history::{Kind, Operation};
+use crate::net::Intervention;
 use crate::trace::{EndpointRole, MessageRow, role, scalars};
 
 /// A wrong read, and the additions of the run.
@@ -32,7 +36,7 @@ struct WrongRead<'a> {
 }
 
 /// Runs each detector on a wrong read. A detector that finds no cause contributes `None`.
-pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Cause>> {
+pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<AnyCause>> {
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
     };
@@ -148,7 +152,7 @@ impl WrongRead<'_> {
     }
 
     /// Detects that a restarted node replaced its count in a service with a lower count.
-    fn detect_overwrite_after_restart(&self) -> Option<Cause> {
+    fn detect_overwrite_after_restart(&self) -> Option<AnyCause> {
         let (records, table) = (self.records, self.records.table);
         let only_grows = self.adds.iter().all(|add| amount(add) > 0);
         records
@@ -167,18 +171,21 @@ impl WrongRead<'_> {
                     let kill = records
                         .last_kill(&table.endpoints[new.node], from, to)
                         .filter(|_| is_lowered)?;
-                    Some(Cause::OverwroteAfterRestart {
-                        old: old.request,
-                        new: new.request,
-                        kill,
-                    })
+                    Some(
+                        OverwroteAfterRestart {
+                            old: old.request,
+                            new: new.request,
+                            kill,
+                        }
+                        .into(),
+                    )
                 })
             })
     }
 
     /// Detects that a node wrote one addition to a service twice. For example, the node increased a key by 3 twice, but
     /// its clients added 3 only once. Assumes that each write to a key applies one addition.
-    fn detect_double_write(&self) -> Option<Cause> {
+    fn detect_double_write(&self) -> Option<AnyCause> {
         let (records, table) = (self.records, self.records.table);
         records.accesses().iter().find_map(|accesses| {
             let mut writes_by_node_and_amount: BTreeMap<(usize, i128), Vec<Row>> = BTreeMap::new();
@@ -199,11 +206,14 @@ impl WrongRead<'_> {
                     earlier_writes.len() >= matching_adds.count()
                         && self.loss_matches_error_sign(-change)
                 }) {
-                    cause.get_or_insert(Cause::StoredTwice {
-                        add,
-                        first,
-                        second: write.request,
-                    });
+                    cause.get_or_insert(
+                        StoredTwice {
+                            add,
+                            first,
+                            second: write.request,
+                        }
+                        .into(),
+                    );
                 }
                 earlier_writes.push(write.request);
             }
@@ -282,7 +292,7 @@ impl WrongRead<'_> {
     }
 
     /// Detects that the reading node received an addition twice and counted both copies.
-    fn detect_double_count(&self, deltas: &[Delta]) -> Option<Cause> {
+    fn detect_double_count(&self, deltas: &[Delta]) -> Option<AnyCause> {
         let table = self.records.table;
         let arrived_deltas: Vec<&Delta> = deltas
             .iter()
@@ -300,11 +310,14 @@ impl WrongRead<'_> {
             let (amount, second) = (delta.amount, delta.row);
             if message.is_duplicated {
                 // The network duplicated this message, so both copies have the same row.
-                return Some(Cause::CountedTwice {
-                    amount,
-                    first: second,
-                    second,
-                });
+                return Some(
+                    CountedTwice {
+                        amount,
+                        first: second,
+                        second,
+                    }
+                    .into(),
+                );
             }
             // The delta is a retransmission if this amount arrived from the sender more often than the sender's clients
             // added it.
@@ -327,16 +340,19 @@ impl WrongRead<'_> {
                 is_ack_dropped && table.data(first) == table.data(message)
             });
             let first = *unacknowledged_copy.or(copies.last().filter(|_| add_count > 0))?;
-            (copies.len() >= add_count).then_some(Cause::CountedTwice {
-                amount,
-                first,
-                second,
-            })
+            (copies.len() >= add_count).then_some(
+                CountedTwice {
+                    amount,
+                    first,
+                    second,
+                }
+                .into(),
+            )
         })
     }
 
     /// Detects that the wrong read lacks additions because the network dropped the messages that carried them.
-    fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<Cause> {
+    fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<AnyCause> {
         let dropped_deltas = deltas.iter().filter(|delta| !self.has_arrived(delta));
         let total: i128 = self.adds.iter().map(|add| amount(add)).sum();
         let dropped_sum: i128 = dropped_deltas.clone().map(|delta| delta.amount).sum();
@@ -348,16 +364,17 @@ impl WrongRead<'_> {
         let explains_deficit = dropped_sum == deficit
             || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
         (self.read_equals_own_sum_plus_deltas(deltas) && explains_deficit).then(|| {
-            Cause::AdditionsDropped {
+            AdditionsDropped {
                 amount: example.amount,
                 message: example.row,
                 count: dropped_deltas.count(),
             }
+            .into()
         })
     }
 
     /// Detects that the reading node counted only the additions of its own clients.
-    fn detect_own_additions_only(&self) -> Option<Cause> {
+    fn detect_own_additions_only(&self) -> Option<AnyCause> {
         let table = self.records.table;
         let own_sum = self.own_sum();
         let mut endpoint_pairs = table.rows.iter().map(|row| table.ends(row));
@@ -366,9 +383,221 @@ impl WrongRead<'_> {
             || endpoint_pairs
                 .any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
         (self.records.are_nodes_known(&[self.read]) && own_sum != 0 && own_sum == amount(self.read))
-            .then(|| Cause::OwnAdditionsOnly {
-                node: self.node.clone(),
-                has_received_messages,
+            .then(|| {
+                OwnAdditionsOnly {
+                    node: self.node.clone(),
+                    has_received_messages,
+                }
+                .into()
             })
+    }
+}
+
+/// A node stored its count in a service, restarted, and then overwrote that count with a lower one.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct OverwroteAfterRestart {
+    old: Row,
+    new: Row,
+    kill: usize,
+}
+
+impl Cause for OverwroteAfterRestart {
+    fn name(&self) -> &'static str {
+        "overwrote-after-restart"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let OverwroteAfterRestart { old, new, kill } = *self;
+        let draft = &mut anomaly.draft;
+        let (old, new) = (
+            add_access(draft, old, Tone::Established),
+            add_access(draft, new, Tone::Wrong),
+        );
+        // The second argument names the two ends of the link that the fault affected. For a kill, pass the killed node as
+        // both ends.
+        draft.add_fault(&draft.records.faults[kill], Some([new.node; 2]));
+        let old_count = match &old.value {
+            Some(value) => format!("count of {value}"),
+            None => "count".to_owned(),
+        };
+        format!(
+            "after a restart, {} overwrote its own {old_count} with {} in {}",
+            new.node,
+            new.value_or("a lower count"),
+            new.service
+        )
+    }
+
+    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
+        Some(suspend_fault(&records.faults[self.kill]))
+    }
+}
+
+/// A node applied one addition twice to a counter that is stored in a service.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct StoredTwice {
+    add: usize,
+    first: Row,
+    second: Row,
+}
+
+impl Cause for StoredTwice {
+    fn name(&self) -> &'static str {
+        "stored-twice"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let StoredTwice { add, first, second } = *self;
+        let draft = &mut anomaly.draft;
+        draft.add_operation_by_index(add, Tone::Plain);
+        add_access(draft, first, Tone::Established);
+        let AccessSummary { node, service, .. } = add_access(draft, second, Tone::Wrong);
+        let amount = &draft.records.operation(add).value;
+        format!("{node} added {amount} to {service} again, although its first write had succeeded")
+    }
+}
+
+/// A node received the same addition twice, and counted it both times. `first` and `second` are the two messages.
+/// They are the same row if the network duplicated a single message.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct CountedTwice {
+    amount: i128,
+    first: Row,
+    second: Row,
+}
+
+impl Cause for CountedTwice {
+    fn name(&self) -> &'static str {
+        "counted-twice"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let CountedTwice {
+            amount,
+            first,
+            second,
+        } = *self;
+        let draft = &mut anomaly.draft;
+        let table = draft.records.table;
+        let ([from, to], amount_text) = (table.ends(&table.rows[first]), amount.to_string());
+        if first == second {
+            let event = draft.add_message_with_default_text(
+                &table.rows[first],
+                Tone::Wrong,
+                &format!("{amount_text} twice"),
+                &amount_text,
+            );
+            draft.append_to_event(event, ", and the network duplicated the message");
+            return format!(
+                "the network duplicated an addition of {amount} from {from}, and {to} counted both copies"
+            );
+        }
+        draft.add_message_with_default_text(
+            &table.rows[first],
+            Tone::Established,
+            &amount_text,
+            &amount_text,
+        );
+        let retry_label = format!("{amount_text} again");
+        draft.add_message_with_default_text(
+            &table.rows[second],
+            Tone::Wrong,
+            &retry_label,
+            &retry_label,
+        );
+        let reply = table.rows[first].answer.map(|row| &table.rows[row]);
+        let Some(dropped_reply) = reply.filter(|reply| reply.received_us.is_none()) else {
+            return format!(
+                "{from} sent an addition of {amount} twice, and {to} counted both copies"
+            );
+        };
+        draft.add_message_with_default_text(
+            dropped_reply,
+            Tone::Wrong,
+            "ack",
+            "its acknowledgement",
+        );
+        draft.add_fault_that_dropped(dropped_reply);
+        format!(
+            "the acknowledgement of an addition of {amount} was dropped, {from} retried, and {to} counted both copies"
+        )
+    }
+
+    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
+        // If the reply to the first message was lost, that loss caused the retry. Deliver the reply.
+        deliver_message(records, records.table.rows[self.first].answer?)
+    }
+}
+
+/// A node's counter is wrong because messages that carried additions to the node were dropped. `count` is the
+/// number of dropped additions, and `amount` and `message` describe one of them.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct AdditionsDropped {
+    amount: i128,
+    message: Row,
+    count: usize,
+}
+
+impl Cause for AdditionsDropped {
+    fn name(&self) -> &'static str {
+        "additions-dropped"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let AdditionsDropped {
+            amount,
+            message,
+            count,
+        } = *self;
+        let draft = &mut anomaly.draft;
+        let table = draft.records.table;
+        let (message, amount_text) = (&table.rows[message], amount.to_string());
+        draft.add_message_with_default_text(message, Tone::Wrong, &amount_text, &amount_text);
+        draft.add_fault_that_dropped(message);
+        let [from, to] = table.ends(message);
+        let why_undelivered = table.fate(message);
+        let text = format!("{from} sent {to} an addition of {amount}, and {why_undelivered}");
+        let text = match count {
+            1 => text,
+            _ => format!("{text}; {to} counts only what arrived, and {count} messages did not"),
+        };
+        with_kill_after_add(draft.records, text)
+    }
+
+    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
+        deliver_message(records, self.message)
+    }
+}
+
+/// A node's counter includes only the additions from the node's own clients.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct OwnAdditionsOnly {
+    node: String,
+    has_received_messages: bool,
+}
+
+impl Cause for OwnAdditionsOnly {
+    fn name(&self) -> &'static str {
+        "own-additions-only"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let node = &self.node;
+        let suffix = if self.has_received_messages {
+            "without what they added on other nodes"
+        } else {
+            "and no node sent it a message"
+        };
+        let text = format!("that is the sum of what clients added on {node}, {suffix}");
+        with_kill_after_add(anomaly.draft.records, text)
+    }
+}
+
+/// Completes the description of a node that is missing some additions. If any node was killed after it acknowledged an
+/// addition, the kill may explain why the addition was never resent.
+fn with_kill_after_add(records: &Records<'_>, text: String) -> String {
+    match records.describe_kill_after_add() {
+        Some(kill) => format!("{text}; {kill}"),
+        None => text,
     }
 }

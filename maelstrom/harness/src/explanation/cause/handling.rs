@@ -3,10 +3,14 @@
 //! A *server* is a node or a key-value service. The `MessageTable` lists all messages of a run in the order in which
 //! they were sent, and a `Row` is an index into that table. The `answer` field of a request holds the row of its reply.
 
+use std::time::Duration;
+
 use serde_json::Value as Json;
 
+use super::{AnyCause, Cause, Row};
 use crate::edn::Value;
-use crate::explanation::cause::{Cause, Execution, Row};
+use crate::explanation::Tone;
+use crate::explanation::anomaly::Anomaly;
 use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
@@ -18,7 +22,7 @@ pub(super) fn detect_premature_error(
     records: &Records<'_>,
     operation: &Operation,
     value: &Value,
-) -> Option<Cause> {
+) -> Option<AnyCause> {
     let table = records.table;
     let request = records.request_row(operation)?;
     let error = table.rows[request].answer?;
@@ -32,11 +36,14 @@ pub(super) fn detect_premature_error(
         .filter(|&row| table.kinds[table.rows[row].kind] != "read")
         .filter(|&row| table.rows[row].received_us.is_some() && !was_rejected(row))
         .find(|&row| scalars(table, row).contains(&value))?;
-    Some(Cause::PrematureError {
-        operation: operation.index,
-        message,
-        error,
-    })
+    Some(
+        PrematureError {
+            operation: operation.index,
+            message,
+            error,
+        }
+        .into(),
+    )
 }
 
 /// Returns where and when an operation was executed, provided that the executing node replied from its local state
@@ -140,4 +147,51 @@ fn scalars(table: &MessageTable, row: Row) -> Vec<Json> {
     crate::trace::scalars(&Json::Object(table.data(&table.rows[row])))
         .cloned()
         .collect()
+}
+
+/// A node forwarded an operation's write, but then told the client that the operation had definitely failed.
+/// `message` is the forwarded write, and `error` is the reply to the client.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct PrematureError {
+    operation: usize,
+    message: Row,
+    error: Row,
+}
+
+impl Cause for PrematureError {
+    fn name(&self) -> &'static str {
+        "premature-error"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let PrematureError {
+            operation,
+            message,
+            error,
+        } = *self;
+        let draft = &mut anomaly.draft;
+        let (records, table) = (draft.records, draft.records.table);
+        let (message, error) = (&table.rows[message], &table.rows[error]);
+        let ([from, to], f) = (table.ends(message), &records.operation(operation).f);
+        let text = format!("{to} received the {f} from {from}.");
+        draft.add_message(message, Tone::Established, f, text);
+        let code = table.body(error).parse::<Json>().unwrap_or_default()["code"].take();
+        format!(
+            "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
+        )
+    }
+}
+
+/// Where and when an operation was executed. If the request was forwarded from node to node, `node` is the last of
+/// those nodes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Execution {
+    pub operation: usize,
+    pub node: String,
+    /// The messages by which other nodes forwarded the request to `node`.
+    pub hops: Vec<Row>,
+    /// When the request arrived at `node`.
+    pub arrived_at: Duration,
+    /// When `node` replied.
+    pub replied_at: Duration,
 }

@@ -7,9 +7,12 @@
 
 use serde_json::Value as Json;
 
+use super::{AnyCause, Cause, Row};
 use crate::edn::Value;
+use crate::explanation::Tone;
 use crate::explanation::access::Access;
-use crate::explanation::cause::Cause;
+use crate::explanation::anomaly::Anomaly;
+use crate::explanation::draft::Draft;
 use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role, scalars};
@@ -75,7 +78,7 @@ impl Overwrite<'_> {
 pub(super) fn detect_lost_update(
     records: &Records<'_>,
     is_relevant: impl Fn(&Overwrite<'_>) -> bool,
-) -> Option<Cause> {
+) -> Option<AnyCause> {
     let table = records.table;
     let overwrites = records.accesses().iter().flat_map(|accesses| {
         (0..accesses.len()).filter_map(|index| {
@@ -114,12 +117,15 @@ pub(super) fn detect_lost_update(
                 distance,
             )
         })?;
-    Some(Cause::LostUpdate {
-        same_read: equal_read.map(|equal_read| equal_read.request),
-        read: read.request,
-        lost_write: lost_write.request,
-        write: write.request,
-    })
+    Some(
+        LostUpdate {
+            same_read: equal_read.map(|equal_read| equal_read.request),
+            read: read.request,
+            lost_write: lost_write.request,
+            write: write.request,
+        }
+        .into(),
+    )
 }
 
 /// Detects that a node executed a client's compare-and-set as an unconditional write, although the stored value was not
@@ -128,7 +134,7 @@ pub(super) fn detect_unchecked_write(
     records: &Records<'_>,
     cas: &Operation,
     arguments: [&Value; 3],
-) -> Option<Cause> {
+) -> Option<AnyCause> {
     let table = records.table;
     let [key, from, to] = arguments.map(Value::to_plain_json);
     // A node may turn a numeric key into a string.
@@ -152,10 +158,13 @@ pub(super) fn detect_unchecked_write(
         .filter(|(previous_write, _)| previous_write.value != from)?;
     let is_unconditional =
         matching_pairs.next().is_none() && table.kinds[table.rows[write.request].kind] == "write";
-    is_unconditional.then(|| Cause::UncheckedWrite {
-        previous_write: previous_write.request,
-        write: write.request,
-        expected: arguments[1].clone(),
+    is_unconditional.then(|| {
+        UncheckedWrite {
+            previous_write: previous_write.request,
+            write: write.request,
+            expected: arguments[1].clone(),
+        }
+        .into()
     })
 }
 
@@ -165,7 +174,7 @@ pub(super) fn detect_unchecked_write(
 pub(super) fn detect_ignored_service_error(
     records: &Records<'_>,
     operation: &Operation,
-) -> Option<Cause> {
+) -> Option<AnyCause> {
     let table = records.table;
     let request = records
         .ok_completion(operation)
@@ -187,10 +196,13 @@ pub(super) fn detect_ignored_service_error(
             _ => {}
         }
     }
-    Some(Cause::IgnoredRefusal {
-        operation: operation.index,
-        refusal: refusal?,
-    })
+    Some(
+        IgnoredRefusal {
+            operation: operation.index,
+            refusal: refusal?,
+        }
+        .into(),
+    )
 }
 
 /// Detects that a node got a stale read from a service while it handled `operation`. For each key, only the operation's
@@ -200,7 +212,7 @@ pub(super) fn detect_stale_read(
     records: &Records<'_>,
     operation: &Operation,
     element: Option<&Value>,
-) -> Option<Cause> {
+) -> Option<AnyCause> {
     let element = element.map(Value::to_plain_json);
     records.accesses().iter().find_map(|accesses| {
         let last = accesses
@@ -216,10 +228,232 @@ pub(super) fn detect_stale_read(
             has_element(latest_write) && !has_element(read)
         });
         (read.is_read && latest_write.value != read.value && affects_element).then_some(
-            Cause::StaleServiceRead {
+            StaleServiceRead {
                 newer: latest_write.request,
                 read: read.request,
-            },
+            }
+            .into(),
         )
     })
+}
+
+/// A node overwrote a value in a service without having read that value. `write` is the request that overwrote it.
+/// The other fields are also requests to the service.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LostUpdate {
+    /// The read on which `lost_write` was based. This field is set only if that read and `read` returned the same
+    /// value.
+    same_read: Option<Row>,
+    /// The read on which `write` was based.
+    read: Row,
+    /// The write whose value was overwritten.
+    lost_write: Row,
+    write: Row,
+}
+
+impl Cause for LostUpdate {
+    fn name(&self) -> &'static str {
+        "lost-update"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let LostUpdate {
+            same_read,
+            read,
+            lost_write,
+            write,
+        } = *self;
+        let draft = &mut anomaly.draft;
+        let rows = &draft.records.table.rows;
+        let is_read_stale = rows[lost_write].received_us < rows[read].received_us;
+        let both_read_same_value = same_read
+            .map(|row| add_access(draft, row, Tone::Past))
+            .is_some();
+        let read = add_access(draft, read, Tone::Past);
+        let (lost_write, write) = (
+            add_access(draft, lost_write, Tone::Established),
+            add_access(draft, write, Tone::Wrong),
+        );
+        let (first_writer, second_writer, service, old) = (
+            lost_write.node,
+            write.node,
+            write.service,
+            read.value_or("the same state"),
+        );
+        let first_clause = match (is_read_stale, both_read_same_value) {
+            (true, _) => format!("{service} answered {second_writer} with an old value"),
+            (_, true) if first_writer == second_writer => {
+                format!("{second_writer} read {old} from {service} twice")
+            }
+            (_, true) => {
+                format!("{first_writer} and {second_writer} both read {old} from {service}")
+            }
+            _ => format!("{second_writer} had read an older value from {service}"),
+        };
+        match (&lost_write.value, &write.value) {
+            _ if first_writer == second_writer => {
+                format!("{first_clause}, and its second write overwrote its first")
+            }
+            (Some(first), Some(second)) => {
+                format!(
+                    "{first_clause}, {first_writer} wrote {first}, and {second_writer} overwrote that with {second}"
+                )
+            }
+            _ => format!("{first_clause}, and {second_writer} overwrote {first_writer}'s write"),
+        }
+    }
+}
+
+/// A node executed a client's compare-and-set as a plain write to a service. At that time, the service's value was
+/// not the `expected` value.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct UncheckedWrite {
+    previous_write: Row,
+    write: Row,
+    expected: Value,
+}
+
+impl Cause for UncheckedWrite {
+    fn name(&self) -> &'static str {
+        "unchecked-write"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let UncheckedWrite {
+            previous_write,
+            write,
+            ref expected,
+        } = *self;
+        let draft = &mut anomaly.draft;
+        let (previous_write, write) = (
+            add_access(draft, previous_write, Tone::Established),
+            add_access(draft, write, Tone::Wrong),
+        );
+        let previous_value = match &previous_write.value {
+            Some(value) => format!("value {value}"),
+            None => "another value".to_owned(),
+        };
+        format!(
+            "{} changed {expected} to {} with a plain write, when {} already held {previous_value} from {}",
+            write.node,
+            write.value_or("a new value"),
+            write.service,
+            previous_write.node
+        )
+    }
+}
+
+/// A node acknowledged an operation although a service had rejected the operation's compare-and-set. `refusal` is
+/// the service's error reply.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct IgnoredRefusal {
+    operation: usize,
+    refusal: Row,
+}
+
+impl Cause for IgnoredRefusal {
+    fn name(&self) -> &'static str {
+        "ignored-refusal"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let IgnoredRefusal { operation, refusal } = *self;
+        let draft = &mut anomaly.draft;
+        let (records, refusal) = (draft.records, &draft.records.table.rows[refusal]);
+        let [service, node] = records.table.ends(refusal);
+        let text = format!("{service} refused a compare-and-set of {node}");
+        draft.add_operation_by_index(operation, Tone::Plain);
+        draft.add_message(refusal, Tone::Wrong, "cas refused", format!("{text}."));
+        format!(
+            "{text}, which still acknowledged the {}",
+            records.operation(operation).f
+        )
+    }
+}
+
+/// A service returned a value that had already been overwritten.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct StaleServiceRead {
+    newer: Row,
+    read: Row,
+}
+
+impl Cause for StaleServiceRead {
+    fn name(&self) -> &'static str {
+        "stale-service-read"
+    }
+
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
+        let StaleServiceRead { newer, read } = *self;
+        let draft = &mut anomaly.draft;
+        let (newer, read) = (
+            add_access(draft, newer, Tone::Established),
+            add_access(draft, read, Tone::Wrong),
+        );
+        format!(
+            "{} answered {} with {}, although {} had written {}",
+            read.service,
+            read.node,
+            read.value_or("an old state"),
+            newer.node,
+            newer.value_or("a newer one")
+        )
+    }
+}
+
+/// An explanation quotes a value only if the value has at most this many characters.
+const MAX_QUOTED_VALUE_CHARS: usize = 16;
+
+/// A summary of an *access*: one read or write that a node sent to a service.
+pub(super) struct AccessSummary<'a> {
+    pub node: &'a str,
+    pub service: &'a str,
+    /// The value that was read or written, or `None` if it is too long to quote.
+    pub value: Option<String>,
+}
+
+impl AccessSummary<'_> {
+    pub fn value_or<'s>(&'s self, fallback: &'s str) -> &'s str {
+        self.value.as_deref().unwrap_or(fallback)
+    }
+}
+
+/// Adds one access to the draft, as an event. `request` is the message that the node sent to the service.
+pub(super) fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSummary<'a> {
+    let (records, table) = (draft.records, draft.records.table);
+    let mut accesses = records.accesses().iter().flatten();
+    let access = accesses
+        .find(|access| access.request == request)
+        .expect("a cause refers to an access");
+    let [node, service] = table.ends(&table.rows[request]);
+    let value = match &access.value {
+        Json::Null => "nothing".to_owned(),
+        Json::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    let summary = AccessSummary {
+        node,
+        service,
+        value: (value.chars().count() <= MAX_QUOTED_VALUE_CHARS).then_some(value),
+    };
+    let value = summary.value_or("its state");
+    let (row, text) = if access.is_read {
+        (
+            access.reply,
+            format!("{service} answered {node} with {value}."),
+        )
+    } else {
+        (request, format!("{node} wrote {value} to {service}."))
+    };
+    // The explanation's diagram has one lane per node or service, and the lanes appear in the order in which they are
+    // created. Create the node's lane before the service's lane. If a second node is added later, the service then lies
+    // between the two nodes, so their arrows do not cross.
+    draft.ensure_lane(node);
+    draft.add_message(
+        &table.rows[row],
+        tone,
+        summary.value_or(&table.kinds[table.rows[request].kind]),
+        text,
+    );
+    summary
 }

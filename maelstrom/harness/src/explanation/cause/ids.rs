@@ -5,8 +5,11 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::handling::execution_on_last_node;
+use super::replication::Killed;
+use super::{AnyCause, Cause};
 use crate::edn::Value;
-use crate::explanation::cause::Cause;
+use crate::explanation::anomaly::Anomaly;
+use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
@@ -38,7 +41,7 @@ fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operati
 }
 
 /// Detects that all IDs are wall-clock timestamps.
-pub(super) fn detect_timestamp_ids(records: &Records<'_>) -> Option<Cause> {
+pub(super) fn detect_timestamp_ids(records: &Records<'_>) -> Option<AnyCause> {
     let ids = ok_completions(records).map(|op| {
         let id = op
             .value
@@ -56,13 +59,13 @@ pub(super) fn detect_timestamp_ids(records: &Records<'_>) -> Option<Cause> {
         spread * OFFSET_TOLERANCE_DIVISOR < run_nanos
             && PLAUSIBLE_TIMESTAMPS.contains(&(ids[0].0 * unit_nanos))
     })?;
-    Some(Cause::TimestampIds { unit })
+    Some(TimestampIds { unit }.into())
 }
 
 /// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
 /// every large ID must look like a double that Go or JavaScript printed. These languages print only enough significant
 /// digits to identify the double, and fill the remaining places with zeros.
-pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -> Option<Cause> {
+pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -> Option<AnyCause> {
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
     as_large_number(&records.ok_completion(duplicate)?.value)?;
     let ids: BTreeSet<&Value> = ok_completions(records)
@@ -74,7 +77,7 @@ pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -
             || as_large_number(id).is_some_and(|double| id.to_prose() == double.to_string())
     };
     // Require at least two distinct large IDs. A single large ID may be a constant that happens to look rounded.
-    (ids.len() > 1 && ids.iter().all(looks_like_double)).then_some(Cause::RoundedIds)
+    (ids.len() > 1 && ids.iter().all(looks_like_double)).then_some(RoundedIds.into())
 }
 
 /// Detects that a node forgot its earlier IDs when it restarted. `operations` are the two operations that returned the
@@ -82,7 +85,10 @@ pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -
 ///
 /// It does not matter whether the node tried to recover its state from other servers. The duplicate ID shows that any
 /// such recovery was incomplete.
-pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
+pub(super) fn detect_restart(
+    records: &Records<'_>,
+    operations: [&Operation; 2],
+) -> Option<AnyCause> {
     let [first, second] =
         operations.map(
             |operation| match execution_on_last_node(records, operation) {
@@ -96,7 +102,7 @@ pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2])
         records.invocation_and_completion(operations[0]).0.time,
         records.ok_completion(operations[1])?.time,
     )?;
-    Some(Cause::Killed { kill, node })
+    Some(Killed { kill, node }.into())
 }
 
 /// Detects that the two `operations` ran on different nodes, and that both nodes began by generating the same sequence
@@ -104,7 +110,7 @@ pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2])
 pub(super) fn detect_same_sequence(
     records: &Records<'_>,
     operations: [&Operation; 2],
-) -> Option<Cause> {
+) -> Option<AnyCause> {
     let nodes = [
         records.known_node(operations[0])?,
         records.known_node(operations[1])?,
@@ -120,7 +126,58 @@ pub(super) fn detect_same_sequence(
     let is_sequence =
         prefix.len() == MIN_COMMON_PREFIX_LEN && prefix.windows(2).all(|pair| pair[0] != pair[1]);
     (nodes[0] != nodes[1] && is_sequence && prefix == other_prefix)
-        .then_some(Cause::SameIdSequence { prefix })
+        .then_some(SameIdSequence { prefix }.into())
+}
+
+/// The generated IDs are timestamps, measured in `unit`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct TimestampIds {
+    unit: &'static str,
+}
+
+impl Cause for TimestampIds {
+    fn name(&self) -> &'static str {
+        "clock-ids"
+    }
+
+    fn render(&self, _: &mut Anomaly<'_>) -> String {
+        format!("the ids are timestamps in {}", self.unit)
+    }
+}
+
+/// The generated IDs were rounded, because they are too large for a double-precision float to represent exactly.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RoundedIds;
+
+impl Cause for RoundedIds {
+    fn name(&self) -> &'static str {
+        "rounded-ids"
+    }
+
+    fn render(&self, _: &mut Anomaly<'_>) -> String {
+        "IDs above 2^53 are rounded to doubles on their way, as in the Reply of Maelstrom's Go \
+         library and in JavaScript, so send them as strings"
+            .to_owned()
+    }
+}
+
+/// Two nodes generate the same sequence of IDs, which begins with `prefix`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SameIdSequence {
+    prefix: Vec<Value>,
+}
+
+impl Cause for SameIdSequence {
+    fn name(&self) -> &'static str {
+        "same-id-sequence"
+    }
+
+    fn render(&self, _: &mut Anomaly<'_>) -> String {
+        format!(
+            "both nodes hand out the same sequence, which starts with {}",
+            list(self.prefix.iter().map(Value::to_prose))
+        )
+    }
 }
 
 #[cfg(test)]

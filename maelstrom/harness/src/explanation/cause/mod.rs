@@ -1,9 +1,21 @@
-//! Detects the causes of anomalies. A *symptom* is something that went wrong in a history, such as a missing set
-//! element. A *detector* searches a run's records (its history, messages and faults) for a [`Cause`] that could explain
-//! a symptom.
+//! The causes that Eddy can identify for an anomaly.
+//!
+//! A *symptom* is something that went wrong in a history, such as a missing set element. A *detector* searches a run's
+//! records (its history, messages and faults) for a [`Cause`] that could explain a symptom. Each submodule holds one
+//! family of causes, with their detectors and their text. This module ranks the causes, and selects the detectors for
+//! each symptom.
+//!
+//! A cause refers to its evidence by index:
+//!
+//! - A field of type `Row` identifies a network message. It is an index into the run's message table.
+//! - `usize` fields such as `poll`, `send` and `add` identify an operation. They are indices into the history.
+//! - `usize` fields such as `kill` and `partition` identify a fault. They are indices into [`Records::faults`].
+//!
+//! A *service* is one of the key-value stores that Eddy provides to the nodes, such as `lin-kv`.
 
 mod counter;
 mod counts;
+mod faults;
 mod handling;
 mod ids;
 mod merge;
@@ -13,19 +25,107 @@ mod service;
 mod set;
 
 use super::anomaly::{Anomaly, Symptom};
-use super::cause::Cause;
 use super::records::Records;
-use crate::net::Fate;
+use crate::net::Intervention;
 use crate::values::{ValueFields, ValueKind, element};
 
-/// A *replay candidate* is a dropped message or a fault that may have caused the anomaly. To test a candidate, Eddy
-/// replays the run without that drop or fault. Eddy tests at most this many drops, and at most this many faults. That
-/// is typically enough for a failing run that has been minimized.
-const REPLAY_CANDIDATES_MAX: usize = 2;
+/// The index of a message in the run's message table.
+type Row = usize;
+
+/// A cause of an anomaly.
+pub(super) trait Cause {
+    /// Returns the machine-readable name that appears in `results.json`.
+    fn name(&self) -> &'static str;
+
+    /// Adds the evidence to the anomaly's draft explanation, and returns the clause that states the cause. That clause
+    /// is the second half of the headline.
+    fn render(&self, anomaly: &mut Anomaly<'_>) -> String;
+
+    /// Returns an *intervention*: a change that makes a replay avoid the fault or the message loss behind this cause.
+    /// Returns `None` if the cause involves neither a fault nor a lost message.
+    fn intervention(&self, _records: &Records<'_>) -> Option<Intervention> {
+        None
+    }
+
+    /// Returns whether only a replay can confirm this cause.
+    fn needs_replay(&self) -> bool {
+        false
+    }
+}
+
+/// Defines `AnyCause`, with one variant for each listed type.
+macro_rules! ranked_causes {
+    ($($family:ident::$cause:ident,)+) => {
+        /// A cause of any type. Causes sort by the rank of their type, and then by their fields.
+        #[derive(PartialEq, Eq, PartialOrd, Ord)]
+        enum AnyCause {
+            $($cause($family::$cause),)+
+        }
+
+        impl AnyCause {
+            fn boxed(self) -> Box<dyn Cause> {
+                match self {
+                    $(AnyCause::$cause(cause) => Box::new(cause),)+
+                }
+            }
+        }
+
+        $(impl From<$family::$cause> for AnyCause {
+            fn from(cause: $family::$cause) -> AnyCause {
+                AnyCause::$cause(cause)
+            }
+        })+
+    };
+}
+
+// If several causes apply, Eddy reports the one that sorts first, so the more specific causes come first. The fields of
+// each type are arranged so that the cause with the shorter explanation sorts first.
+ranked_causes! {
+    polls::PollsSkipRequestedOffset,
+    polls::PollOutOfOrder,
+    handling::PrematureError,
+    service::LostUpdate,
+    service::UncheckedWrite,
+    service::IgnoredRefusal,
+    counter::OverwroteAfterRestart,
+    counter::StoredTwice,
+    service::StaleServiceRead,
+    merge::WrongMerge,
+    counter::CountedTwice,
+    counter::AdditionsDropped,
+    counter::OwnAdditionsOnly,
+    replication::SplitBrain,
+    replication::CrossedUpdates,
+    replication::IsolatedAnswer,
+    replication::OldValueRestored,
+    replication::Killed,
+    replication::MissedUpdate,
+    set::KilledWithElement,
+    set::SetReplaced,
+    set::NeverResent,
+    set::Discarded,
+    set::NotForwarded,
+    set::ArrivedLate,
+    set::NeverSent,
+    polls::PollOvertookSend,
+    polls::PollSkippedInFlightSend,
+    polls::PollFromWrongOffset,
+    replication::NoMessages,
+    replication::LocalAnswer,
+    replication::Interleaved,
+    ids::TimestampIds,
+    ids::RoundedIds,
+    ids::SameIdSequence,
+    faults::DependsOnDroppedMessage,
+    faults::DependsOnFault,
+}
 
 /// Returns the possible causes of an anomaly, most specific first. `examples` lists instances of the anomaly, and must
 /// not be empty. Each cause is paired with the index of the example that it explains.
-pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, usize)> {
+pub(super) fn find(
+    records: &Records<'_>,
+    examples: &[Anomaly<'_>],
+) -> Vec<(Box<dyn Cause>, usize)> {
     let symptoms = examples.iter().flat_map(|example| &example.symptoms);
     let missing_elements = symptoms.filter_map(|symptom| match symptom {
         Symptom::MissingElement(missing) => element(missing.element),
@@ -58,7 +158,7 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
         .then(|| merge::find_first_wrong_merge(records))
         .flatten();
 
-    let mut causes = Vec::from_iter(merge.map(|merge| (Cause::WrongMerge(merge), 0)));
+    let mut causes = Vec::from_iter(merge.map(|merge| (AnyCause::from(merge), 0)));
     for (example_index, example) in examples.iter().enumerate() {
         for symptom in &example.symptoms {
             let symptom_causes = run_detectors(records, symptom, fields.as_ref());
@@ -70,9 +170,12 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
             );
         }
     }
-    causes.extend(replay_candidates(records, &examples[0]).map(|cause| (cause, 0)));
+    causes.extend(faults::replay_candidates(records, &examples[0]).map(|cause| (cause, 0)));
     causes.sort();
     causes
+        .into_iter()
+        .map(|(cause, example_index)| (cause.boxed(), example_index))
+        .collect()
 }
 
 /// Runs the detectors for one symptom. A detector that finds no cause contributes `None`.
@@ -80,7 +183,7 @@ fn run_detectors(
     records: &Records<'_>,
     symptom: &Symptom<'_>,
     fields: Option<&ValueFields<'_>>,
-) -> Vec<Option<Cause>> {
+) -> Vec<Option<AnyCause>> {
     match *symptom {
         Symptom::MissingElement(missing) => vec![
             service::detect_lost_update(records, |overwrite| {
@@ -91,18 +194,14 @@ fn run_detectors(
             fields.and_then(|fields| set::find_cause(records, fields, missing)),
         ],
         Symptom::WrongSum { read } => counter::causes(records, read),
-        Symptom::MissedWrite(missed_write) => {
-            let operations = [missed_write.first, missed_write.second];
-            let mut causes = replication::causes(records, missed_write);
+        Symptom::MissedWrite(miss) => {
+            let operations = [miss.write, miss.missed_by];
+            let mut causes = replication::causes(records, miss);
             causes.extend([
-                service::detect_stale_read(records, missed_write.second, None),
+                service::detect_stale_read(records, miss.missed_by, None),
                 service::detect_lost_update(records, |overwrite| {
                     overwrite.involves_both(records, operations)
-                        || overwrite.removes_element(
-                            records,
-                            missed_write.first,
-                            missed_write.expected_value,
-                        )
+                        || overwrite.removes_element(records, miss.write, miss.expected_value)
                 }),
             ]);
             causes.extend(
@@ -149,43 +248,7 @@ fn run_detectors(
         }
         Symptom::LostState(operations) => vec![replication::detect_kill(records, operations)],
         Symptom::Oversold(operations) => vec![replication::detect_split_brain(records, operations)],
-        Symptom::MissingFromPoll(missed_write) => {
-            replication::unpolled_message_causes(records, missed_write)
-        }
+        Symptom::MissingFromPoll(miss) => replication::unpolled_message_causes(records, miss),
         Symptom::BadPolls { key, proof } => polls::causes(records, key, proof),
     }
-}
-
-/// Returns the dropped messages and the faults that are worth testing by replay.
-///
-/// If the run has more than `REPLAY_CANDIDATES_MAX` faults, only the faults that were active during the anomaly are
-/// considered. If those still exceed the limit, no faults are returned. Likewise, no dropped messages are returned if
-/// their number exceeds the limit.
-fn replay_candidates(
-    records: &Records<'_>,
-    anomaly: &Anomaly<'_>,
-) -> impl Iterator<Item = Cause> + use<> {
-    let rows = records.table.rows.iter().enumerate();
-    let dropped_rows =
-        rows.filter(|(_, row)| matches!(row.fate, Some(Fate::Partitioned | Fate::Lost)));
-    let drops: Vec<Cause> = dropped_rows
-        .map(|(message, _)| Cause::DependsOnDroppedMessage { message })
-        .take(REPLAY_CANDIDATES_MAX + 1)
-        .collect();
-    let times = || anomaly.draft.events.iter().map(|event| event.at);
-    let (from, to) = (
-        times().min().unwrap_or_default(),
-        times().max().unwrap_or_default(),
-    );
-    let faults: Vec<Cause> = (0..records.faults.len())
-        .filter(|&fault| {
-            records.faults.len() <= REPLAY_CANDIDATES_MAX
-                || records.faults[fault].overlaps(from, to)
-        })
-        .map(|fault| Cause::DependsOnFault { fault })
-        .collect();
-    [drops, faults]
-        .into_iter()
-        .filter(|candidates| candidates.len() <= REPLAY_CANDIDATES_MAX)
-        .flatten()
 }
