@@ -114,7 +114,8 @@ impl RunResponse {
     /// Builds the response for a finished run.
     pub(crate) fn from_run(run: &Run, request: ResolvedRequest) -> RunResponse {
         let table = run.message_table();
-        let anomaly_explanation = Explanation::of(run.results(), run.history(), Some(&table));
+        let anomaly_explanation =
+            Explanation::of(run.decoder(), run.results(), run.history(), Some(&table));
         let recording = (!request.brief).then(|| {
             let Recording { columns, bodies } =
                 Recording::of(run, &table, anomaly_explanation.as_ref());

@@ -95,7 +95,9 @@ impl Report {
 
         let mut conclusion = adversary_section(run);
         conclusion.push(format!("Verdict: {}", run.verdict().name()));
-        if let Some(explanation) = Explanation::of(run.results(), run.history(), Some(&table)) {
+        if let Some(explanation) =
+            Explanation::of(run.decoder(), run.results(), run.history(), Some(&table))
+        {
             conclusion.push(wrap_line(&explanation.headline(), 0));
             conclusion.extend(
                 explanation

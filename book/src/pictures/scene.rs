@@ -66,7 +66,7 @@ impl Scene {
         let values = std::slice::from_ref(&value);
         // Infer which message fields carry the values that clients sent. Those fields reveal how the traced value
         // spread from node to node.
-        let fields = ValueFields::learn(run.history(), &table, value_kind, values);
+        let fields = ValueFields::learn(run.decoder(), run.history(), &table, value_kind, values);
         let fields = fields.ok_or("a message is too long to be searched for the value")?;
         let spread = fields.spread(&value);
         let spread = spread.ok_or("no client sent the value")?;

@@ -45,6 +45,7 @@ pub mod warning;
 pub mod workload;
 
 // The analysis of a recorded run.
+pub mod evaluation;
 pub mod explanation;
 pub mod values;
 

@@ -194,7 +194,7 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
         Command::Suite(options) => suite::run(&options, workbench),
         Command::Scorecard(options) => scorecard::run(&options, workbench),
         Command::Rank(options) => rank::run(&options, workbench),
-        Command::Traffic(options) => traffic::run(&options),
+        Command::Traffic(options) => traffic::run(&options, workbench),
         Command::Analyze(options) => analyze::run(&options, workbench),
         Command::Check(options) => check::run(&options),
         Command::Compare(options) => compare::run(&options),

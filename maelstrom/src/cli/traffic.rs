@@ -8,6 +8,7 @@ use eddy_inspect::traffic::{NET_JOURNAL, Traffic};
 
 use super::console::print;
 use super::usage_error;
+use crate::Workbench;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
 use crate::results::{MachineLoad, StoredRun};
@@ -31,7 +32,7 @@ pub(super) struct TrafficOptions {
     json: bool,
 }
 
-pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
+pub(super) fn run(options: &TrafficOptions, workbench: &Workbench) -> Result<u8> {
     let directory = RunDirectory::open(&options.run);
     let Some(record) = directory.record()? else {
         return Err(usage_error(format_args!(
@@ -50,7 +51,8 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
         )));
     };
     let operation_count = history.pairs().count();
-    let traffic = Traffic::of(&messages, &record.workload, operation_count);
+    let workload = workbench.workloads.decoder(&record.workload);
+    let traffic = Traffic::of(&messages, workload, operation_count);
     let result = StoredRun::read(&directory).result;
     let report = Report {
         record: &record,

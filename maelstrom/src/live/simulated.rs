@@ -273,7 +273,7 @@ pub(crate) fn serve_simulation(
 /// Converts a run to the JSON that the page expects.
 fn run_to_json(run: &Run) -> Json {
     let table = run.message_table();
-    let explanation = Explanation::of(run.results(), run.history(), Some(&table));
+    let explanation = Explanation::of(run.decoder(), run.results(), run.history(), Some(&table));
     let Recording { columns, bodies } = Recording::of(run, &table, explanation.as_ref());
     let failure = run.failure().map(|failure| format!("{failure:#}"));
     json!({

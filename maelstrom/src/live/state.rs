@@ -13,7 +13,7 @@ use super::tracker::{self, Tracker};
 use super::updates::Updates;
 use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
-use crate::workload::{AnyWorkload, Settings};
+use crate::workload::{AnyWorkload, Decoder, Settings};
 use eddy_bench::explanation::value_in_words;
 use eddy_bench::text::shortened;
 use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
@@ -216,12 +216,7 @@ impl State {
     fn operation_to_json(&self, operation: &Operation, invocation_index: usize) -> Json {
         let value = match operation.error.as_deref() {
             Some(error) => error.to_prose(),
-            None => value_in_words(
-                self.workload.name(),
-                &operation.f,
-                &operation.value,
-                usize::MAX,
-            ),
+            None => value_in_words(Decoder::of(&*self.workload), operation, usize::MAX),
         };
         json!({
             "index": operation.index,

@@ -82,10 +82,10 @@ pub(super) fn render_page(
                 }
                 (explanation::render_heading(main_explanation))
                 (explanation::render_figure(main_explanation, &inputs.links))
-                (render_definition(summary.workload, &main_explanation.anomaly))
+                (render_definition(summary.workload.name(), &main_explanation.anomaly))
             }
             None => {
-                h1 { (summary.workload) " " (page::badge(verdict_label)) }
+                h1 { (summary.workload.name()) " " (page::badge(verdict_label)) }
                 p.quiet { (summary.description) }
             }
         }
@@ -95,7 +95,7 @@ pub(super) fn render_page(
         @if let Some(results) = results { (render_log_excerpt(results, &inputs.links)) }
         (render_failure_reason(summary, results, &inputs.links))
         @if let Some(results) = results {
-            (render_other_anomalies(results, summary.history))
+            (render_other_anomalies(results, summary))
         }
         (warnings::render_other_warnings(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
         (unsuccessful::render_table(summary.history))
@@ -110,7 +110,8 @@ pub(super) fn render_page(
     };
     let title = format!(
         "{} · {verdict_label} · {}",
-        summary.workload, summary.description
+        summary.workload.name(),
+        summary.description
     );
     let nav = page::nav("index.html", inputs.links.has_messages());
     page::render(&title, STYLE, &nav, &content)
@@ -132,7 +133,7 @@ fn render_failure_reason(
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
     let terms = terms.filter(|term| Some(&**term) != explained_anomaly);
     let terms: Vec<_> = terms
-        .filter_map(|term| anomalies::find_by_name(summary.workload, &term))
+        .filter_map(|term| anomalies::find_by_name(summary.workload.name(), &term))
         .collect();
     html! {
         @if let Some(reason) = reason {
@@ -184,8 +185,9 @@ fn render_definition(workload: &str, anomaly: &str) -> Markup {
 }
 
 /// Renders a diagram for each anomaly that the main explanation does not cover.
-fn render_other_anomalies(results: &Results, history: &History) -> Markup {
-    let other_anomalies = Explanation::for_other_anomalies(results, history);
+fn render_other_anomalies(results: &Results, summary: &RunSummary<'_>) -> Markup {
+    let other_anomalies =
+        Explanation::for_other_anomalies(summary.workload, results, summary.history);
     html! {
         @if !other_anomalies.is_empty() { h2 { "Further anomalies" } }
         @for anomaly_explanation in other_anomalies.iter().take(MAX_EXTRA_DIAGRAMS) {

@@ -57,11 +57,10 @@ pub fn write_maelstrom_report(
         _ => None,
     };
     let summary = RunSummary {
-        workload: workload.name(),
         description: &description,
         failure: failure.as_ref(),
         warnings,
-        ..RunSummary::of(&record, history)
+        ..RunSummary::of(workload, &record, history)
     };
     let problems = super::write(run.path(), &summary, results.as_mut());
     Ok((results, problems))

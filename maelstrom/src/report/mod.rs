@@ -47,7 +47,7 @@ use anyhow::{Context, Result};
 pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
 pub use compare::Comparison;
-use eddy_bench::explanation::{Explanation, paths};
+use eddy_bench::explanation::Explanation;
 pub use eddy_bench::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunState, RunSummary,
 };
@@ -64,7 +64,7 @@ use self::links::Links;
 use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
-use crate::net::Journal;
+use eddy_bench::evaluation::RunTrace;
 
 /// The data from which all pages of a run are rendered.
 struct PageInputs<'a> {
@@ -82,7 +82,7 @@ struct PageInputs<'a> {
 ///
 /// Returns an error if the directory cannot be created or a file cannot be written.
 pub fn write_report(run: &crate::simulation::Run, root: &Path) -> Result<std::path::PathBuf> {
-    run.store(root, &run.metadata(None), Some(write))
+    run.store(root, &run.metadata(None), Some(write_pages))
 }
 
 /// Writes all reports of a run into a directory, and records in `results` whether each report was written. Returns a
@@ -92,34 +92,28 @@ pub fn write(
     summary: &RunSummary<'_>,
     mut results: Option<&mut Results>,
 ) -> Vec<String> {
-    let (messages, mut warnings) = explain_first_anomaly(
-        directory,
-        summary.history,
-        summary.journal,
-        results.as_deref_mut(),
-    );
-    warnings.extend(write_pages(
-        directory,
-        summary,
-        messages.as_ref(),
-        results,
-        &[],
-    ));
+    let mut warnings = Vec::new();
+    let trace = read_trace(directory, summary, &mut warnings);
+    if let Some(results) = results.as_deref_mut() {
+        trace.explain_with_paths(summary, results);
+    }
+    warnings.extend(write_pages(directory, summary, &trace, results, &[]));
     warnings
 }
 
-/// Writes the pages and plots of a run, and returns a warning for each problem. Call [`explain_first_anomaly`] before
-/// this function, or use [`write`], which calls both.
+/// Writes the pages and plots of a run, and returns a warning for each problem. [Explain](RunTrace::explain) the run
+/// first, or use [`write`], which does both.
 ///
 /// `pending_files` names files that the caller is still writing. The pages link to those files even if they do not
 /// exist yet.
 pub fn write_pages(
     directory: &Path,
     summary: &RunSummary<'_>,
-    messages: Option<&MessageTable>,
+    trace: &RunTrace,
     mut results: Option<&mut Results>,
     pending_files: &[&str],
 ) -> Vec<String> {
+    let messages = trace.messages.as_ref();
     let mut warnings = Vec::new();
     // `NET_JOURNAL` is the directory in which Maelstrom records messages, so it exists only if Maelstrom ran the test.
     // In that case, Maelstrom has already written the results and the files that describe each anomaly in detail.
@@ -136,27 +130,15 @@ pub fn write_pages(
         links,
         anomalies: anomalies.unwrap_or_default(),
     };
-    let states = RunDirectory::open(directory)
-        .states()
-        .unwrap_or_else(|error| {
-            warnings.push(format!("the nodes' states cannot be read: {error:#}"));
-            Default::default()
-        });
-    let log = RunDirectory::open(directory)
-        .node_log()
-        .unwrap_or_else(|error| {
-            warnings.push(format!("the nodes' logs cannot be read: {error:#}"));
-            Default::default()
-        });
     let write_file = |name: &str, text: &str| {
         let path = directory.join(name);
         fs::write(&path, text).with_context(|| format!("{}", path.display()))
     };
     let (history, faults, links) = (summary.history, &inputs.faults, &inputs.links);
+    let (workload, anomalies) = (summary.workload, &inputs.anomalies);
     // For a large run, the timeline, the plots and the player (`messages.html`) each take seconds to render, so split
     // the work between two threads.
     let (timeline_result, player_result, plots) = thread::scope(|scope| {
-        let (workload, anomalies) = (summary.workload, &inputs.anomalies);
         let operations_thread = scope.spawn(|| {
             let timeline = timeline::render_page(workload, history, faults, anomalies, links);
             let write_result = write_file("timeline.html", &timeline);
@@ -173,11 +155,11 @@ pub fn write_pages(
         let player = messages.map(|table| {
             let recording =
                 Recording::new(workload, history, table, explanation, &all_contradictions)
-                    .with_states(&states)
-                    .with_log(&log, nodes_with_logs(directory));
+                    .with_states(&trace.states)
+                    .with_log(&trace.log, nodes_with_logs(directory));
             write_file(
                 "messages.html",
-                &messages::render_page(workload, &recording),
+                &messages::render_page(workload.name(), &recording),
             )
         });
         let (timeline_result, plots) = operations_thread.join().expect("drawing does not panic");
@@ -223,49 +205,16 @@ pub fn write_pages(
     warnings
 }
 
-/// Explains a run's first anomaly, and adds the explanation to `results`. The explanation uses the recorded messages,
-/// node states and node logs. The messages are read from `directory`. If no messages are stored there, they are taken
-/// from `journal`, an in-memory message log.
-///
-/// Returns the messages if they are available, and a warning if reading them failed.
-pub fn explain_first_anomaly(
-    directory: &Path,
-    history: &History,
-    journal: Option<&Journal>,
-    results: Option<&mut Results>,
-) -> (Option<MessageTable>, Vec<String>) {
-    let mut warnings = Vec::new();
-    let messages = match read_messages(directory, history) {
-        Ok(messages) => messages.or_else(|| journal.map(MessageTable::of_journal)),
-        Err(error) => {
-            warnings.push(format!("the messages cannot be read: {error:#}"));
-            None
-        }
-    };
-    if let Some(results) = results {
-        // Use the message log only if it is complete. A truncated log cannot support a claim such as "the value was
-        // never sent again".
-        let complete_log = messages.as_ref().filter(|table| !table.is_truncated());
-        results.explain(history, complete_log);
-        // Add the nodes' states and log lines to the explanation. Ignore read errors here, because `write_pages`
-        // reports them.
-        results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
-        let log = RunDirectory::open(directory).node_log();
-        results.quote_log(history, &log.unwrap_or_default());
-        // If the explanation names a cause, also describe the path that each affected value took through the cluster. A
-        // missing cause means that Eddy could not trace the values, or that rerunning the test disproved the suspected
-        // cause. In both cases, the paths would not help.
-        let has_cause = results
-            .diagnosis()
-            .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
-        if let Some(table) = complete_log.filter(|_| has_cause) {
-            let values = results.workload().values_to_trace();
-            for path_description in paths(history, table, &values) {
-                results.explain_further(Some(path_description));
-            }
-        }
-    }
-    (messages, warnings)
+/// Reads the messages, node states and node logs that Eddy or Maelstrom stored in a run's directory. Adds a line to
+/// `problems` for each part that cannot be read.
+pub fn read_trace(directory: &Path, run: &RunSummary<'_>, problems: &mut Vec<String>) -> RunTrace {
+    let messages = read_messages(directory, run.history);
+    RunTrace::read(
+        &RunDirectory::open(directory),
+        messages,
+        run.journal,
+        problems,
+    )
 }
 
 /// Reads the messages that Eddy or Maelstrom stored in a run's directory. `history` must be the history of the same

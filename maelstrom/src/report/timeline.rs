@@ -12,6 +12,7 @@ use super::links::Links;
 use super::modules::{self, Module};
 use super::page;
 use crate::history::History;
+use crate::workload::Decoder;
 
 const STYLE: &str = include_str!("assets/timeline/timeline.css");
 
@@ -25,7 +26,7 @@ const MODULES: [Module; 4] = files! {
 /// Renders the timeline of a history. `anomaly_indexes` holds the history indexes of the operations that show an
 /// anomaly. The page highlights these operations.
 pub(super) fn render_page(
-    workload: &str,
+    workload: Decoder<'_>,
     history: &History,
     faults: &[FaultInterval],
     anomaly_indexes: &[usize],
@@ -70,7 +71,7 @@ pub(super) fn render_page(
         script #data type="application/octet-stream" { (PreEscaped(data)) }
         (modules::render_scripts("timeline.js", &MODULES))
     };
-    let title = format!("Timeline · {}", workload);
+    let title = format!("Timeline · {}", workload.name());
     let nav = page::nav("timeline.html", links.has_messages());
     page::render(&title, STYLE, &nav, &content)
 }

@@ -1,13 +1,14 @@
 //! Explains the verdict of a run and writes the run's output files.
 
 use std::path::PathBuf;
-use std::thread;
 
 use super::console::Console;
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::net::Journal;
-use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunSummary};
+use crate::report::{self, RunDirectory, RunRecord, RunSummary};
+use crate::workload::AnyWorkload;
+use eddy_bench::evaluation::{DrawPages, RunTrace, RunWriter};
 use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
 use eddy_bench::phases::Recovery;
@@ -20,6 +21,8 @@ const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
 
 /// The history, the verdict and the other results of a run that has ended.
 pub struct FinishedRun {
+    /// The workload that the run tested.
+    pub workload: AnyWorkload,
     /// The results of the checkers.
     pub results: Results,
     /// The history of client operations.
@@ -59,14 +62,20 @@ impl FinishedRun {
     pub(super) fn summary(&self) -> RunSummary<'_> {
         RunSummary {
             warnings: &self.warnings,
-            ..RunSummary::of(&self.record, &self.history)
+            ..RunSummary::of(&*self.workload, &self.record, &self.history)
         }
     }
 
     /// Writes the result files, and records any errors in `write_errors`.
     fn write_results(&mut self, directory: &RunDirectory) {
-        let json = self.to_json();
-        let write_errors = directory.write_results(&self.results, &json);
+        let writer = RunWriter {
+            directory,
+            run: &self.summary(),
+            record: Some(&self.record),
+            // The results name the report only if it exists or is still to come.
+            draw_pages: self.page().map(|_| report::write_pages as DrawPages),
+        };
+        let write_errors = writer.write_results(&self.results);
         self.write_errors.extend(write_errors);
     }
 }
@@ -80,8 +89,8 @@ pub struct CheckedRun {
     pub(super) finished: FinishedRun,
     pub(super) directory: RunDirectory,
     pub(super) journal: Journal,
-    /// The messages of the run, if they have already been read from the message log.
-    pub(super) messages: Option<MessageTable>,
+    /// The trace of the run, if it has already been read to explain a failure.
+    pub(super) trace: Option<RunTrace>,
     pub(super) interrupts: Interrupts,
     pub(super) console: Console,
 }
@@ -92,55 +101,52 @@ impl CheckedRun {
         &self.finished
     }
 
-    /// Looks for the cause of an anomaly by replaying a simulated run with modified faults. Does nothing if the run has
-    /// no anomaly or has turned out to be nondeterministic.
-    pub fn find_cause_by_replay(&mut self, replay: Replay<'_>) {
-        let FinishedRun {
-            results,
-            history,
-            warnings,
-            ..
-        } = &mut self.finished;
-        let is_nondeterministic = warnings
-            .iter()
-            .any(|warning| warning.kind == WarningKind::ReplayDiffers);
-        if results.workload().verdict() != Verdict::Invalid || is_nondeterministic {
+    /// Explains the verdict, unless it is `Valid`. `replay` replays a simulated run with modified faults, which tests
+    /// the suspected causes of an anomaly.
+    pub(super) fn explain(&mut self, replay: Option<Replay<'_>>) {
+        if self.finished.results.verdict() == Verdict::Valid || self.should_skip_messages() {
             return;
         }
-        // Because its `results` argument is `None`, this call only reads the messages.
-        let (messages, _) =
-            report::explain_first_anomaly(self.directory.path(), history, None, None);
-        if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
+        let FinishedRun {
+            workload,
+            results,
+            history,
+            record,
+            warnings,
+            write_errors,
+            ..
+        } = &mut self.finished;
+        let run = RunSummary {
+            journal: Some(&self.journal),
+            ..RunSummary::of(&**workload, record, history)
+        };
+        let trace = report::read_trace(self.directory.path(), &run, write_errors);
+        let is_deterministic = warnings
+            .iter()
+            .all(|warning| warning.kind != WarningKind::ReplayDiffers);
+        if let Some(replay) = replay
+            && is_deterministic
+            && results.workload().verdict() == Verdict::Invalid
+            && trace.complete_messages().is_some()
+        {
             self.console.info("Looking for the cause");
-            results.explain_by_replay(history, &messages, replay);
+            trace.test_causes(&run, results, replay);
         }
+        trace.explain_with_paths(&run, results);
+        self.trace = Some(trace);
     }
 
     /// Writes the results, the log and the `latest` links. Scripts expect these files to exist once the verdict has
-    /// been printed. If the verdict is not `Valid`, this method first searches the run's messages for the cause.
-    pub fn explain_and_write_results(&mut self) {
-        let skips_messages = self.should_skip_messages();
+    /// been printed.
+    pub(super) fn write_verdict(&mut self) {
         let CheckedRun {
             finished,
             directory,
-            journal,
-            messages,
+            console,
             ..
         } = self;
-        if finished.results.verdict() != Verdict::Valid && !skips_messages {
-            let results = Some(&mut finished.results);
-            let (message_table, read_errors) = report::explain_first_anomaly(
-                directory.path(),
-                &finished.history,
-                Some(journal),
-                results,
-            );
-            *messages = message_table;
-            finished.write_errors.extend(read_errors);
-        }
         // The graphs and the timeline have not been written yet, so there are no errors to record for them.
         report::record_report_status(&mut finished.results, None, None, None);
-        let console = &mut self.console;
         self.interrupts.run_uninterrupted(|| {
             finished.write_results(directory);
             let page = directory.file("index.html");
@@ -162,56 +168,41 @@ impl CheckedRun {
             && self.journal.all().sent > MAX_MESSAGES_AFTER_INTERRUPT
     }
 
-    /// Writes the remaining files, using two threads.
+    /// Writes the remaining files.
     pub fn write_files(self) -> FinishedRun {
         let skips_messages = self.should_skip_messages();
         let CheckedRun {
             mut finished,
             directory,
             journal,
-            messages,
+            trace,
             interrupts,
             mut console,
         } = self;
         console.begin_writing(finished.history.len());
-        let (history, results) = (&finished.history, &mut finished.results);
-        let summary = RunSummary {
+        let run = RunSummary {
             journal: Some(&journal),
             warnings: &finished.warnings,
-            ..RunSummary::of(&finished.record, history)
+            ..RunSummary::of(&*finished.workload, &finished.record, &finished.history)
         };
-        let mut history_files = vec!["history.txt"];
-        history_files.extend((!directory.omits_json_history()).then_some("history.jsonl"));
-        let write_errors = thread::scope(|scope| {
-            let history_writer = scope.spawn(|| directory.write_history(history));
-            let (messages, mut write_errors) = match messages {
-                Some(_) => (messages, Vec::new()),
-                None if skips_messages => {
-                    let path = directory.path().display();
-                    let note = format!(
-                        "messages.html was skipped to end sooner; write it with: eddy analyze {path} --report {path}"
-                    );
-                    (None, vec![note])
-                }
-                None => {
-                    // Because its `results` argument is `None`, this call only reads the messages.
-                    report::explain_first_anomaly(directory.path(), history, Some(&journal), None)
-                }
-            };
-            write_errors.extend(report::write_pages(
-                directory.path(),
-                &summary,
-                messages.as_ref(),
-                Some(results),
-                &history_files,
-            ));
-            write_errors.extend(
-                history_writer
-                    .join()
-                    .expect("writing a history does not panic"),
-            );
-            write_errors
-        });
+        let writer = RunWriter {
+            directory: &directory,
+            run: &run,
+            record: Some(&finished.record),
+            draw_pages: Some(report::write_pages),
+        };
+        let read_trace = |problems: &mut Vec<String>| match trace {
+            Some(trace) => trace,
+            None if skips_messages => {
+                let path = directory.path().display();
+                problems.push(format!(
+                    "messages.html was skipped to end sooner; write it with: eddy analyze {path} --report {path}"
+                ));
+                RunTrace::read(&directory, Ok(None), None, problems)
+            }
+            None => report::read_trace(directory.path(), &run, problems),
+        };
+        let write_errors = writer.write_history_and_report(read_trace, &mut finished.results);
         finished.write_errors.extend(write_errors);
         finished.is_report_pending = false;
         interrupts.run_uninterrupted(|| finished.write_results(&directory));

@@ -7,10 +7,11 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use eddy_bench::store::warnings_for_failed_writes;
 
+use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::verify_stored_replay;
 use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
-use crate::check::{self, Results, Verdict};
+use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{Metrics, format_against_limits};
@@ -18,6 +19,7 @@ use crate::seed::Seed;
 use crate::spec::{Output, RunPlan, TestSpec, Verbosity, build_record, is_fatal_to_all_runs};
 use crate::steering::InteractiveSteering;
 use eddy_bench::host::{Interrupted, Interrupts};
+use eddy_bench::evaluation;
 use eddy_bench::phases::{self, Outcome, Plan, RecordedPrefix};
 use eddy_supervised_host::SupervisedHost;
 
@@ -109,55 +111,121 @@ pub fn run_and_check(
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
-    let mut write_errors = warnings_for_failed_writes([directory.begin(&record)]);
-    // Install a hook in case the user quits before the run ends. The hook stores the verdict `unknown`, and marks the
-    // run as interrupted (the argument `true`).
-    unchecked::install_exit_hook(&interrupts, &directory, &record, true, output);
-    let reporter = session
-        .as_ref()
-        .map(|session| session.live.reporter.clone());
-    let mut recorder = Recorder::create(&directory, spec, verbosity, reporter);
-    recorder.console.info(&record.description);
-    let launch_message = format!("launching {}", record.program.join(" "));
-    recorder.console.info(&launch_message);
-    let outcome = run_cluster(&run_plan, &directory, session, &mut recorder);
-    let mut console = recorder.finish(&mut write_errors);
-    let mut outcome = outcome.inspect_err(|error| {
-        // Ignore a write failure, because the run's error is printed anyway.
-        let _ = directory.write_failure(&format!("{error:#}"));
-    })?;
-    if directory.omits_json_history() {
-        let path = directory.path().display();
-        write_errors.push(format!(
-            "the history is too large to be stored as history.jsonl too; print it with: eddy export history {path}"
-        ));
-    }
-    let failure = outcome.failure.take();
-    let is_interrupted = failure
-        .as_ref()
-        .is_some_and(|error| error.is::<Interrupted>());
+    let write_errors = warnings_for_failed_writes([directory.begin(&record)]);
+    let mut run = StartedRun {
+        spec,
+        seed,
+        plan: &run_plan,
+        directory,
+        record,
+        interrupts,
+        output,
+        write_errors,
+    };
+    // Until the run ends, a user who quits has interrupted it.
+    run.install_exit_hook(true);
+    let (mut outcome, mut console) = run.execute(session, verbosity)?;
+    let is_interrupted = outcome
+        .failure
+        .take_if(|error| error.is::<Interrupted>())
+        .is_some();
     console.info(if is_interrupted {
         "Interrupted; checking the history so far"
     } else {
         "Run complete"
     });
-    if let Some(failure) = failure.filter(|_| !is_interrupted) {
+    match outcome.failure.take() {
+        Some(failure) => Err(run.abort(&outcome, failure, console)),
+        None => Ok(run.check(outcome, is_interrupted, console)),
+    }
+}
+
+/// A run that has a directory in the store, but no verdict yet.
+struct StartedRun<'a> {
+    spec: &'a TestSpec,
+    seed: Seed,
+    plan: &'a RunPlan<'a>,
+    directory: RunDirectory,
+    record: RunRecord,
+    interrupts: Interrupts,
+    output: Output,
+    write_errors: Vec<String>,
+}
+
+impl StartedRun<'_> {
+    /// Arranges to store and print the verdict `unknown` if the user quits before the checkers finish.
+    fn install_exit_hook(&self, is_interrupted: bool) {
+        unchecked::install_exit_hook(
+            &self.interrupts,
+            &self.directory,
+            &self.record,
+            is_interrupted,
+            self.output,
+        );
+    }
+
+    /// Runs the nodes and the clients, and streams the history and the messages to the store.
+    fn execute(
+        &mut self,
+        session: Option<LiveSession<'_>>,
+        verbosity: Verbosity,
+    ) -> Result<(Outcome, Console)> {
+        let directory = &self.directory;
+        let reporter = session
+            .as_ref()
+            .map(|session| session.live.reporter.clone());
+        let mut recorder = Recorder::create(directory, self.spec, verbosity, reporter);
+        recorder.console.info(&self.record.description);
+        let launch_message = format!("launching {}", self.record.program.join(" "));
+        recorder.console.info(&launch_message);
+        let outcome = run_cluster(self.plan, directory, session, &mut recorder);
+        let console = recorder.finish(&mut self.write_errors);
+        let outcome = outcome.inspect_err(|error| {
+            // Ignore a write failure, because the run's error is printed anyway.
+            let _ = directory.write_failure(&format!("{error:#}"));
+        })?;
+        if directory.omits_json_history() {
+            let path = directory.path().display();
+            self.write_errors.push(format!(
+                "the history is too large to be stored as history.jsonl too; print it with: eddy export history {path}"
+            ));
+        }
+        Ok((outcome, console))
+    }
+
+    /// Stores the partial data and the report of a run that aborted. Returns the error to show to the user.
+    fn abort(
+        mut self,
+        outcome: &Outcome,
+        failure: anyhow::Error,
+        mut console: Console,
+    ) -> anyhow::Error {
+        let directory = &self.directory;
         // A failure that would affect every run, such as a full disk, is not the node's fault. Any other failure counts
         // as a crash of a node.
         let has_crashed = !is_fatal_to_all_runs(&failure);
-        let is_replayable = has_crashed && spec.config.is_simulated();
+        let is_replayable = has_crashed && self.spec.config.is_simulated();
         if is_replayable {
-            verify_stored_replay(spec, seed, &directory, &mut console);
+            verify_stored_replay(self.spec, self.seed, directory, &mut console);
         }
-        write_errors.extend(directory.write_history(&outcome.history));
-        for problem in write_errors {
-            console.warning(&problem);
+        self.write_errors
+            .extend(directory.write_history(&outcome.history));
+        for problem in &self.write_errors {
+            console.warning(problem);
         }
-        write_aborted_run_files(&directory, &record, &outcome, &failure);
+        // Ignore further write errors. The run's own failure matters more, and it is printed in any case.
+        let _ = directory.write_failure(&format!("{failure:#}"));
+        let summary = RunSummary {
+            journal: Some(&outcome.journal),
+            failure: Some(&failure),
+            warnings: &outcome.warnings,
+            ..RunSummary::of(&*self.spec.workload, &self.record, &outcome.history)
+        };
+        let _ = report::write(directory.path(), &summary, None);
         let failure = if has_crashed {
             anyhow::Error::new(Crashed {
                 cause: format!("{failure:#}"),
-                replay: record.command.filter(|_| is_replayable),
+                replay: self.record.command.filter(|_| is_replayable),
                 directory: directory.path().to_owned(),
             })
         } else {
@@ -165,68 +233,63 @@ pub fn run_and_check(
         };
         console.log("ERROR", &format!("{failure:#}"));
         let _ = console.finish();
-        return Err(failure);
+        failure
     }
-    // The run has ended, so update the exit hook with whether the run was in fact interrupted.
-    unchecked::install_exit_hook(&interrupts, &directory, &record, is_interrupted, output);
-    if is_interrupted {
-        // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process before
-        // the checkers finish.
-        unchecked::write_unknown_verdict(&directory, &record, true);
+
+    /// Checks the history, explains a failure, and stores the verdict.
+    fn check(self, mut outcome: Outcome, is_interrupted: bool, mut console: Console) -> CheckedRun {
+        self.install_exit_hook(is_interrupted);
+        if is_interrupted {
+            // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process
+            // before the checkers finish.
+            unchecked::write_unknown_verdict(&self.directory, &self.record, true);
+        }
+        console.begin_analysis(outcome.history.len());
+        let results = check_history(self.plan, &outcome, is_interrupted);
+        let is_simulated = self.spec.config.is_simulated();
+        if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {
+            let warning = verify_stored_replay(self.spec, self.seed, &self.directory, &mut console);
+            outcome.warnings.extend(warning);
+        }
+        let mut checked_run = CheckedRun {
+            finished: FinishedRun {
+                workload: self.spec.workload.clone(),
+                results,
+                history: outcome.history,
+                record: self.record,
+                warnings: outcome.warnings,
+                recovery: outcome.recovery.ok(),
+                write_errors: self.write_errors,
+                directory: self.directory.path().to_owned(),
+                is_interrupted,
+                denies_warnings: self.spec.config.deny_warnings,
+                is_report_pending: true,
+            },
+            directory: self.directory,
+            journal: outcome.journal,
+            trace: None,
+            interrupts: self.interrupts,
+            console,
+        };
+        let replay = |intervention| {
+            let plan = self.plan.replay_plan();
+            plan.faults.borrow_mut().intervene(intervention);
+            self.plan.simulate(plan).ok()?.into_checked_history()
+        };
+        checked_run.explain(is_simulated.then_some(&replay));
+        checked_run.write_verdict();
+        checked_run
     }
-    console.begin_analysis(outcome.history.len());
-    let results = check_history(&run_plan, &outcome, is_interrupted);
-    if spec.config.is_simulated() && !is_interrupted && results.verdict() != Verdict::Valid {
-        outcome
-            .warnings
-            .extend(verify_stored_replay(spec, seed, &directory, &mut console));
-    }
-    let finished = FinishedRun {
-        results,
-        history: outcome.history,
-        record,
-        warnings: outcome.warnings,
-        recovery: outcome.recovery.ok(),
-        write_errors,
-        directory: directory.path().to_owned(),
-        is_interrupted,
-        denies_warnings: spec.config.deny_warnings,
-        is_report_pending: true,
-    };
-    let mut checked_run = CheckedRun {
-        finished,
-        directory,
-        journal: outcome.journal,
-        messages: None,
-        interrupts,
-        console,
-    };
-    if spec.config.is_simulated() {
-        checked_run.find_cause_by_replay(&|intervention| {
-            let replay = run_plan.replay_plan();
-            replay.faults.borrow_mut().intervene(intervention);
-            run_plan.simulate(replay).ok()?.into_checked_history()
-        });
-    }
-    checked_run.explain_and_write_results();
-    Ok(checked_run)
 }
 
 /// Checks the recorded history of a run. If the run's options match those of a Fly.io challenge, also compares the
 /// run's metrics with that challenge's limits.
 fn check_history(run_plan: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
-    let history = &outcome.history;
-    let net = outcome.net_stats();
-    let mut results = check::check(
-        history,
-        &*run_plan.test.workload,
-        &run_plan.settings,
-        Some(net),
-    );
+    let mut results = evaluation::check(outcome, &*run_plan.test.workload, &run_plan.settings);
     if is_interrupted {
         results.interrupt(outcome.ended_at);
     }
-    let metrics = Metrics::read(&results.to_edn(), history);
+    let metrics = Metrics::read(&results.to_edn(), &outcome.history);
     let official_suites = run_plan.official_suites().iter();
     let comparisons = official_suites.filter_map(|suite| format_against_limits(suite, &metrics));
     results.set_targets(comparisons.collect());
@@ -265,23 +328,4 @@ fn run_cluster(
         runner_plan.steering = Some(Box::new(session.commands));
     }
     Ok(phases::run(runner_plan, &mut host, recorder))
-}
-
-/// Writes the failure reason and the report for a run that aborted.
-fn write_aborted_run_files(
-    directory: &RunDirectory,
-    record: &RunRecord,
-    outcome: &Outcome,
-    failure: &anyhow::Error,
-) {
-    // Ignore write errors, for example from a full disk. The run's own failure matters more, and it is printed in any
-    // case.
-    let _ = directory.write_failure(&format!("{failure:#}"));
-    let summary = RunSummary {
-        journal: Some(&outcome.journal),
-        failure: Some(failure),
-        warnings: &outcome.warnings,
-        ..RunSummary::of(record, &outcome.history)
-    };
-    let _ = report::write(directory.path(), &summary, None);
 }

@@ -114,7 +114,7 @@ impl FinishedRun {
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
     let run_record = build_record(plan, &plan.test.config.command()?);
     // `store` returns the path of a file in the run's directory, so remove the file name afterward.
-    let mut path = run.store(Path::new("store"), &run_record, Some(report::write))?;
+    let mut path = run.store(Path::new("store"), &run_record, Some(report::write_pages))?;
     path.pop();
     Ok(path)
 }
@@ -129,7 +129,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
         }
     } else {
         if results.verdict() != Verdict::Valid {
-            results.explain(run.history(), Some(&run.message_table()));
+            results.explain(run.decoder(), run.history(), Some(&run.message_table()));
         }
         result_from_checkers(
             &results,

@@ -155,7 +155,7 @@ impl ConsoleSummary<'_> {
             });
             lines.push(format!(
                 "next:   {program} workloads {} (what the checker requires){}",
-                self.run.workload,
+                self.run.workload.name(),
                 logs.unwrap_or_default()
             ));
         }
@@ -319,7 +319,7 @@ mod tests {
         let history = history(text);
         let results = check::check(&history, &GSet, &Settings::with_unknown_nodes(&GSet), None);
         let run = RunSummary {
-            workload: "g-set",
+            workload: crate::workload::Decoder::of(&GSet),
             description: "a test",
             command: Some("eddy test -w g-set"),
             history: &history,

@@ -17,7 +17,7 @@ use eddy::edn::Value as Edn;
 use eddy::history::{self, History, Kind, Operation, Process};
 use eddy::internal::{self, RunSummary};
 use eddy::simulation::{Warning, WarningKind};
-use eddy::workload::{self, Settings};
+use eddy::workload::{self, Decoder, Settings};
 use rig::{Reports, count_elements, decode_embedded_data, parse_svg, simulate_hostile_gossip};
 use serde_json::Value as Json;
 
@@ -143,7 +143,7 @@ fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
     );
     let verdict = results.verdict();
     let summary = RunSummary {
-        workload: "echo",
+        workload: Decoder::of(&workload::Echo),
         description: "",
         command: None,
         history: &history,
@@ -174,7 +174,7 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
     let render_index = |kind| {
         let directory = tempfile::tempdir().unwrap();
         let summary = RunSummary {
-            workload: "g-set",
+            workload: Decoder::of(&workload::GSet),
             description: "",
             command: None,
             history: &history,
@@ -204,7 +204,7 @@ fn report_of_an_aborted_run_shows_the_reason() {
     let directory = tempfile::tempdir().unwrap();
     let failure = anyhow::anyhow!("node <n0> crashed");
     let summary = RunSummary {
-        workload: "broadcast",
+        workload: run.decoder(),
         description: "",
         command: None,
         history: run.history(),

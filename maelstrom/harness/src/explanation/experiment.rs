@@ -60,7 +60,11 @@ impl<'a> Experiments<'a> {
         // The replay did not pass. Some causes (`needs_replay`) can be confirmed only by a passing replay. For any
         // other cause, it is enough that the anomaly is gone and that the run passes without faults.
         let is_anomaly_gone = !cause.needs_replay()
-            && !anomaly_recurs(&Records::new(results, history, None), records, anomaly);
+            && !anomaly_recurs(
+                &Records::new(records.workload, results, history, None),
+                records,
+                anomaly,
+            );
         (is_anomaly_gone && self.test_without_faults() == Some(Evidence::NeedsFaults))
             .then_some(Evidence::ReplayCures(intervention))
     }

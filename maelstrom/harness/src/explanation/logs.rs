@@ -147,7 +147,7 @@ mod tests {
 
     use super::*;
     use crate::check::check;
-    use crate::workload::{GSet, Settings};
+    use crate::workload::{Decoder, GSet, Settings};
 
     /// Returns the log excerpt for a three-node run. The entries in `operations` are 10 ms apart. Each item of `lines`
     /// holds a time in milliseconds, a node name and the logged text.
@@ -155,7 +155,7 @@ mod tests {
         let history = history(operations);
         let settings = Settings::new(&GSet, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
         let mut results = check(&history, &GSet, &settings, None);
-        results.explain(&history, None);
+        results.explain(Decoder::of(&GSet), &history, None);
         let lines = lines.iter().map(|&(at_ms, node, text)| LogLine {
             at_us: 1000 * at_ms,
             next_message: 0,

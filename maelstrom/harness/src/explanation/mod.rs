@@ -46,6 +46,7 @@ use crate::check::{Results, Verdict};
 use crate::edn::Value;
 use crate::history::History;
 use crate::trace::{MessageTable, fault_intervals};
+use crate::workload::Decoder;
 
 /// The maximum number of events in an explanation. Each event takes one line, so the events and the headline together
 /// take at most 12 lines.
@@ -57,6 +58,7 @@ impl Explanation {
     ///
     /// If `results` already holds an explanation that was tested by replaying the run, returns that explanation.
     pub fn of(
+        workload: Decoder<'_>,
         results: &Results,
         history: &History,
         messages: Option<&MessageTable>,
@@ -65,20 +67,23 @@ impl Explanation {
             .diagnosis
             .clone()
             .filter(|_| results.is_explanation_tested);
-        tested_explanation.or_else(|| Explanation::explain(results, history, messages, None))
+        tested_explanation
+            .or_else(|| Explanation::explain(workload, results, history, messages, None))
     }
 
     /// Explains the first anomaly of a deterministic run, and tests the possible causes by replaying the run.
     pub fn from_replays(
+        workload: Decoder<'_>,
         results: &Results,
         history: &History,
         messages: &MessageTable,
         replay: Replay<'_>,
     ) -> Option<Explanation> {
-        Explanation::explain(results, history, Some(messages), Some(replay))
+        Explanation::explain(workload, results, history, Some(messages), Some(replay))
     }
 
     fn explain(
+        workload: Decoder<'_>,
         results: &Results,
         history: &History,
         messages: Option<&MessageTable>,
@@ -87,7 +92,7 @@ impl Explanation {
         if results.workload().verdict() != Verdict::Invalid {
             return None;
         }
-        let records = Records::new(results, history, messages);
+        let records = Records::new(workload, results, history, messages);
         let examples = anomaly::examples(&records);
         let clearest_example = examples.first()?;
         let mut experiments = replay.map(|replay| Experiments::new(&records, replay));
@@ -135,8 +140,12 @@ impl Explanation {
 
     /// Returns additional explanations: one for each transaction cycle, and one for each anomaly of a Kafka-style log.
     /// Omits the anomaly that the run's main explanation already covers.
-    pub fn for_other_anomalies(results: &Results, history: &History) -> Vec<Explanation> {
-        let records = Records::new(results, history, None);
+    pub fn for_other_anomalies(
+        workload: Decoder<'_>,
+        results: &Results,
+        history: &History,
+    ) -> Vec<Explanation> {
+        let records = Records::new(workload, results, history, None);
         let main_anomaly = results.diagnosis().map(|explanation| &*explanation.anomaly);
         let other_anomalies = anomaly::cycle_and_log_examples(&records)
             .filter(|anomaly| Some(&*anomaly.name) != main_anomaly);
@@ -148,12 +157,13 @@ impl Explanation {
     /// Builds an explanation that lists the run's first few operations and faults. This is for runs in which the
     /// workload's checker found no anomaly.
     pub fn of_operations(
+        workload: Decoder<'_>,
         results: &Results,
         history: &History,
         messages: Option<&MessageTable>,
         headline: String,
     ) -> Explanation {
-        let records = Records::new(results, history, messages);
+        let records = Records::new(workload, results, history, messages);
         anomaly::draft_from_first_operations(&records).finish("", &headline, None)
     }
 
@@ -178,9 +188,14 @@ impl Explanation {
 /// Describes how each of `values` (set elements or broadcast values) traveled through the cluster. Returns one line per
 /// value. The line says how the value spread, and why some nodes never received it. Omits values that reached every
 /// node, and values that cannot be traced in the messages.
-pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<String> {
+pub fn paths(
+    workload: Decoder<'_>,
+    history: &History,
+    table: &MessageTable,
+    values: &[Value],
+) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
-    let find_fields = || ValueFields::learn(history, table, ValueKind::Elements, &values);
+    let find_fields = || ValueFields::learn(workload, history, table, ValueKind::Elements, &values);
     let fields = (!values.is_empty()).then(find_fields).flatten();
     let Some(fields) = fields.filter(ValueFields::can_prove_absence) else {
         return Vec::new();

@@ -8,6 +8,7 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 pub(super) use crate::text::list;
 use crate::text::shortened;
+use crate::workload::{DataModel, Decoder, Effect, EffectKind};
 
 /// The maximum length of a value in a sentence, in characters.
 const VALUE_CHARS_MAX: usize = 60;
@@ -48,36 +49,23 @@ impl<'a> KeyAccess<'a> {
             records.invocation_and_completion(operation).0,
             records.ok_completion(operation),
         );
-        let parts = ok_completion.unwrap_or(invocation).value.as_seq()?;
-        let (observed, written) = match (&*invocation.f, parts) {
-            ("txn", micro_ops) => {
-                let mut ops_on_key =
-                    micro_ops
-                        .iter()
-                        .filter_map(|micro_op| match micro_op.as_seq()? {
-                            [name, accessed_key, value] if accessed_key == key => {
-                                Some((name.as_keyword()? == "r", value))
-                            }
-                            _ => None,
-                        });
-                let first_op = ops_on_key.clone().next();
-                let first_read =
-                    first_op.filter(|(is_read, _)| *is_read && ok_completion.is_some());
-                let last_write = ops_on_key.rfind(|(is_read, _)| !is_read);
-                (
-                    first_read.map(|(_, observed)| observed),
-                    last_write.map(|(_, written)| written),
-                )
-            }
-            ("read", [accessed_key, value]) if accessed_key == key => {
-                (ok_completion.map(|_| value), None)
-            }
-            ("write", [accessed_key, value]) if accessed_key == key => (None, Some(value)),
-            ("cas", [accessed_key, from_and_to]) if accessed_key == key => {
-                (from_and_to.as_seq()?.first(), from_and_to.as_seq()?.last())
-            }
-            _ => return None,
+        let mut effects = records
+            .workload
+            .effects(ok_completion.unwrap_or(invocation));
+        effects.retain(|effect| effect.key == key);
+        let is_observation = |effect: &&Effect<'_>| match effect.kind {
+            EffectKind::Read => ok_completion.is_some(),
+            EffectKind::Compare => true,
+            EffectKind::Write => false,
         };
+        let observed = effects
+            .first()
+            .filter(is_observation)
+            .map(|effect| effect.value);
+        let written = effects
+            .iter()
+            .rfind(|effect| effect.is_write())
+            .map(|effect| effect.value);
         (observed.is_some() || written.is_some()).then_some(KeyAccess { observed, written })
     }
 
@@ -249,31 +237,42 @@ pub(super) fn describe_echo_reply(completion: &Operation) -> String {
     shortened(&text, VALUE_CHARS_MAX)
 }
 
-/// Formats an operation's value for display after the function name `f`. For example, the result may be `4 to key 0` if
-/// `f` is `write`, or `{k1: [[3, 7]]}` if `f` is `poll`. Returns an empty string for `nil`. Lists in transactions are
+/// Formats an operation's value for display after the name of its function. For example, the result may be `4 to key 0`
+/// for a `write`, or `{k1: [[3, 7]]}` for a `poll`. Returns an empty string for `nil`. Lists in transactions are
 /// shortened to their last `elements_max` elements.
-pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
-    let key_and_value = value.as_seq().filter(|_| workload == "lin-kv");
-    let strip_function_name = |text: String| match text.strip_prefix(f) {
+pub fn value_in_words(workload: Decoder<'_>, operation: &Operation, elements_max: usize) -> String {
+    if workload.data_model() == Some(DataModel::Registers)
+        && let Some(text) = describe_register_access(&workload.effects(operation))
+    {
+        return text;
+    }
+    let strip_function_name = |text: String| match text.strip_prefix(&*operation.f) {
         Some(rest) if rest.starts_with(' ') || rest.is_empty() => rest.trim_start().to_owned(),
         _ => text,
     };
-    match (value, key_and_value) {
-        (Value::Nil, _) => String::new(),
-        (_, Some([key, Value::Nil])) => format!("key {}", key.to_prose()),
-        (_, Some([key, value])) => {
-            let key = key.to_prose();
-            match (f, value.as_seq()) {
-                ("write", _) => format!("{} to key {key}", value.to_prose()),
-                ("cas", Some([from, to])) => {
-                    format!("key {key}: {} to {}", from.to_prose(), to.to_prose())
-                }
-                _ => format!("key {key}: {}", value.to_prose()),
-            }
-        }
-        _ => describe_micro_ops(value, elements_max)
+    match &operation.value {
+        Value::Nil => String::new(),
+        value => describe_micro_ops(value, elements_max)
             .map_or_else(|| value.to_prose(), strip_function_name),
     }
+}
+
+/// Describes a read, a write or a compare-and-set of one register, without a verb.
+fn describe_register_access(effects: &[Effect<'_>]) -> Option<String> {
+    let key = effects.first()?.key.to_prose();
+    Some(match effects {
+        [only] if only.value.is_nil() => format!("key {key}"),
+        [write] if write.is_write() => format!("{} to key {key}", write.value.to_prose()),
+        [read] => format!("key {key}: {}", read.value.to_prose()),
+        [from, to] if from.kind == EffectKind::Compare => {
+            format!(
+                "key {key}: {} to {}",
+                from.value.to_prose(),
+                to.value.to_prose()
+            )
+        }
+        _ => return None,
+    })
 }
 
 /// Describes the micro-operations (reads, writes, sends or polls) that make up `value`. The description has at most

@@ -17,12 +17,14 @@ use crate::history::{History, Kind, Operation, Process};
 use crate::net::Fate;
 use crate::service::NAMES as SERVICE_NAMES;
 use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
+use crate::workload::Decoder;
 
 /// The empty message table, for runs that recorded no messages.
 static NO_MESSAGES: LazyLock<MessageTable> = LazyLock::new(MessageTable::default);
 
 /// The results, history, messages and faults of a failed run.
 pub(super) struct Records<'a> {
+    pub workload: Decoder<'a>,
     pub results: &'a Results,
     pub history: &'a History,
     pub table: &'a MessageTable,
@@ -46,11 +48,13 @@ pub(super) struct SetRead<'a> {
 
 impl<'a> Records<'a> {
     pub fn new(
+        workload: Decoder<'a>,
         results: &'a Results,
         history: &'a History,
         table: Option<&'a MessageTable>,
     ) -> Records<'a> {
         Records {
+            workload,
             results,
             history,
             table: table.unwrap_or(&NO_MESSAGES),

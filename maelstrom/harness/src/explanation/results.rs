@@ -4,6 +4,7 @@ use super::{Explanation, Replay};
 use crate::check::Results;
 use crate::history::History;
 use crate::trace::{MessageTable, StateLog};
+use crate::workload::Decoder;
 
 impl Results {
     /// Derives an explanation of the failure from the history and the messages. An interrupted run gets an explanation
@@ -11,9 +12,14 @@ impl Results {
     ///
     /// Also records the client name (such as `c3`) of each process in the history.
     #[doc(hidden)]
-    pub fn explain(&mut self, history: &History, messages: Option<&MessageTable>) {
+    pub fn explain(
+        &mut self,
+        workload: Decoder<'_>,
+        history: &History,
+        messages: Option<&MessageTable>,
+    ) {
         // `uses_workload_findings` is false if the run was interrupted and the checker proved no anomaly.
-        let explain = || Explanation::of(self, history, messages);
+        let explain = || Explanation::of(workload, self, history, messages);
         self.diagnosis = self.uses_workload_findings().then(explain).flatten();
         let clients = messages
             .map(|messages| messages.endpoints_by_process(history))
@@ -31,12 +37,13 @@ impl Results {
     #[doc(hidden)]
     pub fn explain_by_replay(
         &mut self,
+        workload: Decoder<'_>,
         history: &History,
         messages: &MessageTable,
         replay: Replay<'_>,
     ) {
         if !self.is_interrupted() {
-            self.diagnosis = Explanation::from_replays(self, history, messages, replay);
+            self.diagnosis = Explanation::from_replays(workload, self, history, messages, replay);
             self.is_explanation_tested = true;
         }
     }

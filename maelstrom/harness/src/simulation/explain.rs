@@ -3,6 +3,7 @@
 use super::shrink::Replay;
 use super::{Reduction, Run, closure};
 use crate::explanation::Explanation;
+use crate::workload::Decoder;
 
 pub use crate::explanation::EVENTS_MAX;
 
@@ -34,14 +35,18 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
     let mut run = replay(&reduction).ok()?;
     let table = run.message_table();
     // An intervention suppresses some faults in a replay, to test whether those faults cause the anomaly.
-    run.results
-        .explain_by_replay(&run.outcome.history, &table, &|intervention| {
+    run.results.explain_by_replay(
+        Decoder::of(&*run.workload),
+        &run.outcome.history,
+        &table,
+        &|intervention| {
             let modified_reduction = Reduction {
                 intervention: Some(intervention),
                 ..reduction.clone()
             };
             replay(&modified_reduction).ok()?.into_checked_history()
-        });
+        },
+    );
     Some(run)
 }
 
@@ -50,12 +55,12 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
 pub(super) fn explanation_of(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());
-    let anomaly_explanation = Explanation::of(results, history, Some(&table));
+    let anomaly_explanation = Explanation::of(run.decoder(), results, history, Some(&table));
     anomaly_explanation.unwrap_or_else(|| {
         let headline = match run.failure() {
             Some(failure) => format!("the run was aborted: {failure:#}"),
             None => format!("the verdict is {}", run.verdict().name()),
         };
-        Explanation::of_operations(results, history, Some(&table), headline)
+        Explanation::of_operations(run.decoder(), results, history, Some(&table), headline)
     })
 }

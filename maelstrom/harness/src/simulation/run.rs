@@ -9,17 +9,18 @@ use std::time::Duration;
 
 use crate::check::log::ErrorType;
 use crate::check::set_full::SetAnalysis;
-use crate::check::{self, Analysis, Availability, Results, Verdict};
+use crate::check::{Analysis, Availability, Results, Verdict};
+use crate::evaluation::{self, DrawPages, RunTrace, RunWriter};
 use crate::history::{History, Kind};
 use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MessageLog};
 use crate::observer::NoopObserver;
 use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
-use crate::store::{self, RunDirectory, RunRecord, RunSummary};
+use crate::store::{RunDirectory, RunRecord, RunSummary};
 use crate::trace::{MessageTable, NodeState, StateLog};
 use crate::warning::Warning;
-use crate::workload::{AnyWorkload, Settings};
+use crate::workload::{AnyWorkload, Decoder, Settings};
 
 /// A simulated run that has finished and has been checked.
 pub struct Run {
@@ -79,12 +80,7 @@ impl Run {
         let (workload, settings) = (plan.workload.clone(), plan.settings.clone());
         let (seed, has_scripted_clients) = (plan.seed, plan.generator.is_some());
         move |outcome, virtual_time| Run {
-            results: check::check(
-                &outcome.history,
-                &*workload,
-                &settings,
-                Some(outcome.net_stats()),
-            ),
+            results: evaluation::check(&outcome, &*workload, &settings),
             seed,
             description,
             settings,
@@ -264,6 +260,12 @@ impl Run {
         self.workload.name()
     }
 
+    /// Returns the decoder of the run's operations.
+    #[doc(hidden)]
+    pub fn decoder(&self) -> Decoder<'_> {
+        Decoder::of(&*self.workload)
+    }
+
     /// Returns the settings of the run.
     pub fn settings(&self) -> &Settings {
         &self.settings
@@ -344,7 +346,7 @@ impl Run {
     }
 
     /// Like [`write_report`](Self::write_report), but stores `record` as the metadata, and renders an HTML report if
-    /// `render_pages` is given. Returns the path of `index.html`, or of `results.json` if there is no report.
+    /// `draw_pages` is given. Returns the path of `index.html`, or of `results.json` if there is no report.
     ///
     /// # Errors
     ///
@@ -354,48 +356,41 @@ impl Run {
         &self,
         root: &Path,
         record: &RunRecord,
-        render_pages: Option<store::DrawPages>,
+        draw_pages: Option<DrawPages>,
     ) -> anyhow::Result<std::path::PathBuf> {
         let mut directory = RunDirectory::create(root, self.workload.name())?;
         directory.begin(record)?;
-        let mut write_errors = directory.write_history(self.history());
-        if let Some(MemoryLog(messages)) = &self.messages {
-            std::fs::write(directory.file(store::MESSAGES_FILE), &*messages.borrow())?;
-        }
-        let states = StateLog::of(self.states());
-        if !states.reports.is_empty() {
-            directory
-                .state_stream()?
-                .push_all_and_finish(&states.reports)?;
-        }
-        if !self.outcome.log.lines.is_empty() {
-            directory
-                .node_log_stream()?
-                .push_all_and_finish(&self.outcome.log.lines)?;
-        }
-        let history = self.history();
-        let mut results = self.results.clone();
-        let summary = RunSummary {
+        let mut problems = directory.write_history(self.history());
+        let trace = RunTrace {
+            messages: Some(self.message_table()),
+            states: StateLog::of(self.states()),
+            log: self.outcome.log.clone(),
+        };
+        trace.write(&directory, self.message_log().as_deref().map(Vec::as_slice))?;
+        let run = RunSummary {
             journal: Some(self.journal()),
             failure: self.failure(),
             warnings: self.warnings(),
-            ..RunSummary::of(record, history)
+            ..RunSummary::of(&*self.workload, record, self.history())
         };
-        let output_path = if let Some(render_pages) = render_pages {
-            write_errors.extend(render_pages(directory.path(), &summary, Some(&mut results)));
-            directory.file("index.html")
-        } else {
-            results.explain(history, Some(&self.message_table()));
-            results.show_states(&states);
-            results.quote_log(history, &self.outcome.log);
-            directory.file("results.json")
+        let mut results = self.results.clone();
+        match draw_pages {
+            Some(_) => trace.explain_with_paths(&run, &mut results),
+            None => trace.explain(&run, &mut results),
+        }
+        let writer = RunWriter {
+            directory: &directory,
+            run: &run,
+            record: Some(record),
+            draw_pages,
         };
-        let json =
-            summary.results_json(&results, Some(record), render_pages.map(|_| &*output_path));
-        write_errors.extend(directory.write_results(&results, &json));
-        match write_errors.first() {
-            Some(error) => anyhow::bail!("{error}"),
-            None => Ok(output_path),
+        problems.extend(writer.write_report(&trace, &mut results));
+        problems.extend(writer.write_results(&results));
+        match problems.first() {
+            Some(problem) => anyhow::bail!("{problem}"),
+            None => Ok(writer
+                .page()
+                .unwrap_or_else(|| directory.file("results.json"))),
         }
     }
 

@@ -38,7 +38,7 @@ use crate::trace::{LogLine, StateReport};
 pub use links::is_copied_link;
 pub(crate) use lookup::anomalies;
 pub use lookup::{failed_checkers, stable_latency, value_at};
-pub use pages::{DrawPages, LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
+pub use pages::{LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
 pub use stream::LineStream;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};

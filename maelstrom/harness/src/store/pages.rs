@@ -1,15 +1,10 @@
-//! The interface to the code that renders the HTML pages of a run.
-//!
-//! This crate stores runs, but the rendering code is in the `eddy` crate. Tests that need only this crate therefore do
-//! not have to compile that code.
-
-use std::path::Path;
+//! The inputs from which the pages and the results of a run are written.
 
 use super::RunRecord;
-use crate::check::Results;
 use crate::history::History;
 use crate::net::Journal;
 use crate::warning::Warning;
+use crate::workload::{Decoder, Workload};
 
 /// The name of the file to which a run writes its messages.
 pub const MESSAGES_FILE: &str = "messages.jsonl";
@@ -22,8 +17,8 @@ pub const LOGS_FILE: &str = "logs.jsonl";
 
 /// The information that is needed to render the pages of a finished run.
 pub struct RunSummary<'a> {
-    /// The name of the workload.
-    pub workload: &'a str,
+    /// The workload.
+    pub workload: Decoder<'a>,
     /// The description of the run, in one line.
     pub description: &'a str,
     /// The command that reproduces the run.
@@ -40,9 +35,13 @@ pub struct RunSummary<'a> {
 
 impl<'a> RunSummary<'a> {
     /// Creates a summary from a run's stored metadata (`record`) and its history.
-    pub fn of(record: &'a RunRecord, history: &'a History) -> RunSummary<'a> {
+    pub fn of(
+        workload: &'a dyn Workload,
+        record: &'a RunRecord,
+        history: &'a History,
+    ) -> RunSummary<'a> {
         RunSummary {
-            workload: &record.workload,
+            workload: Decoder::of(workload),
             description: &record.description,
             command: record.command.as_deref(),
             history,
@@ -52,8 +51,3 @@ impl<'a> RunSummary<'a> {
         }
     }
 }
-
-/// A function that renders the HTML pages of a run into the given directory. It returns a warning for each page that
-/// could not be rendered. If the caller passes `Results`, the function also updates them to say whether rendering
-/// succeeded.
-pub type DrawPages = fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>;

@@ -235,7 +235,7 @@ fn results_json_includes_run_details() {
     let record = echo_record();
     let summary = RunSummary {
         warnings: &warnings,
-        ..RunSummary::of(&record, &history)
+        ..RunSummary::of(&Echo, &record, &history)
     };
     let json = summary.results_json(&results, Some(&record), Some(Path::new("store/index.html")));
     assert_eq!(json["verdict"], "invalid");

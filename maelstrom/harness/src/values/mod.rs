@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::History;
 use crate::trace::MessageTable;
+use crate::workload::Decoder;
 use encoding::SEPARATOR;
 pub use encoding::{element, entry};
 pub use reads::{Sightings, is_reply};
@@ -78,19 +79,20 @@ impl<'a> ValueFields<'a> {
     /// Finds the fields that hold client values, and traces `values`. Returns `None` if a message body was truncated,
     /// because the missing part could contain any value.
     pub fn learn(
+        workload: Decoder<'_>,
         history: &History,
         table: &'a MessageTable,
         value_kind: ValueKind,
         values: &[String],
     ) -> Option<ValueFields<'a>> {
-        let client_values = client_values(history, table, value_kind, table.rows.len());
+        let client_values = client_values(workload, history, table, value_kind, table.rows.len());
         ValueFields::learn_from_rows(table, table.rows.len(), value_kind, client_values, values)
     }
 
     /// Like [`learn`](ValueFields::learn), but traces a sample of the set elements and needs no history. Considers only
     /// the rows before `end`.
-    pub fn for_set_workload(table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
-        let client_values = client_values(&History::default(), table, ValueKind::Elements, end);
+    pub fn for_set_workload(workload: Decoder<'_>, table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
+        let client_values = client_values(workload, &History::default(), table, ValueKind::Elements, end);
         let step = client_values.len().div_ceil(SET_SAMPLE_SIZE).max(1);
         let sample: Vec<String> = client_values.keys().step_by(step).cloned().collect();
         ValueFields::learn_from_rows(table, end, ValueKind::Elements, client_values, &sample)
@@ -290,6 +292,7 @@ fn fields_of(occurrences: &Occurrences) -> BTreeSet<Field> {
 mod tests {
     use super::*;
     use eddy_checkers::notation::history;
+    use crate::workload::{GSet, LinKv};
 
     /// The operations that correspond to `REQUESTS`.
     const OPERATIONS: &str = "0 invoke add 7\n1 invoke add 8";
@@ -313,8 +316,18 @@ mod tests {
         let log = [&REQUESTS[..], log].concat().join("\n") + "\n";
         let table = MessageTable::read(log.as_bytes()).unwrap();
         let traced_value = [traced_value.to_owned()];
-        let fields =
-            ValueFields::learn(&history(operations), &table, value_kind, &traced_value).unwrap();
+        let workload = match value_kind {
+            ValueKind::Elements => Decoder::of(&GSet),
+            ValueKind::Entries => Decoder::of(&LinKv),
+        };
+        let fields = ValueFields::learn(
+            workload,
+            &history(operations),
+            &table,
+            value_kind,
+            &traced_value,
+        )
+        .unwrap();
         let paths = fields.trusted_fields.iter().map(|(_, path)| path.clone());
         (paths.collect(), fields.rows_with(&traced_value[0]))
     }

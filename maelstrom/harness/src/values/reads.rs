@@ -11,11 +11,10 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
-
 use super::encoding::scalar_text;
 use super::{Field, ValueFields};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+use crate::workload::Decoder;
 
 /// The time of the first sighting in microseconds, by value and then by node. A node is identified by its index in
 /// `MessageTable::endpoints`.
@@ -34,7 +33,7 @@ pub fn is_reply(table: &MessageTable, row: &MessageRow) -> bool {
 
 impl ValueFields<'_> {
     /// Returns the sightings in the rows `..end` of the message table.
-    pub fn sightings(&self, end: usize) -> Sightings {
+    pub fn sightings(&self, workload: Decoder<'_>, end: usize) -> Sightings {
         let table = self.table;
         let mut sightings = Sightings::new();
         for row in &table.rows[..end] {
@@ -44,10 +43,10 @@ impl ValueFields<'_> {
                 continue;
             }
             let body = table.data(row);
-            let read_values = body
-                .get("messages")
-                .or(body.get("value"))
-                .and_then(Json::as_array);
+            let read_values = workload
+                .sets()
+                .iter()
+                .find_map(|field| body.get(*field)?.as_array());
             for value in read_values.into_iter().flatten().filter_map(scalar_text) {
                 // `origins` returns the nodes that received the value directly from a client.
                 if self

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::{
-    AnyWorkload, Broadcast, Echo, GCounter, GSet, Jobs, Kafka, LeaderElection, LinKv, Orders,
-    PnCounter, TxnListAppend, TxnRwRegister, UniqueIds, Workload,
+    AnyWorkload, Broadcast, Decoder, Echo, GCounter, GSet, Jobs, Kafka, LeaderElection, LinKv,
+    Orders, PnCounter, TxnListAppend, TxnRwRegister, UniqueIds, Workload,
 };
 use crate::names::unknown;
 
@@ -56,6 +56,14 @@ impl Workloads {
     /// Returns all workloads in insertion order.
     pub fn iter(&self) -> impl Iterator<Item = &AnyWorkload> {
         self.0.iter()
+    }
+
+    /// Returns the decoder for a stored run of the workload `name`. If no workload has this name, the decoder finds no
+    /// effects.
+    #[doc(hidden)]
+    pub fn decoder<'a>(&'a self, name: &'a str) -> Decoder<'a> {
+        let workload = self.iter().find(|workload| workload.name() == name);
+        workload.map_or(Decoder::unknown(name), |workload| Decoder::of(&**workload))
     }
 
     /// Returns the workload with this name.

@@ -13,6 +13,7 @@ mod broadcast;
 mod calls;
 mod counter;
 mod data;
+mod decoder;
 mod echo;
 mod fields;
 mod findings;
@@ -44,6 +45,8 @@ pub use broadcast::{Broadcast, Topology};
 pub use counter::{GCounter, PnCounter};
 pub(crate) use data::as_integer;
 pub use data::{DataModel, Effect, EffectKind};
+#[doc(hidden)]
+pub use decoder::Decoder;
 pub use echo::{Echo, EchoAnalysis};
 pub use fields::{Fields, Malformed};
 pub use g_set::GSet;

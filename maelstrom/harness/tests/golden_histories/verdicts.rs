@@ -8,6 +8,7 @@ use std::sync::Arc;
 use eddy_harness::check::{self, Results};
 use eddy_harness::edn::{self, Value};
 use eddy_harness::history::History;
+use eddy_harness::workload::Decoder;
 
 use crate::{Recording, recordings, recordings_of};
 
@@ -315,7 +316,7 @@ fn write_explanation_snapshots() {
     };
     for run in recordings() {
         let mut results = check(&run);
-        results.explain(&run.history, None);
+        results.explain(Decoder::of(&*run.workload), &run.history, None);
         let mut lines = vec![results.explanation().unwrap_or_default(), String::new()];
         lines.extend(
             results

@@ -13,6 +13,7 @@ use eddy_harness::explanation::value_in_words;
 use eddy_harness::net::Fate;
 use eddy_harness::text::shortened;
 use eddy_harness::trace::MessageRow;
+use eddy_harness::workload::Decoder;
 
 /// The maximum length, in characters, of the text that shows an operation's value.
 const MAX_VALUE_CHARS: usize = 160;
@@ -67,7 +68,7 @@ type Pair<'a> = (&'a Operation, Option<&'a Operation>);
 /// The operations of a history as columns. The columns are computed lazily during serialization, because a large run
 /// has millions of values.
 pub struct OperationColumns<'a> {
-    workload: &'a str,
+    workload: Decoder<'a>,
     pairs: Vec<Pair<'a>>,
     functions: Vec<&'a str>,
     /// The display position of each operation's client.
@@ -83,7 +84,7 @@ pub struct OperationColumns<'a> {
 /// indices of the operations that are evidence of an anomaly. Long values are normally truncated, but the limit is much
 /// higher for those operations.
 pub fn operation_columns<'a>(
-    workload: &'a str,
+    workload: Decoder<'a>,
     history: &'a History,
     evidence_indices: BTreeSet<usize>,
     client_position: &dyn Fn(&Operation) -> i64,
@@ -185,7 +186,7 @@ fn outcome_code(completion: Option<&Operation>) -> u8 {
 /// Displays the result of a successful operation, or the argument of any other operation. If the operation has an
 /// error, the error comes last.
 struct OperationSummary<'a> {
-    workload: &'a str,
+    workload: Decoder<'a>,
     invocation: &'a Operation,
     completion: Option<&'a Operation>,
     /// Whether the operation is evidence of an anomaly.
@@ -194,16 +195,19 @@ struct OperationSummary<'a> {
 
 impl Display for OperationSummary<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let value = match self.completion {
-            Some(completion) if completion.kind == Kind::Ok => &completion.value,
-            _ => &self.invocation.value,
-        };
+        let ok_completion = self
+            .completion
+            .filter(|completion| completion.kind == Kind::Ok);
         let max_chars = if self.is_evidence {
             MAX_EVIDENCE_CHARS
         } else {
             MAX_VALUE_CHARS
         };
-        let text = value_in_words(self.workload, &self.invocation.f, value, usize::MAX);
+        let text = value_in_words(
+            self.workload,
+            ok_completion.unwrap_or(self.invocation),
+            usize::MAX,
+        );
         f.write_str(&shortened(&text, max_chars))?;
         let error = self
             .completion

@@ -26,6 +26,7 @@ use eddy_harness::trace::{
     role,
 };
 use eddy_harness::values::ValueFields;
+use eddy_harness::workload::{DataModel, Decoder};
 
 use columns::{MessageColumns, fate_names};
 pub use columns::{OperationColumns, operation_columns};
@@ -81,8 +82,7 @@ pub struct Columns<'a> {
     findings: Vec<Json>,
     /// The nodes whose log files are stored in the report, next to the player.
     logs: Vec<String>,
-    /// In the `broadcast` and `g-set` workloads, the nodes replicate a set. These are the names of the message fields
-    /// that carry the set's elements. Empty for other workloads.
+    /// If the nodes replicate a set, these are the names of the message fields that carry its elements.
     #[serde(rename = "valueFields", skip_serializing_if = "BTreeSet::is_empty")]
     value_fields: BTreeSet<String>,
     /// The number of messages that were omitted from the recording.
@@ -108,14 +108,14 @@ impl<'a> Recording<'a> {
         explanation: Option<&Explanation>,
     ) -> Recording<'a> {
         let findings = run.results().findings();
-        Recording::new(run.workload(), run.history(), table, explanation, &findings)
+        Recording::new(run.decoder(), run.history(), table, explanation, &findings)
             .with_states(&StateLog::of(run.states()))
     }
 
     /// Builds the recording of a run. `explanation` describes one anomaly in detail, and the recording lists that
     /// anomaly first. `findings` holds the other anomalies, starting with the most important.
     pub fn new(
-        workload: &'a str,
+        workload: Decoder<'a>,
         history: &'a History,
         table: &'a MessageTable,
         explanation: Option<&Explanation>,
@@ -164,7 +164,7 @@ impl<'a> Recording<'a> {
             operation_columns(workload, history, anomalous_operations, &client_position);
         let end = history.end();
         let columns = Columns {
-            workload,
+            workload: workload.name(),
             endpoints: display_order
                 .iter()
                 .map(|&i| &*table.endpoints[i])
@@ -267,8 +267,8 @@ impl<'a> Recording<'a> {
 }
 
 /// Returns the names of the message fields in which nodes send each other elements of the replicated set.
-fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
-    if !["broadcast", "g-set"].contains(&workload) {
+fn value_fields(workload: Decoder<'_>, table: &MessageTable) -> BTreeSet<String> {
+    if workload.data_model() != Some(DataModel::Set) {
         return BTreeSet::new();
     }
     let mut bytes = 0;
@@ -277,12 +277,15 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
         bytes <= MAX_SEARCHED_BYTES && !table.is_body_truncated(row)
     };
     let row_count = table.rows.iter().take_while(is_within_limit).count();
-    ValueFields::for_set_workload(table, row_count).map_or_else(BTreeSet::new, |mut fields| {
-        // A *sighting* occurs when an element is added on one node and then read on another. Some message must have
-        // carried the element there. Keep only the fields that explain the sightings.
-        fields.retain_confirmed_fields(&fields.sightings(row_count));
-        fields.field_names()
-    })
+    ValueFields::for_set_workload(workload, table, row_count).map_or_else(
+        BTreeSet::new,
+        |mut fields| {
+            // A *sighting* occurs when an element is added on one node and then read on another. Some message must have
+            // carried the element there. Keep only the fields that explain the sightings.
+            fields.retain_confirmed_fields(&fields.sightings(workload, row_count));
+            fields.field_names()
+        },
+    )
 }
 
 /// Returns the range of message rows to show. If there are too many rows, the range is centered on the time `focus_us`.

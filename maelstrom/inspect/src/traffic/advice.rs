@@ -49,6 +49,7 @@ impl Advice {
 
 /// Returns the most useful step of the workload's lesson, or `None` if the run shows no clear problem.
 ///
+/// A lesson belongs to one Fly.io challenge, so other workloads get no advice, even if they have the same data model.
 /// `max_latency_ms` is the highest latency that the test allows, or `None` if there is no limit.
 pub fn advise(traffic: &Traffic, workload: &str, max_latency_ms: Option<f64>) -> Option<Advice> {
     match workload {

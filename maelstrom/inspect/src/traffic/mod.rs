@@ -14,6 +14,7 @@ use serde_json::{Map, Value as Json};
 
 use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
 use eddy_harness::values::is_reply;
+use eddy_harness::workload::Decoder;
 
 pub use advice::{Advice, advise};
 pub use net_journal::{NET_JOURNAL, read_net_journal};
@@ -50,11 +51,9 @@ pub struct Traffic {
     pub with_services: usize,
     /// The node that sent and received the most messages.
     pub busiest: Option<NodeCount>,
-    /// Statistics on how values propagated between nodes. These statistics exist only for the `broadcast` and `g-set`
-    /// workloads.
+    /// Statistics on how values propagated between nodes. These statistics exist only if the nodes replicate a set.
     pub values: Option<ValueStats>,
-    /// If the values of a `broadcast` or `g-set` run could not be traced through the messages, this field gives the
-    /// reason.
+    /// If the values of a set could not be traced through the messages, this field gives the reason.
     pub untraceable: Option<Untraceable>,
 }
 
@@ -91,7 +90,7 @@ struct Message<'a> {
 
 impl Traffic {
     /// Measures the traffic of a run of `workload`. `operations` is the number of operations that clients invoked.
-    pub fn of(table: &MessageTable, workload: &str, operations: usize) -> Traffic {
+    pub fn of(table: &MessageTable, workload: Decoder<'_>, operations: usize) -> Traffic {
         let roles: Vec<EndpointRole> = table.endpoints.iter().map(|name| role(name)).collect();
         let messages: Vec<Message<'_>> = table
             .rows

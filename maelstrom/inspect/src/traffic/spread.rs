@@ -7,6 +7,7 @@ use std::collections::hash_map::Entry;
 use super::values::TracedValues;
 use super::{Message, is_dropped, node_endpoints};
 use eddy_harness::trace::{MessageRow, MessageTable};
+use eddy_harness::workload::{DataModel, Decoder};
 
 /// The reason why values cannot be traced through the messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -128,17 +129,17 @@ struct Receipt<'a> {
 type Receipts<'a> = HashMap<(usize, i64), Receipt<'a>>;
 
 impl ValueStats {
-    /// Traces the values through the messages. Returns `None` if the workload is not broadcast or g-set, or if there
+    /// Traces the values through the messages. Returns `None` if the nodes do not replicate a set, or if there
     /// are no values or no messages.
     pub(super) fn from_messages(
         table: &MessageTable,
         messages: &[Message<'_>],
-        workload: &str,
+        workload: Decoder<'_>,
     ) -> Result<Option<ValueStats>, Untraceable> {
-        if !["broadcast", "g-set"].contains(&workload) || messages.is_empty() {
+        if workload.data_model() != Some(DataModel::Set) || messages.is_empty() {
             return Ok(None);
         }
-        let Some(traced_values) = TracedValues::from_messages(table, messages)? else {
+        let Some(traced_values) = TracedValues::from_messages(workload, table, messages)? else {
             return Ok(None);
         };
         let origins = &traced_values.origins;

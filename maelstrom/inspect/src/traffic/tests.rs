@@ -14,6 +14,7 @@ use std::collections::{BTreeSet, VecDeque};
 use serde_json::{Value as Json, json};
 
 use super::*;
+use eddy_harness::workload::Workloads;
 
 /// The network latency between two nodes.
 const HOP_MS: i64 = 100;
@@ -70,7 +71,11 @@ impl LogBuilder {
 
     fn traffic(&self, workload: &str) -> Traffic {
         let table = MessageTable::read(self.lines.concat().as_bytes()).unwrap();
-        Traffic::of(&table, workload, VALUE_COUNT as usize)
+        Traffic::of(
+            &table,
+            Workloads::default().decoder(workload),
+            VALUE_COUNT as usize,
+        )
     }
 }
 

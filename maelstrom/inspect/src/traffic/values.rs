@@ -12,6 +12,7 @@ use super::Message;
 use super::spread::Untraceable;
 use eddy_harness::trace::MessageTable;
 use eddy_harness::values::{Sightings, ValueFields};
+use eddy_harness::workload::Decoder;
 
 /// The minimum fraction of sightings that must be explained. A lower fraction indicates that the nodes also send values
 /// in a form that this module cannot recognize, such as ranges.
@@ -37,10 +38,11 @@ pub(super) struct TracedValues {
 impl TracedValues {
     /// Finds the values in each message between nodes. Returns `Ok(None)` if the clients added no values.
     pub fn from_messages(
+        workload: Decoder<'_>,
         table: &MessageTable,
         messages: &[Message<'_>],
     ) -> Result<Option<TracedValues>, Untraceable> {
-        let mut fields = ValueFields::for_set_workload(table, table.rows.len())
+        let mut fields = ValueFields::for_set_workload(workload, table, table.rows.len())
             .ok_or(Untraceable::LongMessages)?;
         let origins: BTreeMap<i64, Origin> = fields
             .client_values()
@@ -53,7 +55,7 @@ impl TracedValues {
         if origins.is_empty() {
             return Ok(None);
         }
-        let sightings = fields.sightings(table.rows.len());
+        let sightings = fields.sightings(workload, table.rows.len());
         // Some fields, such as counters, match the added values only by coincidence. Keep only the fields that are
         // needed to explain the sightings.
         fields.retain_confirmed_fields(&sightings);

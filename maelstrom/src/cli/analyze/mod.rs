@@ -18,6 +18,8 @@ use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunSummary};
 use crate::run::ConsoleSummary;
 use crate::spec::Output;
+use crate::workload::Decoder;
+use eddy_bench::evaluation::{RunTrace, RunWriter};
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{LOGS_FILE, STATES_FILE};
 
@@ -90,7 +92,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     let record = input.record.as_ref();
     let warnings = input.warnings(&history);
     let summary = RunSummary {
-        workload: input.workload.name(),
+        workload: Decoder::of(&*input.workload),
         description: &input.description(),
         command: record.and_then(|record| record.command.as_deref()),
         history: &history,
@@ -103,34 +105,25 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .as_deref()
         .map(RunDirectory::at)
         .transpose()?;
-    // If the input is a run directory, use its recorded messages to explain the first anomaly.
-    let (messages, mut problems) = match directory {
-        Some(directory) => {
-            report::explain_first_anomaly(directory, &history, None, Some(&mut results))
-        }
-        None => {
-            results.explain(&history, None);
-            (None, Vec::new())
-        }
-    };
+    let mut problems = Vec::new();
+    let trace = directory.map_or_else(RunTrace::default, |directory| {
+        report::read_trace(directory, &summary, &mut problems)
+    });
+    trace.explain_with_paths(&summary, &mut results);
+    let mut page = None;
     if let Some(report_dir) = &report_dir {
+        let writer = RunWriter {
+            directory: report_dir,
+            run: &summary,
+            record,
+            draw_pages: Some(report::write_pages),
+        };
         problems.extend(copy_run_files(input.run.as_ref(), report_dir));
-        let (messages, results) = (messages.as_ref(), Some(&mut results));
-        problems.extend(report::write_pages(
-            report_dir.path(),
-            &summary,
-            messages,
-            results,
-            &[],
-        ));
+        problems.extend(writer.write_report(&trace, &mut results));
+        problems.extend(writer.write_results(&results));
+        page = writer.page();
     }
-    let page = report_dir
-        .as_ref()
-        .map(|report_dir| report_dir.file("index.html"));
     let json = || summary.results_json(&results, record, page.as_deref());
-    if let Some(report_dir) = &report_dir {
-        problems.extend(report_dir.write_results(&results, &json()));
-    }
     for problem in problems {
         eprint_line(format_args!("eddy: {problem}"));
     }

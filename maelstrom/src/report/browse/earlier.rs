@@ -12,6 +12,7 @@ use eddy_inspect::recording::Recording;
 use crate::report::links::Links;
 use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timeline};
 use crate::report::{modules, nodes_with_logs, read_message_log};
+use crate::workload::Workloads;
 
 /// Returns the regenerated HTML for a stored page, or `None` if the page is up to date or cannot be regenerated.
 pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result<String>> {
@@ -26,6 +27,8 @@ pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result
 
 fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
     let record = run.record()?.context("the run has no record")?;
+    let workloads = Workloads::default();
+    let workload = workloads.decoder(&record.workload);
     let history = run.history()?;
     let table = read_message_log(&run.file(MESSAGES_FILE))?;
     let results = run.results_json().unwrap_or_default();
@@ -37,21 +40,15 @@ fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
             .flat_map(|contradiction| contradiction.operations.clone());
         let cited_operations: Vec<usize> = cited_operations.collect();
         return Ok(timeline::render_page(
-            &record.workload,
+            workload,
             &history,
             &fault_intervals(&history),
             &cited_operations,
             &Links::new(&history, Some(&table)),
         ));
     }
-    let recording = Recording::new(
-        &record.workload,
-        &history,
-        &table,
-        None,
-        &stored_contradictions,
-    )
-    .with_states(&run.states()?)
-    .with_log(&run.node_log()?, nodes_with_logs(run.path()));
+    let recording = Recording::new(workload, &history, &table, None, &stored_contradictions)
+        .with_states(&run.states()?)
+        .with_log(&run.node_log()?, nodes_with_logs(run.path()));
     Ok(messages::render_page(&record.workload, &recording))
 }

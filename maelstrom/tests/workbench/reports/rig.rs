@@ -10,7 +10,7 @@ use eddy::internal::{self, RunSummary};
 use eddy::nemesis::{Fault, Kill, Partition};
 use eddy::net::Latency;
 use eddy::simulation::{Load, Run, Simulation, ms, secs};
-use eddy::workload::{self, Settings, Workload};
+use eddy::workload::{self, Decoder, Settings, Workload};
 use glomers::prelude::*;
 use roxmltree::Document;
 use serde_json::json;
@@ -84,7 +84,7 @@ impl Reports {
             None,
         );
         let summary = RunSummary {
-            workload: workload.name(),
+            workload: Decoder::of(workload),
             description: HOSTILE_TEXT,
             command: Some(HOSTILE_TEXT),
             history,

@@ -302,13 +302,10 @@ fn find_order_proof<'a>(records: &Records<'a>, dependency: &Dependency) -> Optio
     let (version, next) = (dependency.version.as_ref()?, dependency.next.as_ref()?);
     let mut reads = records.history.clients().filter(|op| op.kind == Kind::Ok);
     reads.find(|op| {
-        let micro_ops = op.value.as_seq().unwrap_or_default();
-        micro_ops.iter().any(|micro_op| match micro_op.as_seq() {
-            Some([_, key, Value::Vector(list)]) if Some(key) == dependency.key.as_ref() => {
-                let mut pairs = list.windows(2);
-                pairs.any(|pair| pair[0] == *version && pair[1] == *next)
-            }
-            _ => false,
+        records.workload.reads(op).any(|read| {
+            let mut pairs = read.value.as_seq().unwrap_or_default().windows(2);
+            Some(read.key) == dependency.key.as_ref()
+                && pairs.any(|pair| pair[0] == *version && pair[1] == *next)
         })
     })
 }

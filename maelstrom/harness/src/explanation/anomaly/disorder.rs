@@ -64,11 +64,11 @@ fn describe_order_conflict<'a>(
     let key = contradiction.key.as_ref()?;
     let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let reads = completions.flat_map(|read| {
-        let micro_ops = read.value.as_seq().unwrap_or_default().iter();
-        micro_ops.filter_map(move |micro_op| match micro_op.as_seq()? {
-            [_, op_key, list @ Value::Vector(_)] if op_key == key => Some((read, list)),
-            _ => None,
-        })
+        records
+            .workload
+            .reads(read)
+            .filter(move |effect| effect.key == key && effect.value.as_seq().is_some())
+            .map(move |effect| (read, effect.value))
     });
     let all_reads: Vec<Read<'_>> = reads.collect();
     let mut reads = all_reads.clone();
@@ -179,10 +179,10 @@ fn find_append<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Optio
         .clients()
         .filter(|op| op.kind == Kind::Invoke);
     invocations.find(|op| {
-        let mut micro_ops = op.value.as_seq().unwrap_or_default().iter();
-        micro_ops.any(|micro_op| {
-            matches!(micro_op.as_seq(), Some([name, op_key, value]) if name.as_keyword() != Some("r") && op_key == key && value == element)
-        })
+        records
+            .workload
+            .writes(op)
+            .any(|write| write.key == key && write.value == element)
     })
 }
 

@@ -78,26 +78,19 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     has_events.then(|| Anomaly {
         symptoms: entries
             .into_iter()
-            .filter_map(failed_write_symptom)
+            .filter_map(|entry| failed_write_symptom(records, entry))
             .collect(),
         ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }
 
-/// If `operation` is a failed transaction, returns a [`Symptom::FailedWriteWasRead`] for its first write.
-fn failed_write_symptom(operation: &Operation) -> Option<Symptom<'_>> {
-    let micro_ops = operation
-        .value
-        .as_seq()
-        .filter(|_| operation.kind == Kind::Fail)?;
-    micro_ops
-        .iter()
-        .find_map(|micro_op| match micro_op.as_seq()? {
-            [name, _, value] if name.as_keyword() != Some("r") => {
-                Some(Symptom::FailedWriteWasRead { operation, value })
-            }
-            _ => None,
-        })
+/// If `operation` failed, returns a [`Symptom::FailedWriteWasRead`] for its first write.
+fn failed_write_symptom<'a>(
+    records: &Records<'_>,
+    operation: &'a Operation,
+) -> Option<Symptom<'a>> {
+    let value = records.workload.writes(operation).next()?.value;
+    (operation.kind == Kind::Fail).then_some(Symptom::FailedWriteWasRead { operation, value })
 }
 
 /// Returns a draft explanation that lists the first few operations and faults of a run. The run does not need to have

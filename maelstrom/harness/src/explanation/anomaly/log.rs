@@ -277,15 +277,11 @@ impl<'a> AffectedMessages<'a> {
             .clients()
             .filter(|op| op.kind == Kind::Fail);
         failed_operations.find_map(|op| {
-            let mut micro_ops = op.value.as_seq().unwrap_or_default().iter();
-            micro_ops.find_map(|micro_op| match micro_op.as_seq()? {
-                [_, op_key, message]
-                    if op_key == key && self.contradiction.values.contains(message) =>
-                {
-                    Some((op, message))
-                }
-                _ => None,
-            })
+            self.records
+                .workload
+                .writes(op)
+                .find(|send| send.key == key && self.contradiction.values.contains(send.value))
+                .map(|send| (op, send.value))
         })
     }
 

@@ -137,6 +137,7 @@ pub(super) fn find(
     // shared by all examples.
     let find_fields = || {
         ValueFields::learn(
+            records.workload,
             records.history,
             records.table,
             ValueKind::Elements,

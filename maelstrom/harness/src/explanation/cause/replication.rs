@@ -172,7 +172,13 @@ fn detect_update_in_transit(
     } = miss;
     let table = records.table;
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
-    let fields = ValueFields::learn(records.history, table, ValueKind::Entries, &entries)?;
+    let fields = ValueFields::learn(
+        records.workload,
+        records.history,
+        table,
+        ValueKind::Entries,
+        &entries,
+    )?;
     let [rows_with_old_value, rows_with_new_value] = entries.map(|entry| {
         let mut rows = fields.rows_with(&entry);
         rows.retain(|&row| {
@@ -238,7 +244,13 @@ pub(super) fn detect_crossed_updates(
     [x, y]: [&Value; 2],
 ) -> Option<AnyCause> {
     let entries = [entry(key, x)?, entry(key, y)?];
-    let fields = ValueFields::learn(records.history, records.table, ValueKind::Entries, &entries)?;
+    let fields = ValueFields::learn(
+        records.workload,
+        records.history,
+        records.table,
+        ValueKind::Entries,
+        &entries,
+    )?;
     // A value's *spread* records when the value first reached each node.
     let [spread_x, spread_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
     let nodes = [

@@ -35,7 +35,7 @@ fn explain_with_replays(read_if_delivered: &str, read_without_faults: &str) -> E
         )))
     };
     let (results, history) = check_history(LOST_VALUE_HISTORY);
-    Explanation::from_replays(&results, &history, &table, &replay).unwrap()
+    Explanation::from_replays(Decoder::of(&Broadcast), &results, &history, &table, &replay).unwrap()
 }
 
 #[test]

@@ -13,8 +13,8 @@ mod handling;
 use super::*;
 use crate::check;
 use crate::workload::{
-    Broadcast, Echo, GCounter, Kafka, LeaderElection, LinKv, Orders, Settings, TxnListAppend,
-    UniqueIds, Workload,
+    Broadcast, Decoder, Echo, GCounter, Kafka, LeaderElection, LinKv, Orders, Settings,
+    TxnListAppend, UniqueIds, Workload,
 };
 use eddy_checkers::notation;
 
@@ -44,8 +44,8 @@ fn explain_with_settings(
         .collect();
     let table = MessageTable::read(lines.as_bytes()).expect("the log is well-formed");
     let table = (!log.is_empty()).then_some(&table);
-    let explanation =
-        Explanation::of(&results, &history, table).expect("the run has an anomaly to explain");
+    let explanation = Explanation::of(Decoder::of(workload), &results, &history, table)
+        .expect("the run has an anomaly to explain");
     assert!(
         (1..=EVENTS_MAX).contains(&explanation.events.len()),
         "{explanation:#?}"
@@ -110,7 +110,12 @@ fn lost_value_is_blamed_on_the_dropped_message() {
     let table = MessageTable::read(lines.as_bytes()).unwrap();
     // `paths` describes how each given value spread through the cluster.
     assert_eq!(
-        paths(&notation::history(LOST_VALUE_HISTORY), &table, &[8.into()]),
+        paths(
+            Decoder::of(&Broadcast),
+            &notation::history(LOST_VALUE_HISTORY),
+            &table,
+            &[8.into()]
+        ),
         [
             "The path of value 8: a client to n1 at 0.040 s, n1 to n0 at 0.041 s. n2 never got it: n1 sent it once, a \
              partition dropped the message, and no node sent it again."

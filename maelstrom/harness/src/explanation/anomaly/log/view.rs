@@ -25,21 +25,14 @@ impl<'a> LogView<'a> {
         let mut views = Vec::new();
         for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
             let (mut sent_messages, mut polled_messages) = (Vec::new(), Vec::new());
-            for micro_op in operation.value.as_seq().unwrap_or_default() {
-                // A send is `[:send key [offset message]]`, and a poll is `[:poll {key [[offset message] ...]}]`.
-                match micro_op.as_seq() {
-                    Some([_, op_key, pair]) if op_key == key => {
-                        sent_messages.extend(parse_offset_and_message(pair))
-                    }
-                    Some([_, logs]) => {
-                        let log = logs.as_map().and_then(|logs| logs.get(key)?.as_seq());
-                        polled_messages.extend(
-                            log.into_iter()
-                                .flatten()
-                                .filter_map(parse_offset_and_message),
-                        );
-                    }
-                    _ => {}
+            for effect in records.workload.effects(operation) {
+                let messages = if effect.is_write() {
+                    &mut sent_messages
+                } else {
+                    &mut polled_messages
+                };
+                if let Some(offset) = effect.offset.filter(|_| effect.key == key) {
+                    messages.push((offset, effect.value));
                 }
             }
             let groups = [(true, sent_messages), (false, polled_messages)].into_iter();
@@ -81,12 +74,10 @@ impl<'a> LogView<'a> {
 /// Returns the keys of all successful sends.
 pub(in crate::explanation) fn sent_keys<'a>(records: &Records<'a>) -> BTreeSet<&'a Value> {
     let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
-    let micro_ops = completions.flat_map(|op| op.value.as_seq().unwrap_or_default());
-    let keys = micro_ops.filter_map(|micro_op| match micro_op.as_seq()? {
-        [_, key, _] => Some(key),
-        _ => None,
-    });
-    keys.collect()
+    completions
+        .flat_map(|op| records.workload.writes(op))
+        .map(|send| send.key)
+        .collect()
 }
 
 /// Returns whether the run has at least two keys, and the polls missed the last message of each key.
@@ -102,12 +93,4 @@ pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
         max_offsets[0] < max_offsets[1]
     };
     keys.len() > 1 && keys.iter().all(is_unpolled)
-}
-
-/// Parses an `[offset message]` pair.
-fn parse_offset_and_message(pair: &Value) -> Option<(i64, &Value)> {
-    match pair.as_seq()? {
-        [offset, message] => Some((offset.as_int()?, message)),
-        _ => None,
-    }
 }

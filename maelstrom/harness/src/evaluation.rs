@@ -1,0 +1,209 @@
+//! Checks, explains and stores a run that has ended. `eddy test`, `eddy analyze` and the Rust API all take these steps:
+//!
+//! 1. [`check`] gives the verdict.
+//! 2. [`RunTrace::explain`] finds out how the first anomaly came about.
+//! 3. [`RunWriter`] writes the history, the report and the results.
+//!
+//! The steps are separate because the later ones are slow for a large run. The command line prints the verdict between
+//! them, and a search over many seeds stops after the first.
+
+use std::path::{Path, PathBuf};
+use std::{fs, thread};
+
+use anyhow::Result;
+
+use crate::check::{self, Results};
+use crate::explanation::{Replay, paths};
+use crate::net::Journal;
+use crate::phases::Outcome;
+use crate::store::{MESSAGES_FILE, RunDirectory, RunRecord, RunSummary};
+use crate::trace::{Log, MessageTable, StateLog};
+use crate::workload::{Settings, Workload};
+
+/// Checks the history of a run, and attaches the network's statistics to the results.
+pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) -> Results {
+    check::check(
+        &outcome.history,
+        workload,
+        settings,
+        Some(outcome.net_stats()),
+    )
+}
+
+/// What a run recorded besides its history.
+#[derive(Default)]
+pub struct RunTrace {
+    /// The messages, or `None` if they are not available.
+    pub messages: Option<MessageTable>,
+    /// The states that the nodes reported.
+    pub states: StateLog,
+    /// The nodes' log lines.
+    pub log: Log,
+}
+
+impl RunTrace {
+    /// Reads the trace of a stored run. `messages` is the result of reading its messages, whose format depends on the
+    /// harness that ran the test. If none are stored, they are taken from `journal`.
+    ///
+    /// A part that cannot be read is left empty, and adds a line to `problems`.
+    pub fn read(
+        directory: &RunDirectory,
+        messages: Result<Option<MessageTable>>,
+        journal: Option<&Journal>,
+        problems: &mut Vec<String>,
+    ) -> RunTrace {
+        let messages =
+            messages.map(|table| table.or_else(|| journal.map(MessageTable::of_journal)));
+        RunTrace {
+            messages: or_empty(messages, "messages", problems),
+            states: or_empty(directory.states(), "nodes' states", problems),
+            log: or_empty(directory.node_log(), "nodes' logs", problems),
+        }
+    }
+
+    /// Returns the messages only if all of them were recorded. A truncated log cannot support a claim such as "the
+    /// value was never sent again".
+    pub fn complete_messages(&self) -> Option<&MessageTable> {
+        self.messages.as_ref().filter(|table| !table.is_truncated())
+    }
+
+    /// Explains the first anomaly of a deterministic run, and tests the suspected causes by replaying the run.
+    /// [`explain`](RunTrace::explain) keeps that explanation. Does nothing if the messages are incomplete.
+    pub fn test_causes(&self, run: &RunSummary<'_>, results: &mut Results, replay: Replay<'_>) {
+        if let Some(messages) = self.complete_messages() {
+            results.explain_by_replay(run.workload, run.history, messages, replay);
+        }
+    }
+
+    /// Adds an explanation of the first anomaly to `results`, with the states and the last log lines of the nodes
+    /// involved.
+    pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
+        results.explain(run.workload, run.history, self.complete_messages());
+        results.show_states(&self.states);
+        results.quote_log(run.history, &self.log);
+    }
+
+    /// Like [`explain`](RunTrace::explain), but also describes the path that each lost value took through the cluster.
+    pub fn explain_with_paths(&self, run: &RunSummary<'_>, results: &mut Results) {
+        self.explain(run, results);
+        // Without a cause, either the values could not be traced or a replay disproved the suspected cause. In both
+        // cases, the paths would not help.
+        let has_cause = results
+            .diagnosis()
+            .is_some_and(|explanation| explanation.cause_name.is_some());
+        if let Some(table) = self.complete_messages().filter(|_| has_cause) {
+            let values = results.workload().values_to_trace();
+            for path in paths(run.workload, run.history, table, &values) {
+                results.explain_further(Some(path));
+            }
+        }
+    }
+
+    /// Stores the trace of a run that was kept in memory. `message_log` is the content of [`MESSAGES_FILE`], if all
+    /// messages were recorded.
+    pub(crate) fn write(&self, directory: &RunDirectory, message_log: Option<&[u8]>) -> Result<()> {
+        if let Some(message_log) = message_log {
+            fs::write(directory.file(MESSAGES_FILE), message_log)?;
+        }
+        if !self.states.reports.is_empty() {
+            directory
+                .state_stream()?
+                .push_all_and_finish(&self.states.reports)?;
+        }
+        if !self.log.lines.is_empty() {
+            directory
+                .node_log_stream()?
+                .push_all_and_finish(&self.log.lines)?;
+        }
+        Ok(())
+    }
+}
+
+fn or_empty<T: Default>(result: Result<T>, name: &str, problems: &mut Vec<String>) -> T {
+    result.unwrap_or_else(|error| {
+        problems.push(format!("the {name} cannot be read: {error:#}"));
+        T::default()
+    })
+}
+
+/// A function that renders the HTML report of a run into a directory, and returns a warning for each page that it could
+/// not write. It records in the `Results` whether it succeeded. The last argument names files that are still being
+/// written, to which the pages link anyway.
+///
+/// The rendering code is in the `eddy` crate, so that tests which need only this crate do not have to compile it.
+pub type DrawPages =
+    fn(&Path, &RunSummary<'_>, &RunTrace, Option<&mut Results>, &[&str]) -> Vec<String>;
+
+/// Writes the files of a checked run. A file that cannot be written does not stop the others. Each method returns a
+/// warning for each such file.
+pub struct RunWriter<'a> {
+    /// The destination.
+    pub directory: &'a RunDirectory,
+    /// The run.
+    pub run: &'a RunSummary<'a>,
+    /// The parameters of the run, if they are known.
+    pub record: Option<&'a RunRecord>,
+    /// Renders the HTML report. Without this function, there is no report.
+    pub draw_pages: Option<DrawPages>,
+}
+
+impl RunWriter<'_> {
+    /// Returns the path of the report's first page, if the run gets a report.
+    pub fn page(&self) -> Option<PathBuf> {
+        self.draw_pages.map(|_| self.directory.file("index.html"))
+    }
+
+    /// Writes the report.
+    pub fn write_report(&self, trace: &RunTrace, results: &mut Results) -> Vec<String> {
+        self.write_pages(trace, results, &[])
+    }
+
+    /// Writes the history in all of its formats, and the report. Both are slow for a large run, so they are written
+    /// concurrently. `trace` is called meanwhile, and may add problems of its own.
+    pub fn write_history_and_report(
+        &self,
+        trace: impl FnOnce(&mut Vec<String>) -> RunTrace,
+        results: &mut Results,
+    ) -> Vec<String> {
+        let (directory, history) = (self.directory, self.run.history);
+        let mut history_files = vec!["history.txt"];
+        history_files.extend((!directory.omits_json_history()).then_some("history.jsonl"));
+        thread::scope(|scope| {
+            let history_writer = scope.spawn(|| directory.write_history(history));
+            let mut problems = Vec::new();
+            let trace = trace(&mut problems);
+            problems.extend(self.write_pages(&trace, results, &history_files));
+            problems.extend(
+                history_writer
+                    .join()
+                    .expect("writing a history does not panic"),
+            );
+            problems
+        })
+    }
+
+    fn write_pages(
+        &self,
+        trace: &RunTrace,
+        results: &mut Results,
+        pending_files: &[&str],
+    ) -> Vec<String> {
+        self.draw_pages.map_or_else(Vec::new, |draw_pages| {
+            draw_pages(
+                self.directory.path(),
+                self.run,
+                trace,
+                Some(results),
+                pending_files,
+            )
+        })
+    }
+
+    /// Writes `results.edn` and `results.json`. They say whether the report was written, so write them after it.
+    pub fn write_results(&self, results: &Results) -> Vec<String> {
+        let json = self
+            .run
+            .results_json(results, self.record, self.page().as_deref());
+        self.directory.write_results(results, &json)
+    }
+}

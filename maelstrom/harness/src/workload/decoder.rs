@@ -1,0 +1,97 @@
+//! Decodes the operations of a recorded run.
+
+use std::cmp::Reverse;
+
+use serde_json::Value as Json;
+
+use super::{Broadcast, DataModel, Effect, GSet, Kafka, LinKv, TxnListAppend, Workload};
+use crate::generator::Invocation;
+use crate::history::Operation;
+
+/// Built-in workloads whose operations have the forms that the built-in checkers require.
+const STANDARD_FORMS: [&dyn Workload; 5] = [&LinKv, &TxnListAppend, &Kafka, &GSet, &Broadcast];
+
+/// What explanations and reports know about the workload of a recorded run: its name, its data model, and the effects
+/// of its operations.
+#[derive(Clone, Copy)]
+pub struct Decoder<'a> {
+    name: &'a str,
+    data_model: Option<DataModel>,
+    /// The workload that can decode the operations, if there is one.
+    definition: Option<&'a dyn Workload>,
+}
+
+impl<'a> Decoder<'a> {
+    /// Creates the decoder of `workload`.
+    ///
+    /// A workload without a data model may still use a built-in checker. Its operations are therefore decoded like
+    /// those of the built-in workload with which it shares the most [functions](Workload::functions).
+    pub fn of(workload: &'a dyn Workload) -> Decoder<'a> {
+        let data_model = workload.data_model();
+        Decoder {
+            name: workload.name(),
+            data_model,
+            definition: match data_model {
+                Some(_) => Some(workload),
+                None => closest_standard_form(workload),
+            },
+        }
+    }
+
+    /// Creates a decoder that decodes nothing, for a stored run of a workload that this program does not have.
+    pub(super) fn unknown(name: &'a str) -> Decoder<'a> {
+        Decoder {
+            name,
+            data_model: None,
+            definition: None,
+        }
+    }
+
+    /// Returns the name of the workload.
+    pub fn name(self) -> &'a str {
+        self.name
+    }
+
+    /// Returns the workload's [data model](Workload::data_model).
+    pub fn data_model(self) -> Option<DataModel> {
+        self.data_model
+    }
+
+    /// Returns what an entry of the history [writes and reads](Workload::effects), in order.
+    pub fn effects(self, operation: &Operation) -> Vec<Effect<'_>> {
+        self.definition
+            .map_or_else(Vec::new, |workload| workload.effects(operation))
+    }
+
+    /// Returns the writes among the [effects](Decoder::effects) of an entry.
+    pub fn writes(self, operation: &Operation) -> impl Iterator<Item = Effect<'_>> {
+        self.effects(operation).into_iter().filter(Effect::is_write)
+    }
+
+    /// Returns the reads among the [effects](Decoder::effects) of an entry.
+    pub fn reads(self, operation: &Operation) -> impl Iterator<Item = Effect<'_>> {
+        self.effects(operation).into_iter().filter(Effect::is_read)
+    }
+
+    /// Returns the [operation](Workload::operation) that is equivalent to sending `request` to `node`.
+    pub fn operation(self, node: &str, request: &Json) -> Option<Invocation> {
+        self.definition?.operation(node, request)
+    }
+
+    /// Returns the names of the reply fields that hold [sets](Workload::sets).
+    pub fn sets(self) -> &'a [&'a str] {
+        self.definition.map_or(&[], |workload| workload.sets())
+    }
+}
+
+/// Returns the first of the `STANDARD_FORMS` that share the most functions with `workload`, or `None` if none shares any.
+fn closest_standard_form(workload: &dyn Workload) -> Option<&'static dyn Workload> {
+    let shared_count = |standard: &&dyn Workload| {
+        let is_shared = |f: &&&str| standard.functions().contains(f);
+        workload.functions().iter().filter(is_shared).count()
+    };
+    STANDARD_FORMS
+        .into_iter()
+        .filter(|standard| shared_count(standard) > 0)
+        .min_by_key(|standard| Reverse(shared_count(standard)))
+}
