@@ -25,7 +25,7 @@ export class Stage {
    */
   constructor(answer, { onNode, onCut }) {
     this.recording = filled(answer);
-    this.learner = new Learner(answer.run.workload, this.recording);
+    this.learner = new Learner(this.recording);
     this.clock = new Clock(this.recording, matchMedia('(prefers-reduced-motion: reduce)').matches);
     this.clock.suit();
     /** The selected node. */
@@ -77,7 +77,7 @@ export class Stage {
     const { version } = this.recording;
     Object.assign(this.recording, filled(answer));
     this.recording.version += version + 1;
-    this.learner = new Learner(answer.run.workload, this.recording);
+    this.learner = new Learner(this.recording);
     this.isLearned = false;
     this.span.bounds = [0, Math.max(this.recording.end, 1000)];
     this.showMainPhase(answer);

@@ -5,11 +5,15 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use clap::Args;
 
+use crate::Workbench;
 use crate::harness::{RunPreferences, Task};
 use crate::results::Bench;
 use crate::spec::values::{parse_interval, parse_positive};
 use crate::spec::{Seeds, TestConfig};
 use crate::workload::Topology;
+
+/// The workload option that `--topology` sets.
+const TOPOLOGY_OPTION: &str = "topology";
 
 /// The options that control how test suites are run.
 #[derive(Args)]
@@ -58,21 +62,26 @@ impl HarnessOptions {
     ///
     /// # Errors
     ///
-    /// Returns an error if `--topology` is set but no task runs the broadcast workload.
-    pub fn apply(&self, tasks: Vec<Task>) -> Result<Vec<Task>> {
-        let is_broadcast = |task: &Task| task.config.workload() == "broadcast";
+    /// Returns an error if `--topology` is set but no task's workload has that option.
+    pub fn apply(&self, tasks: Vec<Task>, workbench: &Workbench) -> Result<Vec<Task>> {
+        let has_topology = |task: &Task| {
+            let workload = workbench.workloads.find(task.config.workload());
+            workload.is_ok_and(|workload| {
+                workload.options().iter().any(|option| option.name == TOPOLOGY_OPTION)
+            })
+        };
         ensure!(
-            self.topology.is_none() || tasks.iter().any(is_broadcast),
+            self.topology.is_none() || tasks.iter().any(has_topology),
             "--topology applies only to broadcast, which none of these tests runs"
         );
         let apply_to_task = |task: Task| {
-            let topology = self.topology.filter(|_| is_broadcast(&task));
+            let topology = self.topology.filter(|_| has_topology(&task));
             task.with_overrides(TestConfig {
                 simulate: self.simulate,
                 seeds: self.seeds.clone(),
                 init_timeout: self.init_timeout,
                 workload_options: topology
-                    .map(|topology| ("topology".to_owned(), topology.to_string()))
+                    .map(|topology| (TOPOLOGY_OPTION.to_owned(), topology.to_string()))
                     .into_iter()
                     .collect(),
                 ..TestConfig::default()

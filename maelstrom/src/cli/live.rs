@@ -19,6 +19,7 @@ use crate::report::RunDirectory;
 use crate::run::{CheckedRun, LiveSession, run_and_check};
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec};
+use crate::workload::DataModel;
 use eddy_bench::phases::RecordedPrefix;
 
 /// The text that `eddy live --help` prints after the options.
@@ -76,7 +77,7 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         Some((from, at)) => prepare_to_resume(config, &from, at).map_err(usage_error)?,
         None => (config, None),
     };
-    let config = with_default_consistency_model(config);
+    let config = with_default_consistency_model(config, workbench);
     let spec = config
         .resolve(workbench)
         .and_then(validate_for_live)
@@ -172,10 +173,14 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
         .unwrap_or(absolute))
 }
 
-/// Makes read committed the default consistency model for `txn-rw-register`, because Fly.io's challenge 6c requires
-/// that model. No totally available program can satisfy Maelstrom's default model.
-fn with_default_consistency_model(mut config: TestConfig) -> TestConfig {
-    if config.workload() == "txn-rw-register" {
+/// Makes read committed the default consistency model for transactions on registers, because Fly.io's challenge 6c
+/// requires that model. No totally available program can satisfy Maelstrom's default model.
+fn with_default_consistency_model(mut config: TestConfig, workbench: &Workbench) -> TestConfig {
+    let workload = workbench.workloads.find(config.workload());
+    if workload.is_ok_and(|workload| {
+        workload.data_model() == Some(DataModel::TxnRegisters)
+            && workload.options().iter().any(|option| option.name == CONSISTENCY_MODELS_OPTION)
+    }) {
         let models = config
             .workload_options
             .entry(CONSISTENCY_MODELS_OPTION.to_owned());

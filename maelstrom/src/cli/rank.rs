@@ -176,5 +176,5 @@ fn build_tasks(
             tasks.push(build_task(&program, &step.args, step.name.clone())?);
         }
     }
-    options.harness.apply(tasks)
+    options.harness.apply(tasks, workbench)
 }

@@ -103,7 +103,7 @@ impl Metrics {
 }
 
 /// Removes entries from the front of the queue as long as `is_old` returns true.
-pub(super) fn drop_old_entries<T>(queue: &mut VecDeque<T>, is_old: impl Fn(&T) -> bool) {
+fn drop_old_entries<T>(queue: &mut VecDeque<T>, is_old: impl Fn(&T) -> bool) {
     while queue.front().is_some_and(&is_old) {
         queue.pop_front();
     }

@@ -9,10 +9,11 @@ use serde_json::{Value as Json, json};
 use super::balancer::Balancer;
 use super::faults::{self, micros};
 use super::metrics::Metrics;
-use super::tracker::{self, Tracker};
+use super::tracker;
 use super::updates::Updates;
 use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
+use crate::workload::tracker::Tracker;
 use crate::workload::{AnyWorkload, Decoder, Settings};
 use eddy_bench::explanation::value_in_words;
 use eddy_bench::text::shortened;
@@ -76,7 +77,7 @@ pub(super) struct Changes {
 impl State {
     pub fn new(workload: AnyWorkload, settings: Settings, now: Instant) -> State {
         State {
-            tracker: tracker::for_workload(workload.name(), &settings),
+            tracker: tracker::for_workload(&workload, &settings),
             request_rate: workload.traffic(&settings),
             balancer: Balancer::new(settings.nodes.len()),
             workload,
@@ -205,7 +206,7 @@ impl State {
                 .record_completion(node, &invocation, &operation);
         } else {
             self.metrics.record_invocation(operation.time);
-            self.tracker.record_invocation(node, &operation.f);
+            self.tracker.record_invocation(node, &operation);
             self.pending_invocations
                 .insert(operation.process, operation);
         }

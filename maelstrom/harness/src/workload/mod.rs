@@ -27,6 +27,7 @@ mod orders;
 mod protocol;
 pub mod read_back;
 mod settings;
+pub mod tracker;
 mod txn;
 mod unique_ids;
 
@@ -67,6 +68,7 @@ use crate::generator::{Access, Generator, Invocation, OncePerThread};
 use crate::history::{History, Operation};
 use crate::nemesis::FaultSpec;
 use read_back::{DependentWrites, KeyWrites, Query};
+use tracker::Tracker;
 
 /// A shared, type-erased workload.
 pub type AnyWorkload = Arc<dyn Workload>;
@@ -189,6 +191,12 @@ pub trait Workload: Send + Sync {
     /// Returns the audits of one run that only this workload needs.
     fn audits(&self, _settings: &Settings) -> Vec<Box<dyn Audit>> {
         Vec::new()
+    }
+
+    /// Returns the tracker that summarizes the nodes' states on the page of `eddy live`. With the default, `None`, the
+    /// page summarizes a set, a counter or registers from the [effects](Workload::effects) of the operations.
+    fn tracker(&self, _settings: &Settings) -> Option<Box<dyn Tracker>> {
+        None
     }
 
     /// Returns the rate at which the workload generates operations. The user can change this rate during a run. The

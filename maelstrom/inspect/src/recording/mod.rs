@@ -82,6 +82,9 @@ pub struct Columns<'a> {
     findings: Vec<Json>,
     /// The nodes whose log files are stored in the report, next to the player.
     logs: Vec<String>,
+    /// Whether the nodes replicate a set.
+    #[serde(rename = "isSet", skip_serializing_if = "std::ops::Not::not")]
+    is_set: bool,
     /// If the nodes replicate a set, these are the names of the message fields that carry its elements.
     #[serde(rename = "valueFields", skip_serializing_if = "BTreeSet::is_empty")]
     value_fields: BTreeSet<String>,
@@ -165,6 +168,7 @@ impl<'a> Recording<'a> {
         let end = history.end();
         let columns = Columns {
             workload: workload.name(),
+            is_set: workload.data_model() == Some(DataModel::Set),
             endpoints: display_order
                 .iter()
                 .map(|&i| &*table.endpoints[i])

@@ -3,40 +3,53 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Row, Table, Tracker, format_age};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::workload::tracker::{Row, Table, Tracker, format_age};
+use crate::workload::{AnyWorkload, EffectKind};
 
 /// The table shows at most this many registers. If there are more, it shows the most recently used ones.
 const DISPLAYED_REGISTERS_MAX: usize = 8;
 
-#[derive(Default)]
-pub(super) struct RegisterTracker(BTreeMap<Value, LastOperation>);
+pub(super) struct RegisterTracker {
+    workload: AnyWorkload,
+    last_operations: BTreeMap<Value, LastOperation>,
+}
 
 struct LastOperation {
     at: Duration,
     text: String,
 }
 
+impl RegisterTracker {
+    pub fn new(workload: AnyWorkload) -> RegisterTracker {
+        RegisterTracker { workload, last_operations: BTreeMap::new() }
+    }
+}
+
 impl Tracker for RegisterTracker {
     fn record_completion(&mut self, node: &str, _: &Operation, completion: &Operation) {
-        let (Kind::Ok, Some([key, value])) = (completion.kind, completion.value.as_seq()) else {
+        if completion.kind != Kind::Ok {
             return;
-        };
-        let description = match (&*completion.f, value.as_seq()) {
-            ("cas", Some([from, to])) => format!("{} became {}", from.to_prose(), to.to_prose()),
-            ("write", _) => format!("{} written", value.to_prose()),
-            _ => format!("{} read", value.to_prose()),
+        }
+        let (key, description) = match &self.workload.effects(completion)[..] {
+            [from, to] if from.kind == EffectKind::Compare => (
+                to.key,
+                format!("{} became {}", from.value.to_prose(), to.value.to_prose()),
+            ),
+            [write] if write.is_write() => (write.key, format!("{} written", write.value.to_prose())),
+            [read] => (read.key, format!("{} read", read.value.to_prose())),
+            _ => return,
         };
         let operation = LastOperation {
             at: completion.time,
             text: format!("{description} at {}", node),
         };
-        self.0.insert(key.clone(), operation);
+        self.last_operations.insert(key.clone(), operation);
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
-        let mut registers: Vec<(&Value, &LastOperation)> = self.0.iter().collect();
+        let mut registers: Vec<(&Value, &LastOperation)> = self.last_operations.iter().collect();
         registers.sort_by_key(|(_, operation)| std::cmp::Reverse(operation.at));
         registers.truncate(DISPLAYED_REGISTERS_MAX);
         registers.sort_by_key(|(key, _)| *key);

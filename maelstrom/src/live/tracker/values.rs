@@ -4,9 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{NodeSummary, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::workload::AnyWorkload;
+use crate::workload::tracker::{NodeSummary, Tracker};
 
 /// How long an acknowledged value may take to reach a node. If the node still lacks the value after that time, the
 /// value is *overdue*.
@@ -18,12 +19,41 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Tracks a set. A value is *acknowledged* once a client's request to add it has succeeded. The tracker records how
 /// many acknowledged values each node returned in its last read.
-#[derive(Default)]
 pub(super) struct SetTracker {
+    workload: AnyWorkload,
     /// Each acknowledged value, with the time of its acknowledgement.
     acknowledged: Vec<(Duration, Value)>,
     /// For each node, the time and the summary of its last sampled read.
     last_reads: BTreeMap<String, (Duration, NodeSummary)>,
+}
+
+impl SetTracker {
+    pub fn new(workload: AnyWorkload) -> SetTracker {
+        SetTracker { workload, acknowledged: Vec::new(), last_reads: BTreeMap::new() }
+    }
+
+    /// Compares the result of a read that began at `invoked_at` with the acknowledged values.
+    fn summarize_read(&self, result: &Value, invoked_at: Duration) -> NodeSummary {
+        let read_values: BTreeSet<&Value> = result.as_seq().unwrap_or_default().iter().collect();
+        let ack_times_of_missing_values: Vec<Duration> = self
+            .acknowledged
+            .iter()
+            .filter(|(_, value)| !read_values.contains(value))
+            .map(|(at, _)| *at)
+            .collect();
+        let overdue_count = ack_times_of_missing_values
+            .iter()
+            .filter(|at| **at + OVERDUE_THRESHOLD < invoked_at)
+            .count();
+        let total = (read_values.len() + ack_times_of_missing_values.len()).max(1) as f64;
+        let text = match overdue_count {
+            0 => format!("{} values", read_values.len()),
+            overdue_count => format!("lacks {overdue_count}"),
+        };
+        let mut summary = NodeSummary::new(read_values.len() as f64 / total, text);
+        summary.missing_fraction = overdue_count as f64 / total;
+        summary
+    }
 }
 
 impl Tracker for SetTracker {
@@ -31,38 +61,15 @@ impl Tracker for SetTracker {
         if completion.kind != Kind::Ok {
             return;
         }
-        if completion.f != "read" {
-            let value = invocation.value.clone();
-            self.acknowledged.push((completion.time, value));
-            return;
+        for effect in self.workload.effects(completion) {
+            let last_read = self.last_reads.get(node);
+            if effect.is_write() {
+                self.acknowledged.push((completion.time, effect.value.clone()));
+            } else if last_read.is_none_or(|(at, _)| completion.time >= *at + SAMPLE_INTERVAL) {
+                let summary = self.summarize_read(effect.value, invocation.time);
+                self.last_reads.insert(node.to_owned(), (completion.time, summary));
+            }
         }
-        let last_read = self.last_reads.get(node);
-        if last_read.is_some_and(|(at, _)| completion.time < *at + SAMPLE_INTERVAL) {
-            return;
-        }
-        let read_values = completion.value.as_seq().unwrap_or_default();
-        let read_values: BTreeSet<&Value> = read_values.iter().collect();
-        let missing = self.acknowledged.iter();
-        let missing = missing.filter(|(_, value)| !read_values.contains(value));
-        let ack_times_of_missing_values: Vec<Duration> = missing.map(|(at, _)| *at).collect();
-        let is_overdue = |at: &&Duration| **at + OVERDUE_THRESHOLD < invocation.time;
-        let overdue_count = ack_times_of_missing_values
-            .iter()
-            .filter(is_overdue)
-            .count();
-        let total = (read_values.len() + ack_times_of_missing_values.len()).max(1) as f64;
-        let node_summary = NodeSummary {
-            // The fraction of all known values that the node has.
-            fill_fraction: read_values.len() as f64 / total,
-            // Only overdue values count as missing here.
-            missing_fraction: overdue_count as f64 / total,
-            text: match overdue_count {
-                0 => format!("{} values", read_values.len()),
-                overdue_count => format!("lacks {overdue_count}"),
-            },
-        };
-        let last_read = (completion.time, node_summary);
-        self.last_reads.insert(node.to_owned(), last_read);
     }
 
     fn node_summary(&self, node: &str) -> Option<NodeSummary> {
@@ -73,22 +80,30 @@ impl Tracker for SetTracker {
 }
 
 /// Tracks a counter: the sum of its acknowledged additions, and the last value that each node returned.
-#[derive(Default)]
 pub(super) struct CounterTracker {
+    workload: AnyWorkload,
     total: i64,
     last_reads: BTreeMap<String, i64>,
 }
 
+impl CounterTracker {
+    pub fn new(workload: AnyWorkload) -> CounterTracker {
+        CounterTracker { workload, total: 0, last_reads: BTreeMap::new() }
+    }
+}
+
 impl Tracker for CounterTracker {
-    fn record_completion(&mut self, node: &str, invocation: &Operation, completion: &Operation) {
-        let number = |value: &Value| value.as_int();
-        match (completion.kind, &*completion.f) {
-            (Kind::Ok, "add") => self.total += number(&invocation.value).unwrap_or_default(),
-            (Kind::Ok, "read") => {
-                let read_value = number(&completion.value).unwrap_or_default();
-                self.last_reads.insert(node.to_owned(), read_value);
+    fn record_completion(&mut self, node: &str, _: &Operation, completion: &Operation) {
+        if completion.kind != Kind::Ok {
+            return;
+        }
+        for effect in self.workload.effects(completion) {
+            let number = effect.value.as_int().unwrap_or_default();
+            if effect.is_write() {
+                self.total += number;
+            } else {
+                self.last_reads.insert(node.to_owned(), number);
             }
-            _ => {}
         }
     }
 

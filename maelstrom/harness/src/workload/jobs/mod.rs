@@ -10,12 +10,14 @@
 mod arrivals;
 mod check;
 mod slow;
+mod tracker;
 
 use std::time::Duration;
 
 use serde_json::Value as Json;
 
 use super::calls::MapClient;
+use super::tracker::Tracker;
 use super::{
     Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, SetUp, Settings,
     Workload,
@@ -134,6 +136,10 @@ impl Workload for Jobs {
         } else {
             0.0
         }
+    }
+
+    fn tracker(&self, settings: &Settings) -> Option<Box<dyn Tracker>> {
+        Some(Box::new(tracker::JobTracker::new(settings)))
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -6,11 +6,13 @@
 
 mod check;
 mod generator;
+mod tracker;
 
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
+use super::tracker::Tracker;
 use super::{
     Client, DataModel, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules,
     Scale, Settings, Step, Workload,
@@ -83,6 +85,10 @@ impl Workload for LeaderElection {
     }
     fn data_model(&self) -> Option<DataModel> {
         Some(DataModel::Other)
+    }
+
+    fn tracker(&self, settings: &Settings) -> Option<Box<dyn Tracker>> {
+        Some(Box::new(tracker::LeaderTracker::new(settings.nodes.clone())))
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -9,12 +9,14 @@ mod check;
 mod final_phase;
 mod generator;
 mod probe;
+mod tracker;
 
 use std::time::Duration;
 
 use serde_json::Value as Json;
 
 use super::calls::{MapClient, ResultFields};
+use super::tracker::Tracker;
 use super::{
     Client, DataModel, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules,
     Scale, Settings, Workload,
@@ -96,6 +98,10 @@ impl Workload for Orders {
     }
     fn data_model(&self) -> Option<DataModel> {
         Some(DataModel::Other)
+    }
+
+    fn tracker(&self, _: &Settings) -> Option<Box<dyn Tracker>> {
+        Some(Box::new(tracker::StockTracker::default()))
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

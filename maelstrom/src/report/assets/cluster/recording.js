@@ -82,6 +82,8 @@ export class Recording {
     this.kinds = new Set();
     /** What nodes say of themselves. */
     this.states = new States();
+    /** Whether the nodes replicate a set. */
+    this.isSet = false;
     /** The fields in which nodes send each other the values of a set. @type {Set<string>} */
     this.valueFields = new Set();
     /** The time of the last event. */

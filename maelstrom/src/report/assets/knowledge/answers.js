@@ -12,8 +12,18 @@ import { byName, firstIndex } from '../cluster/order.js';
 
 /**
  * What a reply says about its sender, by type of the reply: pairs of a name and a value.
- * @type {Record<string, (reply: Body, request: Body) => [string, unknown][]>}
+ * @typedef {Record<string, (reply: Body, request: Body) => [string, unknown][]>} Statements
  */
+
+/** The replies whose names are products and orders, not keys. @type {Statements} */
+const SAYS_WITHOUT_KEYS = {
+  stock_ok: (reply, request) => [[`stock of ${text(request.product)}`, reply.stock]],
+  order_ok: (reply, request) => [[text(request.order), reply.status]],
+  pay_ok: (reply, request) => [[text(request.order), reply.status]],
+  status_ok: (reply, request) => [[text(request.order), reply.status]],
+};
+
+/** @type {Statements} */
 const SAYS = {
   read_ok: (reply, request) => [['key' in request ? text(request.key) : 'reads', reply.value]],
   write_ok: (_, request) => [[text(request.key), request.value]],
@@ -24,10 +34,7 @@ const SAYS = {
   poll_ok: (reply) => Object.entries(reply.msgs ?? {}).filter(([, log]) => log.length)
     .map(([key, log]) => [key, `up to ${log[log.length - 1][0]}`]),
   leader_ok: (reply) => [['leader', reply.leader], ['term', reply.term]],
-  stock_ok: (reply, request) => [[`stock of ${text(request.product)}`, reply.stock]],
-  order_ok: (reply, request) => [[text(request.order), reply.status]],
-  pay_ok: (reply, request) => [[text(request.order), reply.status]],
-  status_ok: (reply, request) => [[text(request.order), reply.status]],
+  ...SAYS_WITHOUT_KEYS,
   ts_ok: (reply) => [['time', reply.ts]],
 };
 
@@ -52,9 +59,9 @@ class Course {
 }
 
 export class Answers {
-  /** @param {string} workload */
-  constructor(workload) {
-    this.workload = workload;
+  constructor() {
+    /** Whether every fact so far is the value of a key. */
+    this.areFactsKeys = true;
     /** For each endpoint what it said, by name. @type {Map<string, Map<string, Course>>} */
     this.said = new Map();
     /** When each endpoint answered a client. @type {Map<string, number[]>} */
@@ -80,6 +87,7 @@ export class Answers {
     if (message.type !== 'error' && message.to.startsWith('c')) push(this.answered, message.from, message.sent);
     const says = SAYS[message.type];
     if (!says || request === undefined) return false;
+    if (message.type in SAYS_WITHOUT_KEYS) this.areFactsKeys = false;
     try {
       for (const [name, value] of says(JSON.parse(message.body), JSON.parse(request))) this.say(message, name, text(value));
     } catch { /* A body that was cut off, or that has another form, says nothing. */ }
@@ -147,7 +155,7 @@ export class Answers {
     if (leader) return leader === node ? `leads, ${value('term')}` : `${leader}, ${value('term')}`;
     const reads = value('reads');
     if (reads !== undefined) return `reads ${reads}`;
-    if (facts.length && this.workload !== 'orders') {
+    if (facts.length && this.areFactsKeys) {
       return facts.length === 1 ? `key ${facts[0].name}: ${facts[0].value}` : `${facts.length} keys`;
     }
     const count = this.count(node, now);

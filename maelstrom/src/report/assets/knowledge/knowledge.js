@@ -1,6 +1,6 @@
 // What each node knows at a moment, derived from the messages of the run.
 //
-//     const knowledge = new Learner('broadcast', recording);
+//     const knowledge = new Learner(recording);
 //     knowledge.learn(8);                 // for at most 8 ms; again until it returns true, and when there is more
 //     picture.show({ now, pace, knowledge: knowledge.at(now) });
 
@@ -26,15 +26,12 @@ import { Values } from './values.js';
 const BATCH = 20;
 
 export class Learner {
-  /**
-   * @param {string} workload
-   * @param {Recording} recording  its messages need their bodies
-   */
-  constructor(workload, recording) {
+  /** @param {Recording} recording  its messages need their bodies */
+  constructor(recording) {
     this.recording = recording;
     /** The values of a set, if the workload is one. */
-    this.values = workload === 'broadcast' || workload === 'g-set' ? new Values(recording) : null;
-    this.answers = new Answers(workload);
+    this.values = recording.isSet ? new Values(recording) : null;
+    this.answers = new Answers();
     /** The number of the last message that was reached. */
     this.last = -Infinity;
     /** Messages that had not ended when they were reached. @type {Message[]} */

@@ -61,7 +61,7 @@ export class Contradictions {
     const { text, anomaly, events, operations } = findings[this.current];
     this.steps = events.length ? this.ofStory(events) : this.ofOperations(operations);
     const given = this.steps.find(({ operation }) => operation && /^(broadcast|add)$/.test(operation.f))?.operation;
-    this.value = given && /^(broadcast|g-set)$/.test(this.player.workload) ? given.value : '';
+    this.value = given && this.player.recording.isSet ? given.value : '';
     by('wrong-place').textContent = findings.length > 1 ? `${this.current + 1} of ${findings.length}` : '';
     by('wrong-name').textContent = anomaly;
     by('wrong-text').textContent = text;

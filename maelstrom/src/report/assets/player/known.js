@@ -11,12 +11,8 @@ const LEARNING_MS = 6;
 const LEARNING_STILL_MS = 30;
 
 export class Known {
-  /**
-   * @param {string} workload
-   * @param {Recording} recording
-   */
-  constructor(workload, recording) {
-    this.workload = workload;
+  /** @param {Recording} recording */
+  constructor(recording) {
     this.recording = recording;
     /** The value that is followed, or nothing. */
     this.value = '';
@@ -24,13 +20,13 @@ export class Known {
     this.nodes = new Map();
     /** Whether messages have their bodies, from which alone something can be learned. */
     this.hasBodies = false;
-    this.learner = new Learner(workload, recording);
+    this.learner = new Learner(recording);
     this.isLearned = false;
   }
 
   /** Forgets everything, since the recording is that of another run. */
   begin() {
-    this.learner = new Learner(this.workload, this.recording);
+    this.learner = new Learner(this.recording);
     this.isLearned = false;
   }
 

@@ -70,6 +70,7 @@ import { sums } from './unpack.js';
  * @property {[number, number, string, string][]} [lines]  what nodes logged; see `log.js`
  * @property {boolean} [hasMoreLines]  whether nodes logged more than the page holds
  * @property {string[]} logs  the nodes with a log beside the page
+ * @property {boolean} [isSet]  whether the nodes replicate a set
  * @property {string[]} [valueFields]  the fields in which nodes send each other the values of a set
  * @property {number} hidden  the number of messages that the page does not hold
  */
@@ -94,6 +95,7 @@ export function recordingOf(data) {
   for (const [at, node, state, change] of data.states ?? []) {
     recording.states.add(at, node, change ?? state, change !== undefined);
   }
+  recording.isSet = data.isSet ?? false;
   recording.valueFields = new Set(data.valueFields);
   recording.reach(data.end);
   return recording;

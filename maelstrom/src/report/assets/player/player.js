@@ -27,7 +27,6 @@ export class Player {
   /** @param {RunData} data */
   constructor(data) {
     this.data = data;
-    this.workload = data.workload;
     this.recording = recordingOf(data);
     const { recording } = this;
     const first = recording.messages.find(({ operation }) => operation !== -1)?.sent ?? 0;
@@ -37,7 +36,7 @@ export class Player {
     this.span = new Span(Math.min(0, first), recording.end, () => this.redraw());
     /** The end of the time bar when it showed the whole run last. */
     this.wholeTo = this.span.to;
-    this.known = new Known(data.workload, recording);
+    this.known = new Known(recording);
     this.playback = new Playback(this);
     this.selection = new Selection(this);
     this.scene = new Scene(this);

@@ -8,13 +8,14 @@ import { Learner } from '../knowledge/knowledge.js';
 
 /**
  * @param {Message[]} messages
- * @param {string} workload
+ * @param {{ isSet: boolean }} workload
  */
-function learned(messages, workload) {
+function learned(messages, { isSet }) {
   const recording = new Recording();
   recording.add({ messages: messages.sort((a, b) => a.sent - b.sent).map((message, id) => ({ ...message, id })) });
   recording.valueFields = new Set(['items']);
-  const learner = new Learner(workload, recording);
+  recording.isSet = isSet;
+  const learner = new Learner(recording);
   while (!learner.learn(1000));
   return learner;
 }
@@ -40,7 +41,7 @@ test('a node has a value once a message with it in one of the recorded fields ar
     const shown = Array.from({ length: value + 1 }, (_, i) => i);
     if (value % 5 === 4) messages.push(message(at + 6000, 'n1', 'c1', { type: 'read_ok', messages: shown, in_reply_to: value }));
   }
-  const learner = learned(messages, 'broadcast');
+  const learner = learned(messages, { isSet: true });
   assert.equal(learner.at(1_003_000).get('n0')?.text, '101 of 101');
   assert.equal(learner.at(1_003_000).get('n1')?.text, '100 of 101');
   assert.equal(learner.at(1_003_000, '100').get('n1')?.text, 'not yet');
@@ -52,7 +53,7 @@ test('a value that later reads do not show is lost', () => {
     message(100_000, 'n0', 'c0', { type: 'read_ok', messages: [5] }),
     message(900_000, 'n0', 'c0', { type: 'read_ok', messages: [] }),
     message(950_000, 'c1', 'n1', { type: 'broadcast', message: 6 }),
-  ], 'broadcast');
+  ], { isSet: true });
   assert.equal(learner.at(800_000).get('n0')?.text, '1 of 1');
   const [, lacking] = learner.facts('n0', 2_500_000);
   assert.deepEqual([lacking.value, lacking.isWrong], ['5, 6', true]);
@@ -66,7 +67,7 @@ test('a register shows the last value that each node answered', () => {
     message(30, 'n1', 'c1', { type: 'cas_ok', in_reply_to: 1 }),
     message(40, 'c1', 'n1', { type: 'read', key: 2, msg_id: 2 }),
     message(50, 'n1', 'c1', { type: 'read_ok', value: null, in_reply_to: 2 }),
-  ], 'lin-kv');
+  ], { isSet: false });
   assert.deepEqual(learner.facts('n0', 60), [{ name: '1', value: '4' }]);
   assert.deepEqual(learner.facts('n1', 60), [{ name: '1', value: '9' }, { name: '2', value: 'null' }]);
   assert.equal(learner.at(35).get('n1')?.text, 'key 1: 9');

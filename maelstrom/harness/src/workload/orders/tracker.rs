@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::workload::tracker::{Row, Table, Tracker};
 
 /// The maximum number of products in the table.
 const DISPLAYED_PRODUCTS_MAX: usize = 12;

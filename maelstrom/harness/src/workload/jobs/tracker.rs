@@ -4,10 +4,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::{NodeSummary, Row, Table, Tracker};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
-use crate::live::metrics::drop_old_entries;
+use crate::workload::tracker::{NodeSummary, Row, Table, Tracker};
 use crate::workload::{Capacity, Settings};
 
 /// The length of the sliding window over which utilization is computed.
@@ -15,8 +14,14 @@ const WINDOW: Duration = Duration::from_secs(3);
 
 pub(super) struct JobTracker {
     workers: Vec<Worker>,
-    /// The recently completed jobs, as `(completion time, worker index, service time)` tuples.
-    recent_jobs: VecDeque<(Duration, usize, Duration)>,
+    /// The jobs that completed within the last `WINDOW`, oldest first.
+    recent_jobs: VecDeque<CompletedJob>,
+}
+
+struct CompletedJob {
+    completed_at: Duration,
+    worker_index: usize,
+    service_time: Duration,
 }
 
 struct Worker {
@@ -54,7 +59,8 @@ impl JobTracker {
 
     fn drop_old_jobs(&mut self, now: Duration) {
         let window_start = now.saturating_sub(WINDOW);
-        drop_old_entries(&mut self.recent_jobs, |(at, ..)| *at < window_start);
+        let old_count = self.recent_jobs.partition_point(|job| job.completed_at < window_start);
+        self.recent_jobs.drain(..old_count);
     }
 
     /// Returns the fraction of a worker's *slots* that were busy, averaged over the last `WINDOW`. Each slot runs one
@@ -63,16 +69,16 @@ impl JobTracker {
         let worker_jobs = self
             .recent_jobs
             .iter()
-            .filter(|(_, worker, _)| *worker == index);
-        let busy_time: Duration = worker_jobs.map(|(.., service_time)| *service_time).sum();
+            .filter(|job| job.worker_index == index);
+        let busy_time: Duration = worker_jobs.map(|job| job.service_time).sum();
         let available_time = WINDOW.as_secs_f64() * self.workers[index].capacity.slots as f64;
         busy_time.as_secs_f64() / available_time
     }
 }
 
 impl Tracker for JobTracker {
-    fn record_invocation(&mut self, node: &str, f: &str) {
-        if f == "job"
+    fn record_invocation(&mut self, node: &str, invocation: &Operation) {
+        if invocation.f == "job"
             && let Some(index) = self.index_of(node)
         {
             self.workers[index].pending_count += 1;
@@ -95,7 +101,7 @@ impl Tracker for JobTracker {
             self.workers[worker].completed_count += 1;
             let service_time = self.workers[worker].capacity.service_time(units);
             self.recent_jobs
-                .push_back((completion.time, worker, service_time));
+                .push_back(CompletedJob { completed_at: completion.time, worker_index: worker, service_time });
         }
         self.drop_old_jobs(completion.time);
     }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{NodeSummary, Row, Table, Tracker, format_age};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
+use crate::workload::tracker::{NodeSummary, Row, Table, Tracker, format_age};
 
 /// Only replies up to this age are used to determine the current leader.
 const REPLY_AGE_MAX: Duration = Duration::from_secs(3);
