@@ -204,6 +204,7 @@ impl Job {
         {
             let explanation = result.explanation.unwrap_or_default();
             result.explanation = Some(format!("{caveat}\n{explanation}"));
+            result.main_reason = None;
             result.termination = RunTermination::NotSimulated;
         }
         Some(result)

@@ -118,7 +118,10 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
                 .warnings
                 .extend(stored_run.warning(WarningKind::ReplayDiffers).cloned());
         }
-        result.explanation = stored_run.explanation.or(result.explanation.take());
+        if stored_run.explanation.is_some() {
+            result.explanation = stored_run.explanation;
+            result.main_reason = stored_run.main_reason;
+        }
         result.log_lines = stored_run.log_lines;
         result.directory = stored_run.directory;
     }

@@ -156,8 +156,8 @@ impl Strategies {
         if control.config.simulate {
             purpose::replay_and_store(&control, seed, &mut control_run);
         }
-        let reason = control_run.explanation.unwrap_or_default();
-        let reason = crate::results::first_problem(&reason).unwrap_or_default();
+        let reason = control_run.problem().unwrap_or_default();
+        control_run.main_reason = None;
         control_run.explanation = Some(format!("This cluster fails even without faults: {reason}"));
         Ok(control_run)
     }

@@ -14,6 +14,7 @@ mod recovery;
 mod reference;
 mod run;
 mod stored;
+mod stored_text;
 mod suite;
 mod targets;
 
@@ -22,8 +23,9 @@ pub use bench::Bench;
 pub use eddy_bench::metrics::{Metric, Metrics};
 pub use load::MachineLoad;
 pub use reference::{Reference, ReferenceRun};
-pub use run::{Outcome, RunResult, RunTermination, first_problem, is_valid_in_eddy};
+pub use run::{Outcome, RunResult, RunTermination, first_statement, is_valid_in_eddy};
 pub use stored::{StoredRun, exported_status};
+pub use stored_text::description_without_seed;
 pub use suite::SuiteResult;
 pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,

@@ -4,7 +4,6 @@
 
 use eddy_bench::warning::{RecoveryStatus, WarningKind};
 
-use super::run::first_problem;
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
 
@@ -46,7 +45,7 @@ impl RunResult {
             _ => "Stuck",
         };
         let evidence = &bug_warning.first;
-        let cause = self.explanation.as_deref().and_then(first_problem);
+        let cause = self.problem();
         let reason = match cause {
             _ if self.verdict()? == Verdict::Valid => {
                 format!("{status_label}, although the run is valid: {evidence}")

@@ -15,7 +15,7 @@ use super::{MachineLoad, Metrics};
 use crate::check::{VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 
-/// The maximum number of characters that `first_problem` quotes from an explanation. The test harness's own messages
+/// The maximum number of characters that `first_statement` quotes from an explanation. The test harness's own messages
 /// are always shorter, so only node output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
 
@@ -33,6 +33,9 @@ pub struct RunResult {
     pub termination: RunTermination,
     /// The reason why the verdict is invalid, unknown or missing.
     pub explanation: Option<String>,
+    /// The most important of the reasons in `explanation`, if the checkers gave them. Without this, the start of
+    /// `explanation` serves as the main reason.
+    pub main_reason: Option<String>,
     /// A heading, followed by the last log lines of each node that was involved in a failure. Only stored runs have
     /// these lines.
     pub log_lines: Vec<String>,
@@ -127,6 +130,11 @@ impl RunResult {
         }
     }
 
+    /// Returns one line that says why the verdict is invalid, unknown or missing.
+    pub fn problem(&self) -> Option<String> {
+        first_statement(self.main_reason.as_ref().or(self.explanation.as_ref())?)
+    }
+
     /// Returns whether the run is ignored because the machine was overloaded.
     pub fn is_discarded(&self) -> bool {
         matches!(self.termination, RunTermination::Overloaded)
@@ -183,11 +191,11 @@ impl RunResult {
     /// Classifies the run as passed, buggy, inconclusive, or a harness error. All of Eddy's commands use this
     /// classification.
     pub fn outcome(&self) -> Outcome {
-        let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_problem) {
+        let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_statement) {
             Some(statement) => format!("{headline}: {statement}"),
             None => headline.to_owned(),
         };
-        let explanation = self.explanation.as_deref();
+        let explanation = self.main_reason.as_deref().or(self.explanation.as_deref());
         let verdict = match &self.termination {
             RunTermination::Checked(metrics) => metrics.verdict,
             RunTermination::Aborted => return Outcome::Bug(reason("Aborted", explanation)),
@@ -199,7 +207,7 @@ impl RunResult {
             }
             RunTermination::NotSimulated => {
                 // Keep only the first line. The remaining lines contain advice that applies only to `eddy test -w`.
-                let cause = explanation.and_then(|text| text.lines().next());
+                let cause = self.explanation.as_ref().and_then(|text| text.lines().next());
                 return Outcome::Inconclusive(format!(
                     "{} With --bench eddy, the test runs in real time.",
                     cause.unwrap_or_default()
@@ -269,19 +277,10 @@ pub fn is_valid_in_eddy(results: &Value) -> bool {
         && sections.all(|(_, section)| is_valid(section) || is_accepted_by_eddy(section))
 }
 
-/// Returns the first problem that an explanation reports. If the problem's description continues on indented lines, the
-/// lines are joined into one.
-pub fn first_problem(explanation: &str) -> Option<String> {
-    let mut lines = explanation
-        .lines()
-        .skip_while(|line| line.trim().is_empty() || line.starts_with("workload: valid"));
-    let mut statement = lines
-        .next()?
-        .trim()
-        .trim_start_matches("workload: ")
-        .trim_start_matches("stats: ")
-        .trim_start_matches("evidence: ")
-        .to_owned();
+/// Returns the first line of `text`, joined with any indented lines that continue it.
+pub fn first_statement(text: &str) -> Option<String> {
+    let mut lines = text.lines().skip_while(|line| line.trim().is_empty());
+    let mut statement = lines.next()?.trim().to_owned();
     for line in lines.take_while(|line| line.starts_with(' ')) {
         statement = statement + " " + line.trim();
     }
@@ -313,8 +312,8 @@ mod tests {
 
     #[test]
     fn first_statement_includes_continuation_lines() {
-        let text = "workload: a read may show 5, but\n  4 was read\navailability: too low";
+        let text = "a read may show 5, but\n  4 was read\navailability: too low";
         let expected = "a read may show 5, but 4 was read";
-        assert_eq!(first_problem(text).as_deref(), Some(expected));
+        assert_eq!(first_statement(text).as_deref(), Some(expected));
     }
 }

@@ -8,7 +8,7 @@ use eddy_bench::store::{
 };
 use eddy_bench::warning::Warning;
 
-use super::{Metric, Metrics, RunResult, first_problem, is_valid_in_eddy};
+use super::{Metric, Metrics, RunResult, is_valid_in_eddy, stored_text};
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::history::History;
@@ -67,6 +67,7 @@ impl StoredRun {
             is_running: state == RunState::Running,
             is_interrupted: lookup("interrupted").is_some(),
             result: result.map(|result| RunResult {
+                main_reason: result.explanation.as_deref().map(stored_text::main_reason),
                 seed: record.as_ref().and_then(RunRecord::known_seed),
                 replay_command: record.as_ref().and_then(|record| record.command.clone()),
                 directory: Some(directory.path().to_owned()),
@@ -108,7 +109,7 @@ impl StoredRun {
         if result.verdict() == Some(Verdict::Valid) {
             result.bug_reason()
         } else {
-            first_problem(result.explanation.as_deref()?)
+            result.problem()
         }
     }
 }

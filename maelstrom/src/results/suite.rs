@@ -15,7 +15,7 @@ use eddy_bench::warning::Warning;
 
 use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};
-use super::{Assessment, Bench, Metric, Outcome, RunResult, first_problem};
+use super::{Assessment, Bench, Metric, Outcome, RunResult};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -213,7 +213,7 @@ impl SuiteResult {
     fn checker_caveat(&self) -> Option<String> {
         // `is_valid_in_eddy` marks a history that Eddy's checker accepts but Maelstrom's checker crashes on.
         let runs_without_verdict = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
-        let cause = first_problem(runs_without_verdict().next()?.explanation.as_deref()?)?;
+        let cause = runs_without_verdict().next()?.problem()?;
         let (count, total) = (runs_without_verdict().count(), self.runs.len());
         (self.assessment() == Assessment::Solved).then(|| {
             format!("Maelstrom would give no verdict on {count} of {total} runs: {cause}.")

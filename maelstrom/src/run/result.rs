@@ -162,6 +162,7 @@ fn result_from_checkers(
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
         explanation: results.explanation(),
+        main_reason: results.main_reason(),
         log_lines: results.log_lines(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),

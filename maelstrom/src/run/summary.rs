@@ -22,9 +22,6 @@ const LINES_MAX: usize = 25;
 /// The maximum length of an explanation line, in characters. The HTML report has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
-/// The prefix of the notice that appears if a warning proves a bug but the verdict is not `Invalid`.
-const NOT_SOLVED_PREFIX: &str = "NOT SOLVED";
-
 /// The maximum number of adversary moves in a summary. The adversary is a nemesis that watches the run to decide where
 /// to attack, and a move is one step of its attack. The HTML report lists all moves.
 const MOVES_MAX: usize = 7;
@@ -43,6 +40,23 @@ pub struct ConsoleSummary<'a> {
     pub page: Option<PathBuf>,
     /// The directory of the run, if there is one.
     pub directory: Option<&'a Path>,
+}
+
+/// A line of the summary.
+struct Line {
+    text: String,
+    /// The color of the line on a terminal.
+    color: Option<Color>,
+}
+
+impl Line {
+    fn plain(text: String) -> Line {
+        Line { text, color: None }
+    }
+
+    fn colored(color: Color, text: String) -> Line {
+        Line { text, color: Some(color) }
+    }
 }
 
 impl FinishedRun {
@@ -91,7 +105,7 @@ impl ConsoleSummary<'_> {
             // Eddy was started under the name `maelstrom`, so it imitates Maelstrom's output.
             Output::Verbose if as_maelstrom::is_enabled() => {
                 // Drop the last line, which states the verdict, because `print_conclusion` prints that line too.
-                let mut lines = self.lines();
+                let mut lines: Vec<String> = self.lines().into_iter().map(|line| line.text).collect();
                 lines.pop();
                 eprint_line(lines.join("\n"));
                 return as_maelstrom::print_conclusion(self.results);
@@ -99,33 +113,29 @@ impl ConsoleSummary<'_> {
             Output::Verbose => print(&format!("{:#}\n", self.results)),
             Output::Summary => {}
         }
-        let verdict = self.results.verdict();
         for line in self.lines() {
-            if line == verdict.name().to_uppercase() {
-                print_in(verdict_color(verdict), &line);
-            } else if line.starts_with(NOT_SOLVED_PREFIX) {
-                print_in(Color::Red, &line);
-            } else {
-                print(&line);
+            match line.color {
+                Some(color) => print_in(color, &line.text),
+                None => print(&line.text),
             }
         }
     }
 
-    fn lines(&self) -> Vec<String> {
+    fn lines(&self) -> Vec<Line> {
         let verdict = self.results.verdict();
-        let mut lines = vec![self.run.description.to_owned(), self.metrics_line()];
-        lines.extend(self.results.targets().iter().cloned());
-        lines.push(verdict.name().to_uppercase());
+        let mut lines = vec![Line::plain(self.run.description.to_owned()), Line::plain(self.metrics_line())];
+        lines.extend(self.results.targets().iter().cloned().map(Line::plain));
+        lines.push(Line::colored(verdict_color(verdict), verdict.name().to_uppercase()));
         let tail = self.closing_lines(verdict);
         let lines_left = LINES_MAX - lines.len() - tail.len();
-        lines.extend(self.cause_lines(lines_left));
+        lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));
         lines.extend(tail);
         lines
     }
 
     /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
     /// files, and Maelstrom's verdict line.
-    fn closing_lines(&self, verdict: Verdict) -> Vec<String> {
+    fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
         let warnings = [
             summarize_by_kind(self.run.warnings),
             self.problems.to_vec(),
@@ -165,9 +175,12 @@ impl ConsoleSummary<'_> {
         if let (None, Some(directory)) = (&self.page, self.directory) {
             lines.push(format!("files:  {}", directory.display()));
         }
-        lines.extend(self.missed_bug_line());
-        lines.push(verdict_line(verdict).to_owned());
         lines
+            .into_iter()
+            .map(Line::plain)
+            .chain(self.missed_bug_line().map(|text| Line::colored(Color::Red, text)))
+            .chain([Line::plain(verdict_line(verdict).to_owned())])
+            .collect()
     }
 
     /// Returns a notice if the checker missed a bug. That is the case if a warning proves a bug (such as two leaders in
@@ -278,7 +291,7 @@ impl ConsoleSummary<'_> {
 /// bug. The caller prints the notice above the verdict line.
 pub fn bug_line(bug: &Warning) -> String {
     format!(
-        "{NOT_SOLVED_PREFIX}: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
+        "NOT SOLVED: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
         bug.kind.label()
     )
 }
@@ -334,7 +347,7 @@ mod tests {
             page: Some("store/index.html".into()),
             directory: Some(Path::new("store")),
         };
-        summary.lines()
+        summary.lines().into_iter().map(|line| line.text).collect()
     }
 
     #[test]

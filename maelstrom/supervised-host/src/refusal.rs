@@ -8,38 +8,45 @@ use super::container;
 
 /// The error for a run that cannot be simulated. This error does not mean that the nodes are incorrect.
 #[derive(Debug)]
-pub struct CannotSimulate(String);
+pub struct CannotSimulate {
+    /// The node that cannot be simulated, or `None` if the machine does not support simulation.
+    node: Option<String>,
+    cause: String,
+}
 
 impl CannotSimulate {
     /// Creates the error for a machine that does not support simulation.
     pub(super) fn for_machine(error: &Error) -> CannotSimulate {
-        CannotSimulate(format!(
-            "cannot simulate here: {error}.\n\
-             Run the test in real time instead, without the option that asks for simulation.\n{}",
-            container::instructions()
-        ))
-    }
-
-    /// Returns only the cause of the error, without the advice that follows it in the full message.
-    pub fn cause(&self) -> &str {
-        let line = self.0.lines().next().unwrap_or_default();
-        line.split_once(": ")
-            .map_or(line, |(_, cause)| cause)
-            .trim_end_matches('.')
+        CannotSimulate { node: None, cause: error.to_string() }
     }
 
     /// Creates the error for a node that cannot be simulated.
     pub(super) fn for_node(name: &str, cause: impl fmt::Display) -> CannotSimulate {
-        CannotSimulate(format!(
-            "Node {name} cannot be simulated: {cause}.\nRun the test in real time instead (with --bench eddy, \
-             and without --simulate)."
-        ))
+        CannotSimulate { node: Some(name.to_owned()), cause: cause.to_string() }
+    }
+
+    /// Returns only the cause of the error, without the advice that follows it in the full message.
+    pub fn cause(&self) -> &str {
+        &self.cause
     }
 }
 
 impl fmt::Display for CannotSimulate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        let cause = &self.cause;
+        match &self.node {
+            None => write!(
+                f,
+                "cannot simulate here: {cause}.\n\
+                 Run the test in real time instead, without the option that asks for simulation.\n{}",
+                container::instructions()
+            ),
+            Some(name) => write!(
+                f,
+                "Node {name} cannot be simulated: {cause}.\nRun the test in real time instead (with --bench eddy, \
+                 and without --simulate)."
+            ),
+        }
     }
 }
 

@@ -115,6 +115,16 @@ pub fn indented(
     text
 }
 
+/// Returns the first item of the [`indented`] list below the first line of `text`, or the first line
+/// if there is no such list.
+#[doc(hidden)]
+pub fn first_example(text: &str) -> &str {
+    let mut lines = text.lines();
+    let first_line = lines.next().unwrap_or_default();
+    let example = lines.next().filter(|line| line.starts_with("  "));
+    example.unwrap_or(first_line).trim()
+}
+
 /// Returns whether `findings` contains an anomaly whose name is not in `excluded`. After an
 /// interrupted run, callers exclude the anomalies that only a complete run can prove.
 pub fn has_other_than(findings: &[Finding], excluded: &[&str]) -> bool {

@@ -2,7 +2,10 @@
 //!
 //! Checkers use [`cite`] and [`cite_without_process`] to refer to operations in their plain-text
 //! explanations. [`parts`] splits an explanation into tokens, for example so that the HTML report
-//! can turn the references into links. No other code parses explanations.
+//! can turn the references into links.
+//!
+//! The text of a [`Finding`](super::Finding) is a plain string, which a user's checker may write
+//! too. References are the only markup in it, and only this module reads them.
 
 use crate::history::Operation;
 
@@ -26,6 +29,24 @@ pub fn cite_without_process(operation: &Operation) -> String {
         operation.index,
         operation.time.as_secs_f64()
     )
+}
+
+/// Removes the references in parentheses, such as `(operation 12)`, from a sentence. A reference
+/// may already call a process a client.
+#[doc(hidden)]
+pub fn without_citations(sentence: &str) -> String {
+    let mut pieces = sentence.split(" (");
+    let mut text = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let is_reference = ["operation ", "op ", "process ", "client "]
+            .iter()
+            .any(|noun| piece.starts_with(noun));
+        match piece.split_once(')').filter(|_| is_reference) {
+            Some((_, rest)) => text.push_str(rest),
+            None => text.extend([" (", piece]),
+        }
+    }
+    text
 }
 
 /// A part (token) of a sentence. Concatenating the text of all parts reproduces the sentence.
@@ -162,6 +183,14 @@ mod tests {
             "{actual:?}"
         );
         assert_eq!(operation_indices(&cite_without_process(operation)), ["0"]);
+    }
+
+    #[test]
+    fn only_parentheses_with_references_are_removed() {
+        assert_eq!(
+            without_citations("read 1 (operation 12) of 2 (at most) (client 3 on n0)."),
+            "read 1 of 2 (at most)."
+        );
     }
 
     #[test]

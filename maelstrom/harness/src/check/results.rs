@@ -307,19 +307,7 @@ impl Results {
     /// progress.
     #[doc(hidden)]
     pub fn reasons_so_far(&self) -> Option<String> {
-        let mut sections = self.sections();
-        // The `stats` checker reports each request type that never succeeded. If there is no better explanation, such
-        // requests are the likely cause of the workload's failure, so put the `stats` report first.
-        if !self.workload.proves_anomaly()
-            && !self.workload.aborts_run()
-            && self.diagnosis.is_none()
-        {
-            sections.sort_by_key(|(key, _)| *key != "stats");
-        }
-        let parts = sections
-            .into_iter()
-            .filter(|(_, analysis)| self.uses_findings_of(*analysis))
-            .filter_map(|(key, analysis)| Some(format!("{key}: {}", analysis.explanation()?)));
+        let parts = self.reports().map(|(key, text)| format!("{key}: {text}"));
         // If only other checkers failed, state that the workload is valid. This keeps users from mistaking the failure
         // for an anomaly.
         let is_not_valid =
@@ -335,6 +323,37 @@ impl Results {
             .collect();
         (!parts.is_empty())
             .then(|| add_node_names(&parts.join("\n"), &self.settings, &self.clients))
+    }
+
+    /// Returns the main reason for the verdict: the diagnosis, or else the first checker's report.
+    #[doc(hidden)]
+    pub fn main_reason(&self) -> Option<String> {
+        if let Some(diagnosis) = &self.diagnosis {
+            return Some(diagnosis.headline());
+        }
+        let text = match self.reports().next()? {
+            // These reports do not name their subject.
+            (key @ ("availability" | "exceptions"), text) => format!("{key}: {text}"),
+            (_, text) => text,
+        };
+        Some(add_node_names(&text, &self.settings, &self.clients))
+    }
+
+    /// Returns the key and the explanation of each checker that has one, with the most likely cause first.
+    fn reports(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let mut sections = self.sections();
+        // The `stats` checker reports each request type that never succeeded. If there is no better explanation, such
+        // requests are the likely cause of the workload's failure, so put the `stats` report first.
+        if !self.workload.proves_anomaly()
+            && !self.workload.aborts_run()
+            && self.diagnosis.is_none()
+        {
+            sections.sort_by_key(|(key, _)| *key != "stats");
+        }
+        sections
+            .into_iter()
+            .filter(|(_, analysis)| self.uses_findings_of(*analysis))
+            .filter_map(|(key, analysis)| Some((key, analysis.explanation()?)))
     }
 
     /// Returns the *remarks* of the workload's checker: notes for the user that apply regardless of the verdict.

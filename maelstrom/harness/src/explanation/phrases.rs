@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::records::{Records, format_duration};
-use crate::check::txn::step_in_words;
+use crate::check::txn::{step_in_words, step_object, step_verb};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 pub(super) use crate::text::list;
@@ -174,7 +174,7 @@ pub(super) fn describe_operation(
             let field = |name: &str| value.get(name).map(Value::to_prose).unwrap_or_default();
             let (leader, term, from_node) = (field("leader"), field("term"), node_phrase(" from "));
             // Write "heard from n1 that it leads" rather than "heard from n1 that n1 leads".
-            let leader_name = if from_node.ends_with(&format!(" {leader}")) {
+            let leader_name = if records.known_node(operation).is_some_and(|node| node == leader) {
                 "it"
             } else {
                 &leader
@@ -246,14 +246,14 @@ pub fn value_in_words(workload: Decoder<'_>, operation: &Operation, elements_max
     {
         return text;
     }
-    let strip_function_name = |text: String| match text.strip_prefix(&*operation.f) {
-        Some(rest) if rest.starts_with(' ') || rest.is_empty() => rest.trim_start().to_owned(),
-        _ => text,
-    };
-    match &operation.value {
-        Value::Nil => String::new(),
-        value => describe_micro_ops(value, elements_max)
-            .map_or_else(|| value.to_prose(), strip_function_name),
+    let value = &operation.value;
+    match value.as_seq() {
+        _ if value.is_nil() => String::new(),
+        // The function's name is already the verb, as in `send` or `poll`.
+        Some([micro_op]) if step_verb(micro_op).is_some_and(|verb| verb == *operation.f) => {
+            step_object(micro_op, elements_max).unwrap_or_default()
+        }
+        _ => describe_micro_ops(value, elements_max).unwrap_or_else(|| value.to_prose()),
     }
 }
 

@@ -10,7 +10,7 @@ use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::history::History;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
-use crate::results::first_problem;
+use crate::results::first_statement;
 use crate::workload::{AnyWorkload, Settings};
 
 /// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read any of them.
@@ -66,7 +66,7 @@ impl Input {
                 return Err(format!(
                     "{} aborted before the first operation: {}",
                     path.display(),
-                    first_problem(&reason).unwrap_or_default()
+                    first_statement(&reason).unwrap_or_default()
                 ));
             }
             return Err(format!(

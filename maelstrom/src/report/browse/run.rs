@@ -14,7 +14,7 @@ use eddy_bench::store::MAELSTROM_STORE;
 
 use crate::report::RunDirectory;
 use crate::report::runs::{find_runs, is_run};
-use crate::results::StoredRun;
+use crate::results::{StoredRun, description_without_seed};
 
 /// A stored run and its path.
 #[derive(Clone, Debug)]
@@ -48,8 +48,7 @@ impl ListedRun {
     /// Returns the run's one-line description, without the leading seed. For example, `seed 7: echo` becomes `echo`.
     pub fn description(&self) -> &str {
         let record = self.stored.record.as_ref();
-        let text = record.map_or("", |record| &record.description);
-        text.split_once(": ").map_or(text, |(_, rest)| rest)
+        record.map_or("", |record| description_without_seed(&record.description))
     }
 
     /// Returns the directory name, which is the run's start time.

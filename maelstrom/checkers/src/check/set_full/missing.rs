@@ -70,7 +70,7 @@ pub(super) fn describe(
             n if n == values_by_reader.len() && n > 1 => "on every node".to_owned(),
             // These names refer to client processes, because their nodes are unknown. A client does
             // not store values, so write "did not read" instead of "missing on".
-            _ if names[0].starts_with("process ") => {
+            _ if node_of(last_reads[names[0]].process).is_none() => {
                 let plural = if count == 1 { "" } else { "s" };
                 let (readers, values) = (format_names(&names), format_values(&values));
                 return format!("{readers} did not read {count} value{plural}: {values}");

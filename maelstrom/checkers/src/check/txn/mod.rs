@@ -47,4 +47,4 @@ pub use explain::{DataType, Dependency};
 pub use graph::Node;
 pub use model::{Boundary, canonical_model_name, is_model, model_names};
 pub use order::RealTime;
-pub use words::{format_transaction, step_in_words};
+pub use words::{format_transaction, step_in_words, step_object, step_verb};

@@ -8,34 +8,47 @@ use crate::edn::Value;
 /// A step is a read, a write, an append, or a Kafka-style send or poll. If a read returned a list,
 /// only the last `elements_max` elements are shown.
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
-    let Some([name, key, value]) = step.as_seq() else {
-        return match step.as_seq() {
-            Some([name]) => name.to_prose(),
-            Some([name, argument]) => format!("{} {}", name.to_prose(), argument.to_prose()),
-            _ => step.to_prose(),
-        };
+    let words: Vec<String> = step_verb(step).into_iter().chain(step_object(step, elements_max)).collect();
+    words.join(" ")
+}
+
+/// Returns the first word of [`step_in_words`], or `None` if `step` is not a micro-operation.
+#[doc(hidden)]
+pub fn step_verb(step: &Value) -> Option<String> {
+    match step.as_seq()? {
+        [name] | [name, _] => Some(name.to_prose()),
+        [name, _, _] => Some(match name.as_keyword() {
+            Some("r") => "read".to_owned(),
+            Some(verb @ ("append" | "send")) => verb.to_owned(),
+            _ => "write".to_owned(),
+        }),
+        _ => None,
+    }
+}
+
+/// Returns the words of [`step_in_words`] that follow the verb, if there are any.
+#[doc(hidden)]
+pub fn step_object(step: &Value, elements_max: usize) -> Option<String> {
+    let (name, key, value) = match step.as_seq() {
+        Some([_]) => return None,
+        Some([_, argument]) => return Some(argument.to_prose()),
+        Some([name, key, value]) => (name, key.to_prose(), value),
+        _ => return Some(step.to_prose()),
     };
-    let key = key.to_prose();
-    match (name.as_keyword(), value.as_seq()) {
-        (Some("r"), Some([])) => format!("read key {key}: empty"),
+    Some(match (name.as_keyword(), value.as_seq()) {
+        (Some("r"), Some([])) => format!("key {key}: empty"),
         (Some("r"), Some(list)) => {
             let omitted = list.len().saturating_sub(elements_max);
             let elements: Vec<String> = list[omitted..].iter().map(Value::to_prose).collect();
             let ellipsis = if omitted > 0 { "… " } else { "" };
-            format!("read key {key}: {ellipsis}{}", elements.join(" "))
+            format!("key {key}: {ellipsis}{}", elements.join(" "))
         }
-        (Some("r"), None) => format!("read key {key}: {}", value.to_prose()),
-        (Some("append"), _) => format!("append {} to key {key}", value.to_prose()),
+        (Some("r"), None) => format!("key {key}: {}", value.to_prose()),
         (Some("send"), Some([offset, message])) => {
-            format!(
-                "send {} to key {key}, offset {}",
-                message.to_prose(),
-                offset.to_prose()
-            )
+            format!("{} to key {key}, offset {}", message.to_prose(), offset.to_prose())
         }
-        (Some("send"), _) => format!("send {} to key {key}", value.to_prose()),
-        _ => format!("write {} to key {key}", value.to_prose()),
-    }
+        _ => format!("{} to key {key}", value.to_prose()),
+    })
 }
 
 /// Formats a whole transaction.

@@ -3,6 +3,8 @@
 //! In this module, most events are the contradiction's operations.
 
 use super::{Anomaly, Symptom};
+use crate::check::findings::first_example;
+use crate::check::references::without_citations;
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::describe_echo_reply;
@@ -55,7 +57,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
             ..Anomaly::new(&contradiction.anomaly, claim, draft)
         });
     }
-    let mut claim = extract_claim(&contradiction.text);
+    let mut claim = quote_checker(&contradiction.text);
     if let Some(echo) = operations
         .first()
         .copied()
@@ -247,24 +249,9 @@ fn describe_term_regression<'a>(
     })
 }
 
-/// Extracts a claim from a checker's message. If the message lists examples on indented lines, the claim is the first
-/// example. Otherwise the claim is the first line. References such as `(operation 12)` are removed, because the events
-/// already show those operations.
-fn extract_claim(text: &str) -> String {
-    let mut lines = text.lines();
-    let first = lines.next().unwrap_or_default();
-    let example = lines.next().filter(|line| line.starts_with("  "));
-    let mut pieces = example.unwrap_or(first).trim().split(" (");
-    let mut claim = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        let is_prefix = |word: &&str| piece.starts_with(word);
-        let mut reference_prefixes = ["operation ", "op ", "process ", "client "].iter();
-        let is_reference = reference_prefixes.any(is_prefix);
-        match piece.split_once(')').filter(|_| is_reference) {
-            Some((_, rest)) => claim.push_str(rest),
-            None => claim = format!("{claim} ({piece}"),
-        }
-    }
+/// Turns a checker's description into a claim. The claim cites no operations, because the events already show them.
+fn quote_checker(description: &str) -> String {
+    let claim = without_citations(first_example(description));
     shortened(claim.trim_end_matches('.'), CLAIM_CHARS_MAX)
 }
 
