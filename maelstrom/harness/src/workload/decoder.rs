@@ -95,3 +95,63 @@ fn closest_standard_form(workload: &dyn Workload) -> Option<&'static dyn Workloa
         .filter(|standard| shared_count(standard) > 0)
         .min_by_key(|standard| Reverse(shared_count(standard)))
 }
+
+#[cfg(test)]
+mod tests {
+    use eddy_checkers::notation::history;
+
+    use super::*;
+    use crate::check::Analysis;
+    use crate::history::History;
+    use crate::workload::{Client, Phases, Settings};
+
+    /// A user's workload that has these functions and no data model.
+    struct Custom(&'static [&'static str]);
+
+    impl Workload for Custom {
+        fn name(&self) -> &str {
+            "custom"
+        }
+
+        fn summary(&self) -> &str {
+            ""
+        }
+
+        fn protocol(&self) -> &str {
+            ""
+        }
+
+        fn functions(&self) -> &[&str] {
+            self.0
+        }
+
+        fn phases(&self, settings: &Settings) -> Phases {
+            LinKv.phases(settings)
+        }
+
+        fn client(&self, settings: &Settings) -> Box<dyn Client> {
+            LinKv.client(settings)
+        }
+
+        fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
+            LinKv.check(history, settings)
+        }
+    }
+
+    #[test]
+    fn workload_without_data_model_is_decoded_like_the_closest_built_in_one() {
+        for (functions, entry, expected) in [
+            (&["read", "write", "delete"][..], "write [1 7]", &["7"][..]),
+            (&["read", "add"], "add 8", &["8"]),
+            (&["txn"], "txn [[:r 1 nil] [:w 2 9]]", &["9"]),
+            (&["transfer"], "transfer [1 7]", &[]),
+        ] {
+            let history = history(&format!("0 invoke {entry}"));
+            let written: Vec<String> = Decoder::of(&Custom(functions))
+                .writes(history.get(0).unwrap())
+                .map(|write| write.value.to_string())
+                .collect();
+            assert_eq!(written, expected, "{entry}");
+        }
+    }
+}
