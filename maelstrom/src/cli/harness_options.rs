@@ -67,7 +67,10 @@ impl HarnessOptions {
         let has_topology = |task: &Task| {
             let workload = workbench.workloads.find(task.config.workload());
             workload.is_ok_and(|workload| {
-                workload.options().iter().any(|option| option.name == TOPOLOGY_OPTION)
+                workload
+                    .options()
+                    .iter()
+                    .any(|option| option.name == TOPOLOGY_OPTION)
             })
         };
         ensure!(

@@ -179,7 +179,10 @@ fn with_default_consistency_model(mut config: TestConfig, workbench: &Workbench)
     let workload = workbench.workloads.find(config.workload());
     if workload.is_ok_and(|workload| {
         workload.data_model() == Some(DataModel::TxnRegisters)
-            && workload.options().iter().any(|option| option.name == CONSISTENCY_MODELS_OPTION)
+            && workload
+                .options()
+                .iter()
+                .any(|option| option.name == CONSISTENCY_MODELS_OPTION)
     }) {
         let models = config
             .workload_options

@@ -110,7 +110,9 @@ fn build_tasks(
             workbench,
         ))
     });
-    options.harness.apply(tasks.collect::<Result<_>>()?, workbench)
+    options
+        .harness
+        .apply(tasks.collect::<Result<_>>()?, workbench)
 }
 
 /// Returns the test suite of each selected challenge, paired with the user's program for that challenge, if any. Also

@@ -242,7 +242,9 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
         })
     };
     let tasks = suites.into_iter().enumerate().map(build_task);
-    options.harness.apply(tasks.collect::<Result<_>>()?, workbench)
+    options
+        .harness
+        .apply(tasks.collect::<Result<_>>()?, workbench)
 }
 
 fn selected_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {

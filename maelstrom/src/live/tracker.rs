@@ -57,7 +57,8 @@ mod tests {
 
     #[test]
     fn registers_show_their_last_operation() {
-        let text = "0 invoke write [1 4]\n0 ok write [1 4]\n0 invoke cas [2 [3 5]]\n0 ok cas [2 [3 5]]";
+        let text =
+            "0 invoke write [1 4]\n0 ok write [1 4]\n0 invoke cas [2 [3 5]]\n0 ok cas [2 [3 5]]";
         let table = track("lin-kv", text).table(Duration::ZERO).unwrap();
         let answers: Vec<&str> = table.rows.iter().map(|row| &*row.cells[1]).collect();
         assert_eq!(answers, ["4 written at n0", "3 became 5 at n0"]);
@@ -66,7 +67,9 @@ mod tests {
     #[test]
     fn workload_with_its_own_tracker_uses_it() {
         let text = "0 invoke leader nil\n0 ok leader {:leader \"n0\" :term 2}";
-        let table = track("leader-election", text).table(Duration::ZERO).unwrap();
+        let table = track("leader-election", text)
+            .table(Duration::ZERO)
+            .unwrap();
         assert_eq!(table.title, "n0 leads in term 2");
     }
 }

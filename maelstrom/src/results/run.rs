@@ -207,7 +207,10 @@ impl RunResult {
             }
             RunTermination::NotSimulated => {
                 // Keep only the first line. The remaining lines contain advice that applies only to `eddy test -w`.
-                let cause = self.explanation.as_ref().and_then(|text| text.lines().next());
+                let cause = self
+                    .explanation
+                    .as_ref()
+                    .and_then(|text| text.lines().next());
                 return Outcome::Inconclusive(format!(
                     "{} With --bench eddy, the test runs in real time.",
                     cause.unwrap_or_default()

@@ -19,7 +19,9 @@ pub(super) fn main_reason(explanation: &str) -> String {
 
 /// Returns a stored description without the leading seed. For example, `seed 7: echo` becomes `echo`.
 pub fn description_without_seed(description: &str) -> &str {
-    description.split_once(": ").map_or(description, |(_, rest)| rest)
+    description
+        .split_once(": ")
+        .map_or(description, |(_, rest)| rest)
 }
 
 #[cfg(test)]
@@ -28,7 +30,13 @@ mod tests {
 
     #[test]
     fn main_reason_omits_the_checker_name_and_a_valid_workload() {
-        assert_eq!(main_reason("workload: 4 was lost\n  on n1"), "4 was lost\n  on n1");
-        assert_eq!(main_reason("workload: valid\nstats: no cas succeeded"), "no cas succeeded");
+        assert_eq!(
+            main_reason("workload: 4 was lost\n  on n1"),
+            "4 was lost\n  on n1"
+        );
+        assert_eq!(
+            main_reason("workload: valid\nstats: no cas succeeded"),
+            "no cas succeeded"
+        );
     }
 }

@@ -18,8 +18,8 @@ use crate::results::{Metrics, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{Output, RunPlan, TestSpec, Verbosity, build_record, is_fatal_to_all_runs};
 use crate::steering::InteractiveSteering;
-use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::evaluation;
+use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::phases::{self, Outcome, Plan, RecordedPrefix};
 use eddy_supervised_host::SupervisedHost;
 

@@ -55,7 +55,10 @@ impl Line {
     }
 
     fn colored(color: Color, text: String) -> Line {
-        Line { text, color: Some(color) }
+        Line {
+            text,
+            color: Some(color),
+        }
     }
 }
 
@@ -105,7 +108,8 @@ impl ConsoleSummary<'_> {
             // Eddy was started under the name `maelstrom`, so it imitates Maelstrom's output.
             Output::Verbose if as_maelstrom::is_enabled() => {
                 // Drop the last line, which states the verdict, because `print_conclusion` prints that line too.
-                let mut lines: Vec<String> = self.lines().into_iter().map(|line| line.text).collect();
+                let mut lines: Vec<String> =
+                    self.lines().into_iter().map(|line| line.text).collect();
                 lines.pop();
                 eprint_line(lines.join("\n"));
                 return as_maelstrom::print_conclusion(self.results);
@@ -123,9 +127,15 @@ impl ConsoleSummary<'_> {
 
     fn lines(&self) -> Vec<Line> {
         let verdict = self.results.verdict();
-        let mut lines = vec![Line::plain(self.run.description.to_owned()), Line::plain(self.metrics_line())];
+        let mut lines = vec![
+            Line::plain(self.run.description.to_owned()),
+            Line::plain(self.metrics_line()),
+        ];
         lines.extend(self.results.targets().iter().cloned().map(Line::plain));
-        lines.push(Line::colored(verdict_color(verdict), verdict.name().to_uppercase()));
+        lines.push(Line::colored(
+            verdict_color(verdict),
+            verdict.name().to_uppercase(),
+        ));
         let tail = self.closing_lines(verdict);
         let lines_left = LINES_MAX - lines.len() - tail.len();
         lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));
@@ -178,7 +188,10 @@ impl ConsoleSummary<'_> {
         lines
             .into_iter()
             .map(Line::plain)
-            .chain(self.missed_bug_line().map(|text| Line::colored(Color::Red, text)))
+            .chain(
+                self.missed_bug_line()
+                    .map(|text| Line::colored(Color::Red, text)),
+            )
             .chain([Line::plain(verdict_line(verdict).to_owned())])
             .collect()
     }

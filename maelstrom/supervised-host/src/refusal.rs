@@ -17,12 +17,18 @@ pub struct CannotSimulate {
 impl CannotSimulate {
     /// Creates the error for a machine that does not support simulation.
     pub(super) fn for_machine(error: &Error) -> CannotSimulate {
-        CannotSimulate { node: None, cause: error.to_string() }
+        CannotSimulate {
+            node: None,
+            cause: error.to_string(),
+        }
     }
 
     /// Creates the error for a node that cannot be simulated.
     pub(super) fn for_node(name: &str, cause: impl fmt::Display) -> CannotSimulate {
-        CannotSimulate { node: Some(name.to_owned()), cause: cause.to_string() }
+        CannotSimulate {
+            node: Some(name.to_owned()),
+            cause: cause.to_string(),
+        }
     }
 
     /// Returns only the cause of the error, without the advice that follows it in the full message.

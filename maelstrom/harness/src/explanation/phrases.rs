@@ -174,7 +174,10 @@ pub(super) fn describe_operation(
             let field = |name: &str| value.get(name).map(Value::to_prose).unwrap_or_default();
             let (leader, term, from_node) = (field("leader"), field("term"), node_phrase(" from "));
             // Write "heard from n1 that it leads" rather than "heard from n1 that n1 leads".
-            let leader_name = if records.known_node(operation).is_some_and(|node| node == leader) {
+            let leader_name = if records
+                .known_node(operation)
+                .is_some_and(|node| node == leader)
+            {
                 "it"
             } else {
                 &leader

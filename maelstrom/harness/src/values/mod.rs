@@ -91,8 +91,18 @@ impl<'a> ValueFields<'a> {
 
     /// Like [`learn`](ValueFields::learn), but traces a sample of the set elements and needs no history. Considers only
     /// the rows before `end`.
-    pub fn for_set_workload(workload: Decoder<'_>, table: &'a MessageTable, end: usize) -> Option<ValueFields<'a>> {
-        let client_values = client_values(workload, &History::default(), table, ValueKind::Elements, end);
+    pub fn for_set_workload(
+        workload: Decoder<'_>,
+        table: &'a MessageTable,
+        end: usize,
+    ) -> Option<ValueFields<'a>> {
+        let client_values = client_values(
+            workload,
+            &History::default(),
+            table,
+            ValueKind::Elements,
+            end,
+        );
         let step = client_values.len().div_ceil(SET_SAMPLE_SIZE).max(1);
         let sample: Vec<String> = client_values.keys().step_by(step).cloned().collect();
         ValueFields::learn_from_rows(table, end, ValueKind::Elements, client_values, &sample)
@@ -291,8 +301,8 @@ fn fields_of(occurrences: &Occurrences) -> BTreeSet<Field> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eddy_checkers::notation::history;
     use crate::workload::{GSet, LinKv};
+    use eddy_checkers::notation::history;
 
     /// The operations that correspond to `REQUESTS`.
     const OPERATIONS: &str = "0 invoke add 7\n1 invoke add 8";

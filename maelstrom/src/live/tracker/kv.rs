@@ -23,7 +23,10 @@ struct LastOperation {
 
 impl RegisterTracker {
     pub fn new(workload: AnyWorkload) -> RegisterTracker {
-        RegisterTracker { workload, last_operations: BTreeMap::new() }
+        RegisterTracker {
+            workload,
+            last_operations: BTreeMap::new(),
+        }
     }
 }
 
@@ -37,7 +40,9 @@ impl Tracker for RegisterTracker {
                 to.key,
                 format!("{} became {}", from.value.to_prose(), to.value.to_prose()),
             ),
-            [write] if write.is_write() => (write.key, format!("{} written", write.value.to_prose())),
+            [write] if write.is_write() => {
+                (write.key, format!("{} written", write.value.to_prose()))
+            }
             [read] => (read.key, format!("{} read", read.value.to_prose())),
             _ => return,
         };

@@ -29,7 +29,11 @@ pub(super) struct SetTracker {
 
 impl SetTracker {
     pub fn new(workload: AnyWorkload) -> SetTracker {
-        SetTracker { workload, acknowledged: Vec::new(), last_reads: BTreeMap::new() }
+        SetTracker {
+            workload,
+            acknowledged: Vec::new(),
+            last_reads: BTreeMap::new(),
+        }
     }
 
     /// Compares the result of a read that began at `invoked_at` with the acknowledged values.
@@ -64,10 +68,12 @@ impl Tracker for SetTracker {
         for effect in self.workload.effects(completion) {
             let last_read = self.last_reads.get(node);
             if effect.is_write() {
-                self.acknowledged.push((completion.time, effect.value.clone()));
+                self.acknowledged
+                    .push((completion.time, effect.value.clone()));
             } else if last_read.is_none_or(|(at, _)| completion.time >= *at + SAMPLE_INTERVAL) {
                 let summary = self.summarize_read(effect.value, invocation.time);
-                self.last_reads.insert(node.to_owned(), (completion.time, summary));
+                self.last_reads
+                    .insert(node.to_owned(), (completion.time, summary));
             }
         }
     }
@@ -88,7 +94,11 @@ pub(super) struct CounterTracker {
 
 impl CounterTracker {
     pub fn new(workload: AnyWorkload) -> CounterTracker {
-        CounterTracker { workload, total: 0, last_reads: BTreeMap::new() }
+        CounterTracker {
+            workload,
+            total: 0,
+            last_reads: BTreeMap::new(),
+        }
     }
 }
 

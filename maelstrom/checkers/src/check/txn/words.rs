@@ -8,7 +8,10 @@ use crate::edn::Value;
 /// A step is a read, a write, an append, or a Kafka-style send or poll. If a read returned a list,
 /// only the last `elements_max` elements are shown.
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
-    let words: Vec<String> = step_verb(step).into_iter().chain(step_object(step, elements_max)).collect();
+    let words: Vec<String> = step_verb(step)
+        .into_iter()
+        .chain(step_object(step, elements_max))
+        .collect();
     words.join(" ")
 }
 
@@ -45,7 +48,11 @@ pub fn step_object(step: &Value, elements_max: usize) -> Option<String> {
         }
         (Some("r"), None) => format!("key {key}: {}", value.to_prose()),
         (Some("send"), Some([offset, message])) => {
-            format!("{} to key {key}, offset {}", message.to_prose(), offset.to_prose())
+            format!(
+                "{} to key {key}, offset {}",
+                message.to_prose(),
+                offset.to_prose()
+            )
         }
         _ => format!("{} to key {key}", value.to_prose()),
     })

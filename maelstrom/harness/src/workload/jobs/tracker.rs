@@ -59,7 +59,9 @@ impl JobTracker {
 
     fn drop_old_jobs(&mut self, now: Duration) {
         let window_start = now.saturating_sub(WINDOW);
-        let old_count = self.recent_jobs.partition_point(|job| job.completed_at < window_start);
+        let old_count = self
+            .recent_jobs
+            .partition_point(|job| job.completed_at < window_start);
         self.recent_jobs.drain(..old_count);
     }
 
@@ -100,8 +102,11 @@ impl Tracker for JobTracker {
             let units = u64::try_from(units.unwrap_or_default()).unwrap_or_default();
             self.workers[worker].completed_count += 1;
             let service_time = self.workers[worker].capacity.service_time(units);
-            self.recent_jobs
-                .push_back(CompletedJob { completed_at: completion.time, worker_index: worker, service_time });
+            self.recent_jobs.push_back(CompletedJob {
+                completed_at: completion.time,
+                worker_index: worker,
+                service_time,
+            });
         }
         self.drop_old_jobs(completion.time);
     }

@@ -88,7 +88,9 @@ impl Workload for LeaderElection {
     }
 
     fn tracker(&self, settings: &Settings) -> Option<Box<dyn Tracker>> {
-        Some(Box::new(tracker::LeaderTracker::new(settings.nodes.clone())))
+        Some(Box::new(tracker::LeaderTracker::new(
+            settings.nodes.clone(),
+        )))
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
