@@ -1,5 +1,6 @@
 //! Checks of the Makefile and of the workspace's layout.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
@@ -25,6 +26,31 @@ fn plain_cargo_commands_cover_the_whole_workspace() {
     for member in metadata["workspace_members"].as_array().unwrap() {
         assert!(defaults.contains(member), "default-members lacks {member}");
     }
+}
+
+/// Returns the packages that Cargo builds for `arguments`, each followed by its features.
+fn packages_with_features(arguments: &[&str]) -> BTreeSet<String> {
+    let tree = Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--offline", "--prefix=none"])
+        .arg("--format={p} [{f}]")
+        .args(arguments)
+        .current_dir(root())
+        .output();
+    let tree = stdout(tree.unwrap());
+    let packages = tree.lines().map(|line| line.trim_end_matches(" (*)"));
+    packages.map(str::to_owned).collect()
+}
+
+#[test]
+fn harness_alone_has_the_features_that_it_has_in_the_workspace() {
+    let workspace = packages_with_features(&["--workspace"]);
+    let alone = packages_with_features(&["--package=eddy-harness", "--edges=no-dev"]);
+    assert!(alone.iter().any(|package| package.starts_with("tokio ")));
+    let different = Vec::from_iter(alone.difference(&workspace));
+    assert!(
+        different.is_empty(),
+        "the workspace enables more features of {different:#?}; enable them in the harness's Cargo.toml too"
+    );
 }
 
 #[test]

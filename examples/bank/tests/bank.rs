@@ -6,8 +6,8 @@ use eddy::Test;
 use eddy::check::Verdict;
 use eddy::net::Latency;
 use eddy::simulation::explore::{Scope, explore};
-use eddy::simulation::{Load, Run, for_each_seed, ms, secs, shrink, story};
-use glomers::Context;
+use eddy::simulation::{Load, Outage, RecoveryStatus, Run, for_each_seed, ms, secs, shrink, story};
+use glomers::prelude::*;
 
 fn test() -> Test {
     Test::new(Bank).node_count(3).rate(50.0).time_limit(secs(5))
@@ -36,6 +36,45 @@ fn total_is_kept_in_every_order() {
             .assert_safe();
     });
     explored.assert_exhausted();
+}
+
+#[test]
+fn bank_recovers_after_a_partition() {
+    let test = test().seed(1).outages([Outage::Partition(secs(2))]);
+    let run = test.simulated(|_: &Context| Teller::new(5)).run();
+    let run = run.expect("the options fit together");
+    assert_eq!(run.recovery().status, RecoveryStatus::Recovered);
+    assert_eq!(run.recovery().failovers.len(), 1);
+}
+
+/// A teller that refuses every request after its closing time.
+struct ClosingTeller {
+    teller: Teller,
+    closes_at: Instant,
+}
+
+impl Node for ClosingTeller {
+    type Request = <Teller as Node>::Request;
+    type Reply = <Teller as Node>::Reply;
+
+    async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Self::Reply> {
+        if Instant::now() > self.closes_at {
+            return Err(Error::temporarily_unavailable("the bank is closed"));
+        }
+        self.teller.handle(request, cx).await
+    }
+}
+
+#[test]
+fn bank_that_closes_is_valid_but_stuck() {
+    let teller = |_: &Context| ClosingTeller {
+        teller: Teller::new(5),
+        closes_at: Instant::now() + secs(4),
+    };
+    let run = test().seed(1).check_convergence().simulated(teller).run();
+    let run = run.expect("the options fit together");
+    assert_eq!(run.verdict(), Verdict::Valid);
+    assert_eq!(run.recovery().status, RecoveryStatus::Stuck);
 }
 
 #[test]

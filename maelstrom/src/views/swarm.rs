@@ -180,6 +180,13 @@ impl SwarmReport<'_> {
             let recoveries = Recoveries(&self.result.runs);
             let lines = recoveries.summary().into_iter().chain(recoveries.notes());
             remarks.extend(lines.map(|line| wrap_text(&line, "")));
+            let workload = self.strategies.test_for_seed(Seed(1)).1.workload;
+            if workload.data_model().is_none() {
+                remarks.push(format!(
+                    "Recovery was not checked, because the workload {} has no data model.",
+                    workload.name()
+                ));
+            }
         }
         remarks.iter().map(|remark| format!("{remark}\n")).collect()
     }
