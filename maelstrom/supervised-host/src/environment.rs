@@ -37,6 +37,10 @@ const SESSION_NAMES: &[&str] = &["_", "OLDPWD", "SHLVL", "COLUMNS", "LINES", "WI
 /// padded size is almost always 16 KiB.
 const ENVIRONMENT_ALIGNMENT: usize = 16 * 1024;
 
+/// How long an idle thread of .NET's pool spins before it sleeps. Spinning gains nothing in a simulation, and the
+/// supervisor has to stop the thread at each of its system calls. A limit of 0 saves most of a .NET node's CPU time.
+const DOTNET_SPIN_LIMIT: &str = "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit";
+
 /// A supervisor and the directories that it mounts for one run. The *supervisor* runs node processes in virtual time.
 pub(super) struct Sandbox {
     pub(super) supervisor: Supervisor,
@@ -81,6 +85,9 @@ pub(super) fn command_with_caching(
     node_cmd
         .args(&command.arguments)
         .env("TMPDIR", TEMP_MOUNT_POINT);
+    if std::env::var_os(DOTNET_SPIN_LIMIT).is_none() {
+        node_cmd.env(DOTNET_SPIN_LIMIT, "0");
+    }
     node_cmd
 }
 

@@ -37,20 +37,29 @@ pub fn audit_history(
     );
     let mut warnings = Warnings::default();
     warnings.extend(reads::ImpossibleReads.violations(&run), &settings.nodes);
+    for audit in workload.audits(settings) {
+        warnings.extend(audit.violations(&run), &settings.nodes);
+    }
     warnings.extend(writes::UnreadableWrites.omissions(&run), &settings.nodes);
     warnings.into_list(&settings.nodes)
+}
+
+/// How much of a run the audits can observe.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Visibility {
+    /// A value can reach a node only through messages that the audits observe.
+    Everything,
+    /// The audits observe every message, but a user can copy a value from one node to another.
+    AllMessages,
+    /// The run resumes an earlier run, whose messages the audits have not observed.
+    LaterMessages,
 }
 
 /// All audits of one run.
 pub(crate) struct Audits(Vec<Box<dyn Audit>>);
 
 impl Audits {
-    /// `sees_all_communication` says whether a value can reach a node only through messages of this run.
-    pub fn new(
-        workload: &AnyWorkload,
-        settings: &Settings,
-        sees_all_communication: bool,
-    ) -> Audits {
+    pub fn new(workload: &AnyWorkload, settings: &Settings, visibility: Visibility) -> Audits {
         let mut audits: Vec<Box<dyn Audit>> = vec![
             Box::<consensus::Consensus>::default(),
             Box::<exchanges::Exchanges>::default(),
@@ -59,10 +68,12 @@ impl Audits {
             Box::new(silence::SilentNodes),
             Box::new(writes::UnreadableWrites),
         ];
-        if sees_all_communication && settings.nodes.len() > 1 {
+        if visibility == Visibility::Everything && settings.nodes.len() > 1 {
             audits.push(Box::new(side_channel::SideChannels::new(workload.clone())));
         }
-        audits.extend(workload.audits(settings));
+        if visibility != Visibility::LaterMessages {
+            audits.extend(workload.audits(settings));
+        }
         Audits(audits)
     }
 

@@ -5,10 +5,14 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::edn::Value;
-use crate::history::{History, Kind, Operation, Process};
+use crate::history::{Kind, Operation};
 use crate::observer::Observer;
-use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
-use crate::workload::{Audit, CompletedRun, DataModel, Effect, Settings, Workload};
+use crate::warning::{Warning, WarningKind, json_excerpt};
+use crate::workload::{Audit, CompletedRun, DataModel, Effect, as_integer, normalize};
+
+/// How many times a read of a counter may count an addition. A counter only has to converge, and a correct node can
+/// briefly count an addition both in its buffer and in the stored sum.
+const MAX_TIMES_COUNTED: i128 = 2;
 
 pub(super) struct ImpossibleReads;
 
@@ -21,57 +25,78 @@ impl Audit for ImpossibleReads {
             return Vec::new();
         };
         let mut check = ReadCheck {
-            workload: run.workload,
+            run,
             model,
-            history: run.history,
-            settings: run.settings,
             findings: BTreeMap::new(),
         };
-        if model == DataModel::Set {
-            check.check_set_reads();
-        } else if model.is_transactional() {
-            check.check_transactions();
+        match model {
+            DataModel::Set => check.check_set_reads(),
+            DataModel::Counter => check.check_counter_reads(),
+            DataModel::Logs | DataModel::Lists | DataModel::TxnRegisters => {
+                check.check_keyed_reads()
+            }
+            _ => {}
         }
         check.findings.into_values().collect()
     }
 }
 
+/// The elements that clients have tried to add to a set.
+#[derive(Default)]
+struct AddedElements<'a> {
+    all: BTreeSet<Cow<'a, Value>>,
+    /// Every integer from 0 to just below this one has been added. A run reads millions of elements, and nearly all of
+    /// them are in that range, so they need no lookup.
+    first_missing_integer: i64,
+}
+
+impl<'a> AddedElements<'a> {
+    fn insert(&mut self, element: &'a Value) {
+        self.all.insert(normalize(element));
+        while self.all.contains(&Value::from(self.first_missing_integer)) {
+            self.first_missing_integer += 1;
+        }
+    }
+
+    fn contains(&self, element: &Value) -> bool {
+        matches!(element.as_int(), Some(n) if 0 <= n && n < self.first_missing_integer)
+            || self.all.contains(&*normalize(element))
+    }
+}
+
 struct ReadCheck<'a> {
-    workload: &'a dyn Workload,
+    run: &'a CompletedRun<'a>,
     model: DataModel,
-    history: &'a History,
-    settings: &'a Settings,
     findings: BTreeMap<WarningKind, Warning>,
 }
 
 impl<'a> ReadCheck<'a> {
-    /// Checks the history of a set workload. A read may return only elements that some client added.
-    ///
-    /// Only the last read of each client is checked, because checking every read would take quadratic time. Sets only
-    /// grow, so a wrong element in an earlier read is also in the last read.
+    /// Returns each write when it is invoked and each read when it succeeds, with its history entry.
+    fn attempted_writes_and_successful_reads(
+        &self,
+    ) -> impl Iterator<Item = (&'a Operation, Effect<'a>)> + use<'a> {
+        let run = self.run;
+        let entries = run.history.clients();
+        entries
+            .flat_map(|entry| std::iter::repeat(entry).zip(run.workload.effects(entry)))
+            .filter(|(entry, effect)| match entry.kind {
+                Kind::Invoke => effect.is_write(),
+                Kind::Ok => effect.is_read(),
+                Kind::Fail | Kind::Info => false,
+            })
+    }
+
+    /// A read of a set may return only elements that some client has tried to add by then.
     fn check_set_reads(&mut self) {
-        let (history, workload) = (self.history, self.workload);
-        let added_elements: BTreeSet<Cow<'_, Value>> = history
-            .clients()
-            .filter(|op| op.kind == Kind::Invoke)
-            .flat_map(|op| workload.effects(op))
-            .filter(Effect::is_write)
-            .map(|write| normalize(write.value))
-            .collect();
-        let mut seen_processes = BTreeSet::new();
-        let last_reads = history
-            .clients()
-            .rev()
-            .filter(|op| op.kind == Kind::Ok)
-            .filter_map(|op| Some((op, workload.effects(op).into_iter().find(Effect::is_read)?)))
-            .filter(|(op, _)| seen_processes.insert(op.process));
-        for (read, result) in last_reads {
-            let elements = self.model.values_in(result.value);
-            if let Some(element) = elements
-                .iter()
-                .find(|element| !added_elements.contains(&normalize(element)))
-            {
-                self.report(WarningKind::UnwrittenValue, read, || {
+        let mut added = AddedElements::default();
+        for (entry, effect) in self.attempted_writes_and_successful_reads() {
+            if effect.is_write() {
+                added.insert(effect.value);
+                continue;
+            }
+            let elements = self.model.values_in(effect.value);
+            if let Some(element) = elements.iter().find(|element| !added.contains(element)) {
+                self.report(WarningKind::UnwrittenValue, entry, || {
                     format!(
                         "returned value {}, which no client had added",
                         json_excerpt(element)
@@ -81,13 +106,43 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
-    fn check_transactions(&mut self) {
+    /// A read of a counter must be within reach of the additions that clients have tried by then. The workload's checker
+    /// judges the final reads.
+    fn check_counter_reads(&mut self) {
+        let (mut lowest, mut highest) = (0_i128, 0_i128);
+        for (entry, effect) in self.attempted_writes_and_successful_reads() {
+            if effect.is_write() {
+                // No range is known after a delta beyond 64 bits, which only a request by hand can have.
+                let Some(delta) = as_integer(effect.value).map(i128::from) else {
+                    return;
+                };
+                lowest += delta.min(0);
+                highest += delta.max(0);
+                continue;
+            }
+            let tolerated =
+                (lowest * MAX_TIMES_COUNTED) as f64..=(highest * MAX_TIMES_COUNTED) as f64;
+            let sum = effect.value.as_number();
+            if !entry.is_final() && sum.is_some_and(|sum| !tolerated.contains(&sum)) {
+                self.report(WarningKind::UnwrittenValue, entry, || {
+                    format!(
+                        "returned {}, but the additions until then allow only sums from {lowest} to {highest}",
+                        json_excerpt(effect.value)
+                    )
+                });
+            }
+        }
+    }
+
+    /// Checks the reads of transactions and of logs. An operation on logs is a transaction that only writes or only reads.
+    fn check_keyed_reads(&mut self) {
         // Maps each `(key, value)` pair to the invocation of the transaction that wrote it.
         let mut writers: BTreeMap<(&Value, Cow<'_, Value>), &Operation> = BTreeMap::new();
-        for txn in self.history.clients() {
+        for txn in self.run.history.clients() {
             match txn.kind {
                 Kind::Invoke => {
                     let writes = self
+                        .run
                         .workload
                         .effects(txn)
                         .into_iter()
@@ -110,7 +165,7 @@ impl<'a> ReadCheck<'a> {
         writers: &BTreeMap<(&'a Value, Cow<'a, Value>), &'a Operation>,
     ) {
         let mut own_writes: BTreeMap<&Value, &Value> = BTreeMap::new();
-        for effect @ Effect { key, value, .. } in self.workload.effects(txn) {
+        for effect @ Effect { key, value, .. } in self.run.workload.effects(txn) {
             if effect.is_write() {
                 own_writes.insert(key, value);
                 continue;
@@ -118,9 +173,14 @@ impl<'a> ReadCheck<'a> {
             let values = self.model.values_in(value);
             let writer_of = |value: &'a Value| writers.get(&(key, normalize(value))).copied();
             if let Some(unwritten_value) = values.iter().find(|value| writer_of(value).is_none()) {
+                let writer = if self.model.is_transactional() {
+                    "transaction"
+                } else {
+                    "client"
+                };
                 self.report(WarningKind::UnwrittenValue, txn, || {
                     format!(
-                        "read value {} from key {}, which no transaction had written",
+                        "read value {} from key {}, which no {writer} had written",
                         json_excerpt(unwritten_value),
                         json_excerpt(key)
                     )
@@ -150,19 +210,16 @@ impl<'a> ReadCheck<'a> {
     /// Returns `false` in only two cases: `other` is `txn` itself, or `other` completed on the same node before `txn`
     /// began. A write from a different node can arrive at any time.
     fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
-        let invocation_index = self.history.invocation(txn).unwrap_or(txn).index;
-        let other_completed_first = self.history.completion(other).is_some_and(|completion| {
-            completion.kind == Kind::Ok && completion.index < invocation_index
-        });
+        let invocation_index = self.run.history.invocation(txn).unwrap_or(txn).index;
+        let other_completed_first = self
+            .run
+            .history
+            .completion(other)
+            .is_some_and(|completion| {
+                completion.kind == Kind::Ok && completion.index < invocation_index
+            });
         other.index != invocation_index
-            && !(other_completed_first && self.node_of(other) == self.node_of(txn))
-    }
-
-    fn node_of(&self, operation: &Operation) -> Option<&'a str> {
-        match operation.process {
-            Process::Client(process) => self.settings.node_of(process),
-            Process::Nemesis => None,
-        }
+            && !(other_completed_first && self.run.node_of(other) == self.run.node_of(txn))
     }
 
     /// Counts an impossible read in the finding for `kind`. The finding describes only the first such read, so
@@ -173,34 +230,9 @@ impl<'a> ReadCheck<'a> {
         operation: &Operation,
         describe: impl FnOnce() -> String,
     ) {
-        let node = self.node_of(operation);
-        let new_finding = || Warning {
-            kind,
-            node: None,
-            count: 0,
-            first: format!(
-                "operation {}{} at {} {}",
-                operation.index,
-                node.map_or_else(String::new, |node| format!(" on {node}")),
-                format_seconds(operation.time),
-                describe()
-            ),
-        };
+        let run = self.run;
+        let new_finding =
+            || Warning::of_cluster(kind, 0, format!("{} {}", run.cite(operation), describe()));
         self.findings.entry(kind).or_insert_with(new_finding).count += 1;
     }
-}
-
-/// Converts a float without a fractional part to an integer, because some JSON libraries turn `7` into `7.0`.
-fn normalize(value: &Value) -> Cow<'_, Value> {
-    match (value, value.as_number()) {
-        (Value::Float(_), Some(number)) if number.fract() == 0.0 => {
-            Cow::Owned((number as i64).into())
-        }
-        _ => Cow::Borrowed(value),
-    }
-}
-
-/// Formats a value as JSON, and truncates the text if it is long. JSON shows the difference between `"7"` and `7`.
-fn json_excerpt(value: &Value) -> String {
-    short_excerpt(&value.to_plain_json().to_string())
 }

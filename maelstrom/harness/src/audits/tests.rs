@@ -12,7 +12,7 @@ use eddy_checkers::notation::history;
 use super::*;
 use crate::net::Role;
 use crate::observer::Transit;
-use crate::workload::{GSet, Kafka, TxnRwRegister};
+use crate::workload::{GCounter, GSet, Kafka, LinKv, PnCounter, TxnListAppend, TxnRwRegister};
 
 type Route = [(Role, usize); 2];
 
@@ -25,7 +25,7 @@ impl Audits {
         Audits::new(
             &(Arc::new(workload) as AnyWorkload),
             &settings(nodes),
-            false,
+            Visibility::AllMessages,
         )
     }
 
@@ -170,7 +170,10 @@ fn offset_warnings(commits: &[i64], listed: &str) -> Vec<String> {
 /// Returns the audit of a Kafka run. Once per second, a client commits the next offset in `commits` for key `k`. After
 /// 9 seconds, the client asks for the committed offsets, and the node replies with the JSON object `listed`.
 fn audit_of_commits_and_listing(commits: &[i64], listed: &str) -> Audits {
-    let mut audit = Audits::of(Kafka, 1);
+    observe_commits_and_listing(Audits::of(Kafka, 1), commits, listed)
+}
+
+fn observe_commits_and_listing(mut audit: Audits, commits: &[i64], listed: &str) -> Audits {
     let mut call = |id: u64, request: String, reply: String| {
         audit.record_sent(
             secs(id),
@@ -228,6 +231,59 @@ fn listed_offset_must_match_the_highest_or_the_latest_commit() {
     assert_eq!(offset_warnings(&[3, 5], r#"{"k":3}"#).len(), 1);
     assert_eq!(offset_warnings(&[5, 3], r#"{"k":3}"#), [""; 0]);
     assert_eq!(offset_warnings(&[5, 3], r#"{"k":5}"#), [""; 0]);
+}
+
+/// Returns the warnings of `audit` if key `k` has messages at the offsets 10, 20 and 30.
+fn warnings_with_sparse_log(audit: &Audits) -> Vec<String> {
+    let sends = [10, 20, 30].map(|offset| {
+        format!("0 invoke send [[:send \"k\" {offset}]]\n0 ok send [[:send \"k\" [{offset} {offset}]]]\n")
+    });
+    warning_texts(audit.violations_in(&Kafka, &history(&sends.concat()), 1))
+}
+
+#[test]
+fn listed_offset_must_not_skip_an_uncommitted_message() {
+    let warnings_for = |commits: &[i64], offset: i64| {
+        let listed = format!(r#"{{"k":{offset}}}"#);
+        warnings_with_sparse_log(&audit_of_commits_and_listing(commits, &listed))
+    };
+    assert_eq!(
+        warnings_for(&[10], 30),
+        [
+            "uncommitted-offset: n0 listed offset 30 for key k at 9.000 s, but the highest commit was 10. A consumer that \
+             resumes there skips the message at offset 20"
+        ]
+    );
+    assert_eq!(
+        [10, 11, 20, 21].map(|offset| warnings_for(&[10], offset).len()),
+        [0, 0, 0, 1]
+    );
+    assert_eq!(
+        [-1, 0, 10, 11].map(|offset| warnings_for(&[], offset).len()),
+        [0, 0, 0, 1]
+    );
+    assert_eq!(warnings_for(&[30, 10], 30), [""; 0]);
+}
+
+#[test]
+fn unanswered_commit_may_be_listed() {
+    let mut audit = Audits::of(Kafka, 1);
+    let request = r#"{"type":"commit_offsets","offsets":{"k":30},"msg_id":1}"#;
+    audit.record_sent(secs(1), [CLIENT, N0], request);
+    let audit = observe_commits_and_listing(audit, &[], r#"{"k":30}"#);
+    assert_eq!(warnings_with_sparse_log(&audit), [""; 0]);
+}
+
+#[test]
+fn resumed_run_may_list_commits_of_the_earlier_run() {
+    let warning_count = |visibility| {
+        let audit = Audits::new(&(Arc::new(Kafka) as AnyWorkload), &settings(1), visibility);
+        warnings_with_sparse_log(&observe_commits_and_listing(audit, &[], r#"{"k":30}"#)).len()
+    };
+    assert_eq!(
+        [Visibility::LaterMessages, Visibility::AllMessages].map(warning_count),
+        [0, 1]
+    );
 }
 
 /// Returns the warnings about a run in which `n0` sends a message to `n1` every second for 10 s. `body` returns the
@@ -438,4 +494,145 @@ fn list_that_is_read_from_a_register_is_an_unwritten_value() {
         read_warnings(&TxnRwRegister, &text).len()
     };
     assert_eq!(["7", "nil", "[7]", "[]"].map(warnings_for), [0, 0, 1, 1]);
+}
+
+#[test]
+fn set_element_must_not_be_read_before_it_is_added() {
+    let (add, read) = ("0 invoke add 0\n", "1 invoke read nil\n1 ok read [0]\n");
+    assert_eq!(read_warnings(&GSet, &[read, add, read].concat()).len(), 1);
+    assert_eq!(read_warnings(&GSet, &[add, read, read].concat()), [""; 0]);
+}
+
+#[test]
+fn counter_read_must_be_within_reach_of_the_additions() {
+    let warnings_for = |workload: &dyn Workload, delta: i64, sum: i64| {
+        let text =
+            format!("0 invoke add 3\n2 invoke add {delta}\n1 invoke read nil\n1 ok read {sum}");
+        read_warnings(workload, &text)
+    };
+    assert_eq!(
+        warnings_for(&GCounter, 1, 100),
+        [
+            "unwritten-value: operation 3 on n1 at 0.030 s returned 100, but the additions until then allow only sums \
+             from 0 to 4"
+        ]
+    );
+    assert_eq!(
+        [-1, 0, 8, 9].map(|sum| warnings_for(&GCounter, 1, sum).len()),
+        [1, 0, 0, 1]
+    );
+    assert_eq!(
+        [-5, -4, 6, 7].map(|sum| warnings_for(&PnCounter, -2, sum).len()),
+        [1, 0, 0, 1]
+    );
+}
+
+#[test]
+fn polled_message_must_have_been_sent_to_its_key() {
+    let warning_count = |log: &str| {
+        let text = format!(
+            "0 invoke send [[:send \"a\" 7]]\n2 invoke send [[:send \"b\" [1 2]]]\n\
+             1 invoke poll [[:poll]]\n1 ok poll [[:poll {{{log}}}]]"
+        );
+        read_warnings(&Kafka, &text).len()
+    };
+    let logs = [
+        r#""a" [[0 7]]"#,
+        r#""b" [[0 [1 2]]]"#,
+        r#""a" [[0 7] [1 8]]"#,
+        r#""b" [[0 7]]"#,
+    ];
+    assert_eq!(logs.map(warning_count), [0, 0, 1, 1]);
+}
+
+#[test]
+fn reply_must_return_each_write_unchanged() {
+    let warnings_for = |workload: &dyn Workload, f: &str, value: &str| {
+        let text =
+            format!("0 invoke txn [[:r 2 nil] [:{f} 1 7]]\n0 ok txn [[:r 2 nil] [:{f} 1 {value}]]");
+        read_warnings(workload, &text)
+    };
+    assert_eq!(
+        warnings_for(&TxnRwRegister, "w", "nil"),
+        [
+            "altered-write: operation 1 on n0 at 0.010 s wrote value 7 to key 1, but the reply has null in its place"
+        ]
+    );
+    assert_eq!(
+        ["7", "7.0", "[7]"].map(|value| warnings_for(&TxnListAppend, "append", value).len()),
+        [0, 0, 1]
+    );
+}
+
+#[test]
+fn written_register_must_exist() {
+    let (begin, end) = ("0 invoke write [1 7]\n", "0 ok write [1 7]\n");
+    let missing = ":error [:key-does-not-exist \"\"]";
+    for (request, denial) in [
+        ("1 invoke read [1 nil]\n", "1 ok read [1 nil]".to_owned()),
+        (
+            "1 invoke read [1 nil]\n",
+            format!("1 fail read [1 nil] {missing}"),
+        ),
+        (
+            "1 invoke cas [1 [2 3]]\n",
+            format!("1 fail cas [1 [2 3]] {missing}"),
+        ),
+    ] {
+        let warnings = read_warnings(&LinKv, &[begin, end, request, &denial].concat()).concat();
+        assert!(
+            warnings.starts_with("denied-write: operation 3 on n1"),
+            "{denial}: {warnings}"
+        );
+        let concurrent = [begin, request, end, &denial].concat();
+        let unknown_outcome = [begin, "0 info write [1 7]\n", request, &denial].concat();
+        assert_eq!(read_warnings(&LinKv, &concurrent), [""; 0]);
+        assert_eq!(read_warnings(&LinKv, &unknown_outcome), [""; 0]);
+    }
+}
+
+#[test]
+fn cas_must_match_a_value_that_is_certain() {
+    let is_reported = |lines: &[&str]| !read_warnings(&LinKv, &lines.join("\n")).is_empty();
+    let write = "0 invoke write [1 7]\n0 ok write [1 7]";
+    let cas = "1 invoke cas [1 [7 8]]";
+    let refusal = "1 fail cas [1 [7 8]] :error [:precondition-failed \"\"]";
+    let other = "2 invoke write [1 5]";
+    assert!(is_reported(&[write, cas, refusal]));
+    assert!(is_reported(&[
+        write,
+        other,
+        "2 fail write [1 5]",
+        cas,
+        refusal
+    ]));
+    assert!(!is_reported(&[
+        write,
+        other,
+        "2 ok write [1 5]",
+        cas,
+        refusal
+    ]));
+    assert!(!is_reported(&[write, cas, other, refusal]));
+    assert!(!is_reported(&[
+        other,
+        "2 info write [1 5]",
+        write,
+        cas,
+        refusal
+    ]));
+    // The two writes overlap, so either one may be the last.
+    let overlapping = [
+        "0 invoke write [1 7]",
+        other,
+        "2 ok write [1 5]",
+        "0 ok write [1 7]",
+    ]
+    .join("\n");
+    assert!(!is_reported(&[&overlapping, cas, refusal]));
+    assert!(!is_reported(&[
+        write,
+        cas,
+        "1 fail cas [1 [7 8]] :error [:temporarily-unavailable \"\"]"
+    ]));
 }

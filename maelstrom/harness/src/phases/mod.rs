@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::audits::Audits;
+use crate::audits::{Audits, Visibility};
 use crate::host::Host;
 use crate::observer::Observer;
 use crate::runner::Runner;
@@ -61,12 +61,15 @@ pub(crate) async fn run_async(
 ) -> Outcome {
     // Commands can hold messages back and leave nodes down, so a run that accepts them might never recover.
     let checks_recovery = plan.checks_convergence && plan.steering.is_none();
-    // A user can copy a value from one node to another, and a resumed run lacks the earlier messages.
-    let sees_all_communication = plan.steering.is_none() && plan.prefix.is_none();
+    let visibility = match (&plan.prefix, &plan.steering) {
+        (Some(_), _) => Visibility::LaterMessages,
+        (None, Some(_)) => Visibility::AllMessages,
+        (None, None) => Visibility::Everything,
+    };
 
     let mut runner = Runner::new(plan.take_runner_config(), host);
     let caller = runner.observers.attach(observer);
-    let audits = Audits::new(&plan.workload, &plan.settings, sees_all_communication);
+    let audits = Audits::new(&plan.workload, &plan.settings, visibility);
     let audits = runner.observers.attach(audits);
     let traffic = TrafficCounts::new(plan.settings.nodes.len());
     let traffic = runner.observers.attach(traffic);

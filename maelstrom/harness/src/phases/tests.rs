@@ -301,6 +301,35 @@ fn text_after_message_is_ignored_with_warning() {
 }
 
 #[test]
+fn second_init_ok_has_its_own_warning() {
+    let warnings_for = |init_replies: &[Json]| {
+        let outcome = run_scripted(Arc::new(Echo), 1, RecentOutput::default(), |_, message| {
+            let echo = [json!({ "echo": message["body"]["echo"] })];
+            let replies = if is_init(message) {
+                init_replies
+            } else {
+                &echo
+            };
+            replies
+                .iter()
+                .map(|fields| reply_to(message, fields.clone()).to_string())
+                .collect()
+        });
+        assert!(outcome.failure.is_none(), "{:?}", outcome.failure);
+        warning_kinds(&outcome)
+    };
+    assert_eq!(warnings_for(&[json!({})]), []);
+    assert_eq!(
+        warnings_for(&[json!({}), json!({})]),
+        [WarningKind::RepeatedInitOk]
+    );
+    assert_eq!(
+        warnings_for(&[json!({ "in_reply_to": null }), json!({})]),
+        [WarningKind::NoReply, WarningKind::RepeatedInitOk]
+    );
+}
+
+#[test]
 fn history_describes_malformed_error_replies() {
     let outcome = run_echo(|request_number, message, correct_reply| {
         let overrides = match request_number {

@@ -16,6 +16,9 @@ use crate::warning::WarningKind;
 /// How many warnings of each kind are printed for each node. Further warnings are counted but not printed.
 const MAX_PRINTED_WARNINGS: u64 = 5;
 
+const REPEATED_INIT_OK: &str = "init_ok twice. If the second one comes after Maelstrom has closed the client, \
+    Maelstrom ignores all later output of the node. Do both your library and your handler reply to init?";
+
 impl Runner<'_> {
     /// Puts a message into the network. If the message belongs to a client operation, `operation` is that operation's
     /// index in the history.
@@ -130,6 +133,17 @@ impl Runner<'_> {
         if parsed.has_byte_order_mark {
             let problem = "it begins with a byte order mark";
             self.warn_about_line(node, WarningKind::MalformedLine, problem, line);
+        }
+        if self.is_repeated_init_ok(node, &parsed.dest, parsed.body) {
+            self.warn_about(
+                EndpointId::of_node(node),
+                WarningKind::RepeatedInitOk,
+                REPEATED_INIT_OK,
+            );
+            // If the first `init_ok` was malformed, the client still waits for this one.
+            if self.calls.init_client(node).is_none() {
+                return;
+            }
         }
         let (src, dest) = (
             self.net.resolve(&parsed.src),

@@ -41,6 +41,9 @@ pub(super) struct Node {
     is_down: bool,
     pub restart: Option<PendingRestart>,
     pub symptoms: Symptoms,
+    /// The client that sent the latest `init`.
+    init_client: Option<EndpointId>,
+    has_sent_init_ok: bool,
 }
 
 /// The state of a restarted node whose setup is not complete yet.
@@ -81,6 +84,7 @@ impl Runner<'_> {
                 client,
                 held_messages: Vec::new(),
             }),
+            init_client: Some(client),
             ..Node::default()
         };
         self.call_encoded(client, node, body.into(), 1, Purpose::Init);
@@ -91,6 +95,16 @@ impl Runner<'_> {
             .workload
             .set_up(&self.settings, &self.settings.nodes[node]);
         setup.filter(|setup| setup.after_restart)
+    }
+
+    /// Notes whether a node's message to `dest` is an `init_ok`. Returns `true` if the node has sent one before.
+    pub(super) fn is_repeated_init_ok(&mut self, node: usize, dest: &str, body: &str) -> bool {
+        let state = &mut self.nodes.states[node];
+        let is_init_ok = state
+            .init_client
+            .is_some_and(|client| **self.net.name(client) == *dest)
+            && body.contains("\"init_ok\"");
+        is_init_ok && std::mem::replace(&mut state.has_sent_init_ok, true)
     }
 
     /// Checks a node's reply to `init`, which `client` sent. A restarted node then gets its setup request.

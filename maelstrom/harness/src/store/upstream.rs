@@ -151,6 +151,7 @@ fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
             let kind = match error {
                 _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
                 _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
+                _ if error.contains("\"init_ok\"") => WarningKind::RepeatedInitOk,
                 _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
                 _ => WarningKind::UnknownDestination,
             };

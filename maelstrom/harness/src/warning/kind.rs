@@ -173,6 +173,22 @@ warning_kinds! {
         "read of a value that no message carried",
         "reads of values that no message carried"
     ),
+    /// A reply to `list_committed_offsets` that would make a consumer skip a message that nobody has committed.
+    UncommittedOffset => (
+        "uncommitted-offset",
+        "listed offset that nobody committed",
+        "listed offsets that nobody committed"
+    ),
+    /// A reply to a transaction in which a write has another value than in the request.
+    AlteredWrite => ("altered-write", "reply that changed a write", "replies that changed a write"),
+    /// A lin-kv reply that contradicts an acknowledged write, such as error 20 for a key that exists.
+    DeniedWrite => (
+        "denied-write",
+        "reply that denied an acknowledged write",
+        "replies that denied an acknowledged write"
+    ),
+    /// A second `init_ok` for one `init` request.
+    RepeatedInitOk => ("repeated-init-ok", "second reply to init", "second replies to init"),
 }
 
 impl WarningKind {
@@ -243,6 +259,9 @@ impl WarningKind {
                     | WarningKind::UnwrittenValue
                     | WarningKind::OwnWriteMissed
                     | WarningKind::SideChannel
+| WarningKind::UncommittedOffset
+| WarningKind::AlteredWrite
+| WarningKind::DeniedWrite
             )
     }
 
@@ -274,11 +293,13 @@ impl WarningKind {
                 | WarningKind::UnknownSource
                 | WarningKind::UnknownDestination
                 | WarningKind::ReplyToGoneClient
+                | WarningKind::RepeatedInitOk
         )
     }
 
     /// Returns whether this kind is a violation of Maelstrom's protocol. `ReplyToGoneClient` is fatal in Maelstrom, but
-    /// the protocol allows a reply to a client that has timed out.
+    /// the protocol allows a reply to a client that has timed out. `RepeatedInitOk` is fatal only if Maelstrom has
+    /// already closed the client, which is a race.
     pub fn is_violation(self) -> bool {
         matches!(
             self,

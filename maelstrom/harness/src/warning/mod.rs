@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use crate::edn::Value;
+
 pub use kind::WarningKind;
 pub use recovery_status::RecoveryStatus;
 
@@ -118,6 +120,11 @@ pub(crate) fn format_seconds(at: Duration) -> String {
 /// Truncates text, such as a message body, so that it fits in a one-line warning.
 pub(crate) fn short_excerpt(text: &str) -> String {
     crate::text::shortened(text, 70)
+}
+
+/// Formats a value as JSON, and truncates the text if it is long. JSON shows the difference between `"7"` and `7`.
+pub(crate) fn json_excerpt(value: &Value) -> String {
+    short_excerpt(&value.to_plain_json().to_string())
 }
 
 #[cfg(test)]

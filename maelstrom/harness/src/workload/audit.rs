@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::{Settings, Workload};
-use crate::history::History;
+use crate::history::{History, Operation, Process};
 use crate::net::FaultCounts;
 use crate::observer::Observer;
 use crate::trace::{FaultInterval, fault_intervals};
-use crate::warning::Warning;
+use crate::warning::{Warning, format_seconds};
 
 /// A check for bugs that the workload's checker cannot see. An audit observes a run and reports warnings, which do not
 /// change the verdict.
@@ -57,5 +57,24 @@ impl<'a> CompletedRun<'a> {
             fault_counts,
             ended_at,
         }
+    }
+
+    /// Returns the node that a client's operation was sent to, if the nodes are known.
+    pub(crate) fn node_of(&self, operation: &Operation) -> Option<&'a str> {
+        match operation.process {
+            Process::Client(process) => self.settings.node_of(process),
+            Process::Nemesis => None,
+        }
+    }
+
+    /// Identifies an operation in a warning, as in `operation 2 on n1 at 0.020 s`.
+    pub(crate) fn cite(&self, operation: &Operation) -> String {
+        let node = self.node_of(operation);
+        format!(
+            "operation {}{} at {}",
+            operation.index,
+            node.map_or_else(String::new, |node| format!(" on {node}")),
+            format_seconds(operation.time)
+        )
     }
 }

@@ -1,6 +1,8 @@
 //! What a workload's nodes store, and what its operations write and read. The recovery check, the audits and the
 //! explanations know a workload only through these types.
 
+use std::borrow::Cow;
+
 use crate::edn::Value;
 
 /// The kind of data that a workload's nodes store.
@@ -142,4 +144,12 @@ pub(crate) fn as_integer(value: &Value) -> Option<i64> {
     value
         .as_int()
         .or_else(|| integral_float().map(|number| number as i64))
+}
+
+/// Converts a float without a fractional part to an integer, because some JSON libraries turn `7` into `7.0`.
+pub(crate) fn normalize(value: &Value) -> Cow<'_, Value> {
+    match value {
+        Value::Float(_) => as_integer(value).map_or(Cow::Borrowed(value), |n| Cow::Owned(n.into())),
+        _ => Cow::Borrowed(value),
+    }
 }

@@ -44,10 +44,10 @@ use serde_json::Value as Json;
 pub use audit::{Audit, CompletedRun};
 pub use broadcast::{Broadcast, Topology};
 pub use counter::{GCounter, PnCounter};
-pub(crate) use data::as_integer;
 pub use data::{DataModel, Effect, EffectKind};
 #[doc(hidden)]
 pub use decoder::Decoder;
+pub(crate) use data::{as_integer, normalize};
 pub use echo::{Echo, EchoAnalysis};
 pub use fields::{Fields, Malformed};
 pub use g_set::GSet;
@@ -188,7 +188,8 @@ pub trait Workload: Send + Sync {
         None
     }
 
-    /// Returns the audits of one run that only this workload needs.
+    /// Returns the audits of one run that only this workload needs. They are left out of a resumed run, because they
+    /// would miss its earlier events. For a stored history, they report their violations without observing any event.
     fn audits(&self, _settings: &Settings) -> Vec<Box<dyn Audit>> {
         Vec::new()
     }

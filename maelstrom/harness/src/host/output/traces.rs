@@ -7,16 +7,34 @@ use crate::text::{first_chars, is_message_echo};
 const MAX_LINE_CHARS: usize = 200;
 
 /// The prefixes that start a stack trace, by language.
-const TRACE_PREFIXES: [&str; 9] = [
-    "Traceback (most recent call last)", // Python
-    "Exception in thread \"",            // JVM (Python's similar line has no quotation mark)
-    "Unhandled exception",               // C#, Dart
-    "panic: ",                           // Go
-    "fatal error: ",                     // Go
-    "terminate called after throwing",   // C++
-    "Fatal error: exception ",           // OCaml
-    "** (",                              // Elixir
-    "Uncaught ",                         // JavaScript
+const TRACE_PREFIXES: &[&str] = &[
+    PYTHON_TRACEBACK,
+    "Exception in thread \"", // JVM (Python's similar line has no quotation mark)
+    "Unhandled exception",    // C#, Crystal, Dart
+    "panic: ",                // Go
+    "fatal error: ",          // Go
+    "terminate called ",      // C++ with libstdc++
+    "libc++abi: terminating ", // C++ on macOS
+    "Fatal error: ",          // OCaml, PHP
+    "PHP Fatal error: ",      // PHP
+    "** (",                   // Elixir
+    "Uncaught ",              // JavaScript
+];
+
+const PYTHON_TRACEBACK: &str = "Traceback (most recent call last)";
+
+/// Starts the traceback of a Python `ExceptionGroup`, such as the one that `asyncio.TaskGroup` raises.
+const PYTHON_GROUP_TRACEBACK: &str = "Exception Group Traceback (most recent call last)";
+
+/// The prefixes of unindented lines that follow an error message and say nothing themselves, by language.
+const FILLER_PREFIXES: &[&str] = &[
+    "stack backtrace:",             // Rust
+    "Stack backtrace:",             // Rust's anyhow
+    "stack traceback:",             // Lua
+    "CallStack (from ",             // Haskell
+    "HasCallStack backtrace:",      // Haskell
+    "(Use `node --trace-uncaught ", // Node.js
+    "Node.js v",                    // Node.js
 ];
 
 /// Counts and summarizes the stack traces in a log.
@@ -35,34 +53,30 @@ pub(super) struct TraceDetector {
     /// Whether the last line belonged to a trace. If so, a stack frame continues that trace instead of starting
     /// another.
     is_in_trace: bool,
+    /// Whether the last line belonged to the traceback of a Python exception group.
+    is_in_exception_group: bool,
 }
 
 impl TraceDetector {
     /// Processes the next line of the log.
     pub(super) fn scan_line(&mut self, line: &str) {
+        if self.scan_exception_group_line(line) || is_filler(line) {
+            return;
+        }
         let is_indented = line.starts_with([' ', '\t']);
         // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
         let is_stack_frame =
             is_indented && line.trim_start().starts_with("at ") && line.contains(['(', ':']);
-        let is_rust_panic = line.starts_with("thread '") && line.contains("panicked at");
-        let starts_trace =
-            is_rust_panic || TRACE_PREFIXES.iter().any(|prefix| line.starts_with(prefix));
         if self.awaits_message && !is_indented && !line.trim().is_empty() {
-            self.awaits_message = false;
-            // This line is the latest trace's error message, so append it to that trace's summary. If the latest trace
-            // is also the first trace, update `count_and_first_summary` too.
-            let first_summary = self
-                .count_and_first_summary
-                .as_mut()
-                .filter(|(count, _)| *count == 1);
-            let first_summary = first_summary.map(|(_, first_summary)| first_summary);
-            for summary in first_summary.into_iter().chain(&mut self.latest_summary) {
-                *summary += " ";
-                *summary += &truncate_line(line);
-            }
-        } else if starts_trace {
+            self.add_message(line);
+        } else if self.is_in_trace
+            && let Some(message) = line.strip_prefix("  what():")
+        {
+            // This is the message of a C++ exception.
+            self.add_message(message.trim_start());
+        } else if starts_trace(line) {
             self.begin_trace(line);
-            self.awaits_message = is_rust_panic || line.starts_with("Traceback");
+            self.awaits_message = line.trim_end().ends_with(':');
             // The frames that follow belong to this trace.
             self.is_in_trace = true;
         } else if is_stack_frame && !self.is_in_trace {
@@ -97,6 +111,46 @@ impl TraceDetector {
         };
     }
 
+    /// Processes a line if it belongs to a Python exception group, and returns whether it does. Python draws a box of
+    /// `|` and `+` around the group's traceback and those of its members. The first member that is not itself a group
+    /// supplies the message.
+    fn scan_exception_group_line(&mut self, line: &str) -> bool {
+        let boxed_line = line.trim_start();
+        let header = boxed_line.strip_prefix("+ ");
+        if let Some(header) = header.filter(|text| text.starts_with(PYTHON_GROUP_TRACEBACK)) {
+            self.begin_trace(header);
+            self.awaits_message = true;
+            self.is_in_exception_group = true;
+            return true;
+        }
+        self.is_in_exception_group &= boxed_line.starts_with(['|', '+']);
+        if self.is_in_exception_group
+            && self.awaits_message
+            && let Some(text) = boxed_line.strip_prefix("| ")
+            && text.starts_with(|c: char| !c.is_whitespace())
+            && !text.starts_with(PYTHON_TRACEBACK)
+            && !text.starts_with(PYTHON_GROUP_TRACEBACK)
+            && !text.contains(" sub-exception")
+        {
+            self.add_message(text);
+        }
+        self.is_in_exception_group
+    }
+
+    /// Appends the error message to the summary of the latest trace, which may also be the first trace.
+    fn add_message(&mut self, message: &str) {
+        self.awaits_message = false;
+        let first_summary = self
+            .count_and_first_summary
+            .as_mut()
+            .filter(|(count, _)| *count == 1)
+            .map(|(_, first_summary)| first_summary);
+        for summary in first_summary.into_iter().chain(&mut self.latest_summary) {
+            *summary += " ";
+            *summary += &truncate_line(message);
+        }
+    }
+
     fn begin_trace(&mut self, line: &str) {
         let (count, _) = self
             .count_and_first_summary
@@ -104,6 +158,30 @@ impl TraceDetector {
         *count += 1;
         self.latest_summary = Some(truncate_line(line));
     }
+}
+
+fn starts_trace(line: &str) -> bool {
+    // Rust prints "thread 'main' panicked at", and Zig "thread 7 panic:".
+    let is_panic =
+        line.starts_with("thread ") && (line.contains(" panicked at") || line.contains(" panic: "));
+    is_panic
+        || is_ruby_exception(line)
+        || TRACE_PREFIXES.iter().any(|prefix| line.starts_with(prefix))
+}
+
+/// Returns whether a line has the form `node.rb:3:in 'read': message (KeyError)`. The message may span several lines.
+fn is_ruby_exception(line: &str) -> bool {
+    line.split_once(' ').is_some_and(|(location, rest)| {
+        location.ends_with(":in") && rest.starts_with(['`', '\'']) && rest.contains("': ")
+    })
+}
+
+fn is_filler(line: &str) -> bool {
+    // Rust's anyhow prints the causes on the following lines. The JVM prints a cause on the same line.
+    line == "Caused by:"
+        || FILLER_PREFIXES
+            .iter()
+            .any(|prefix| line.starts_with(prefix))
 }
 
 fn truncate_line(line: &str) -> String {
@@ -132,7 +210,48 @@ mod tests {
             "TypeError: x is undefined\n    at read (/n.js:1:2)\n    at main (/n.js:9:2)\n";
         let go =
             "panic: runtime error: index out of range\n\ngoroutine 1 [running]:\nmain.main()\n";
+        let python_group = concat!(
+            "ready\n",
+            "  + Exception Group Traceback (most recent call last):\n",
+            "  |   File \"n.py\", line 7, in <module>\n",
+            "  | ExceptionGroup: unhandled errors in a TaskGroup (1 sub-exception)\n",
+            "  +-+---------------- 1 ----------------\n",
+            "    | Exception Group Traceback (most recent call last):\n",
+            "    |   File \"n.py\", line 4, in g\n",
+            "    | ExceptionGroup: unhandled errors in a TaskGroup (2 sub-exceptions)\n",
+            "    +-+---------------- 1 ----------------\n",
+            "      | Traceback (most recent call last):\n",
+            "      |   File \"n.py\", line 2, in f\n",
+            "      | KeyError: 1\n",
+            "      +---------------- 2 ----------------\n",
+            "      | ValueError: 2\n",
+            "      +------------------------------------\n",
+        );
         for (log, first_summary) in [
+            (
+                python_group,
+                "Exception Group Traceback (most recent call last): KeyError: 1",
+            ),
+            (
+                "terminate called after throwing an instance of 'std::out_of_range'\n  what():  map::at\n",
+                "terminate called after throwing an instance of 'std::out_of_range' map::at",
+            ),
+            (
+                "libc++abi: terminating due to uncaught exception of type E: no\n",
+                "libc++abi: terminating due to uncaught exception of type E: no",
+            ),
+            (
+                "n.rb:1:in `f': no (KeyError)\n\tfrom n.rb:2:in `<main>'\n",
+                "n.rb:1:in `f': no (KeyError)",
+            ),
+            (
+                "thread 'main' panicked at a.rs:3:5:\nno\nstack backtrace:\n   0: main\n      at ./a.rs:3:5\n",
+                "thread 'main' panicked at a.rs:3:5: no",
+            ),
+            (
+                "Unhandled exception:\nBad state: no\n#0 main\n",
+                "Unhandled exception: Bad state: no",
+            ),
             (
                 python,
                 "Traceback (most recent call last): KeyError: 'message'",
@@ -155,7 +274,26 @@ mod tests {
 
     #[test]
     fn ordinary_log_has_no_traces() {
-        let log = "ready\nat 3 s: read\n  at peace\nreceived {\"type\":\"read\"}\n";
+        let log =
+            "ready\nat 3 s: read\n  at peace\nreceived {\"type\":\"read\"}\n  +--+\n  | a table\n";
         assert_eq!(detect_traces(log), None);
+    }
+
+    #[test]
+    fn filler_after_an_error_does_not_replace_it() {
+        for filler in [
+            "\nCaused by:\n    no file",
+            "stack traceback:\n\t[C]: in ?",
+            "(Use `node --trace-uncaught ...` to show where)\n\nNode.js v20.20.2",
+        ] {
+            let mut detector = TraceDetector::default();
+            detector.scan_line("Error: no log");
+            filler.lines().for_each(|line| detector.scan_line(line));
+            assert_eq!(
+                detector.last_unindented(),
+                Some("Error: no log"),
+                "{filler}"
+            );
+        }
     }
 }

@@ -1,14 +1,9 @@
 //! Detects committed offsets that decrease or disappear.
-//!
-//! A node *lists* an offset when it returns the offset in a reply to `list_committed_offsets`. Maelstrom's client
-//! discards the listed offsets, so they are missing from the history. This check therefore reads them from the network
-//! messages.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::Deserialize;
-
+use super::commit_messages::Message;
 use crate::net::{Body, Role};
 use crate::observer::{Event, Observer};
 use crate::trace::FaultInterval;
@@ -25,33 +20,6 @@ const FORWARDING_TIME: Duration = Duration::from_millis(100);
 
 /// The check allows this much time, plus two network round trips, for a commit to reach the other nodes.
 const REPLICATION_TIME: Duration = Duration::from_secs(1);
-
-#[derive(Deserialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-enum Message {
-    CommitOffsets {
-        offsets: BTreeMap<String, i64>,
-        msg_id: u64,
-    },
-    CommitOffsetsOk {
-        in_reply_to: u64,
-    },
-    ListCommittedOffsets {
-        keys: Vec<String>,
-        msg_id: u64,
-    },
-    ListCommittedOffsetsOk {
-        offsets: BTreeMap<String, i64>,
-        in_reply_to: u64,
-    },
-}
-
-impl Message {
-    fn parse(body: &str) -> Option<Message> {
-        body.contains("_offsets")
-            .then(|| serde_json::from_str(body).ok())?
-    }
-}
 
 /// Identifies a request by the client's endpoint index and the request's `msg_id`.
 type RequestId = (usize, u64);

@@ -6,12 +6,14 @@
 //! logs from the beginning.
 
 mod client;
+mod commit_messages;
 mod commits;
 mod final_phase;
 mod log_query;
 mod lost_commits;
 mod offsets;
 mod traffic;
+mod uncommitted_offsets;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -27,7 +29,7 @@ use super::{
 use crate::check::{Analysis, log};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
-use crate::history::{History, Operation};
+use crate::history::{History, Kind, Operation};
 use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
 use commits::Commits;
@@ -36,6 +38,7 @@ use log_query::LogQuery;
 use lost_commits::LostCommits;
 use offsets::{Key, OffsetTracker};
 use traffic::TrafficGenerator;
+use uncommitted_offsets::UncommittedOffsets;
 
 /// The time limit of the final phase. The phase ends at this limit even if some clients have not read everything.
 const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(10);
@@ -110,7 +113,7 @@ impl Workload for Kafka {
         let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
         micro_ops
             .filter_map(Value::as_seq)
-            .flat_map(effects_of_micro_op)
+            .flat_map(|micro_op| effects_of_micro_op(micro_op, operation.kind))
             .collect()
     }
 
@@ -131,7 +134,10 @@ impl Workload for Kafka {
     }
 
     fn audits(&self, settings: &Settings) -> Vec<Box<dyn Audit>> {
-        vec![Box::new(LostCommits::new(settings))]
+        vec![
+            Box::new(LostCommits::new(settings)),
+            Box::<UncommittedOffsets>::default(),
+        ]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
@@ -162,10 +168,12 @@ impl Workload for Kafka {
 }
 
 /// Decodes `[:send key record]` and `[:poll {key [record …]}]`. A record is `[offset message]`, or only the message of a
-/// send whose offset is unknown.
-fn effects_of_micro_op<'a>(micro_op: &'a [Value]) -> Vec<Effect<'a>> {
+/// send that has not succeeded. `outcome` is the kind of the history entry.
+fn effects_of_micro_op<'a>(micro_op: &'a [Value], outcome: Kind) -> Vec<Effect<'a>> {
     let effect = |kind, key, record: &'a Value| match record.as_seq() {
-        Some([offset, message]) => Effect::new(kind, key, message).at_offset(offset.as_int()),
+        Some([offset, message]) if outcome == Kind::Ok => {
+            Effect::new(kind, key, message).at_offset(offset.as_int())
+        }
         _ => Effect::new(kind, key, record),
     };
     match micro_op {

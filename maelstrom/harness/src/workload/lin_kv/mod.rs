@@ -6,6 +6,8 @@
 //! As in Jepsen, a thread gets a new process ID after every operation with an unknown outcome. Once too many processes
 //! have used a group's key, the group moves to a fresh key.
 
+mod denials;
+
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
@@ -15,14 +17,15 @@ use rand::seq::IteratorRandom;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Client, DataModel, Effect, EffectKind, Fields, Malformed, Phases, RequestSpec, Rules, Scale,
-    Settings, Step, Workload,
+    Audit, Client, DataModel, Effect, EffectKind, Fields, Malformed, Phases, RequestSpec, Rules,
+    Scale, Settings, Step, Workload,
 };
 use crate::check::{Analysis, linearizable};
 use crate::edn::Value;
 use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Turn};
 use crate::history::{History, Operation};
 use crate::seed::ChaCha8Rng;
+use denials::Denials;
 
 /// Maelstrom's limit on the number of processes per key. With 11 or more nodes, a group starts with at least 22
 /// processes, which already exceeds the limit. Maelstrom then abandons every key before using it. Eddy avoids that by
@@ -110,6 +113,10 @@ impl Workload for LinKv {
             ],
             _ => Vec::new(),
         }
+    }
+
+    fn audits(&self, _: &Settings) -> Vec<Box<dyn Audit>> {
+        vec![Box::new(Denials)]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -7,6 +7,7 @@
 //! unchanged, and the checker decides whether the reply is legal.
 
 mod agreement;
+mod altered_writes;
 mod models;
 mod read_back;
 
@@ -15,8 +16,8 @@ use serde_json::{Value as Json, json};
 
 use super::read_back::{KeyWrites, Query};
 use super::{
-    Client, DataModel, Effect, EffectKind, Fields, Malformed, OptionSpec, Phases, RequestSpec,
-    Rules, Scale, Settings, Step, Workload,
+    Audit, Client, DataModel, Effect, EffectKind, Fields, Malformed, OptionSpec, Phases,
+    RequestSpec, Rules, Scale, Settings, Step, Workload,
 };
 use crate::check::{Analysis, txn};
 use crate::edn::Value;
@@ -24,6 +25,7 @@ use crate::generator::{Access, AnyThread, Invocation, KeyPool, Stagger};
 use crate::history::{History, Operation};
 use crate::limits::{KEYS, STEPS, WRITES_PER_KEY};
 use crate::seed::ChaCha8Rng;
+use altered_writes::AlteredWrites;
 use models::{parse_models, validate_models};
 
 /// The txn-list-append workload: each key holds a list, and transactions append to the lists.
@@ -103,6 +105,10 @@ impl Workload for TxnListAppend {
         Some(read_back::list_queries(keys, settings))
     }
 
+    fn audits(&self, _: &Settings) -> Vec<Box<dyn Audit>> {
+        vec![Box::new(AlteredWrites)]
+    }
+
     fn phases(&self, settings: &Settings) -> Phases {
         KeyType::List.phases(settings)
     }
@@ -175,6 +181,10 @@ impl Workload for TxnRwRegister {
 
     fn read_back(&self, keys: &[&KeyWrites], settings: &Settings) -> Option<Vec<Box<dyn Query>>> {
         Some(read_back::register_queries(keys, settings))
+    }
+
+    fn audits(&self, _: &Settings) -> Vec<Box<dyn Audit>> {
+        vec![Box::new(AlteredWrites)]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
