@@ -39,7 +39,7 @@ pub struct RunResult {
     /// A heading, followed by the last log lines of each node that was involved in a failure. Only stored runs have
     /// these lines.
     pub log_lines: Vec<String>,
-    /// The names of the anomalies that the checkers found in an invalid run.
+    /// The names of the anomalies that the checkers found.
     pub anomalies: BTreeSet<String>,
     /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
@@ -236,6 +236,10 @@ impl RunResult {
             (Verdict::Unknown, bug_evidence, _) if self.is_valid_in_eddy => {
                 ("A warning proves a bug", bug_evidence)
             }
+            (Verdict::Unknown, ..) if self.has_anomaly() => (
+                "An anomaly, but no verdict because Maelstrom's checker crashes on this run",
+                explanation,
+            ),
             (Verdict::Unknown, ..) => ("Unknown verdict", explanation),
             (Verdict::Invalid, ..) => ("Invalid", explanation),
         };

@@ -126,7 +126,7 @@ impl CheckedRun {
             .all(|warning| warning.kind != WarningKind::ReplayDiffers);
         if let Some(replay) = replay
             && is_deterministic
-            && results.workload().verdict() == Verdict::Invalid
+            && results.has_workload_anomaly()
             && trace.complete_messages().is_some()
         {
             self.console.info("Looking for the cause");

@@ -1,12 +1,18 @@
 //! Checks availability, which is the fraction of operations that completed with `ok`.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use anyhow::{Context, Result, ensure};
 
+use super::stats::describe_error;
 use super::{Analysis, Verdict};
 use crate::edn::{self, Float, Value};
 use crate::history::{History, Kind};
+
+/// The maximum number of different errors that an explanation names.
+const MAX_NAMED_ERRORS: usize = 3;
 
 /// An availability requirement.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -62,6 +68,30 @@ pub fn check(history: &History, required: Option<Availability>) -> AvailabilityA
         failed_count: count(Kind::Fail) + count(Kind::Info),
         required,
     }
+}
+
+/// Names the most frequent errors of the operations that did not succeed, as in
+/// `timed out waiting for a reply (3 times)`. Returns `None` if no operation has an error.
+#[doc(hidden)]
+pub fn describe_errors(history: &History) -> Option<String> {
+    // An error reply is `[name text]`. The texts often differ, so such errors are grouped by name.
+    let mut groups: BTreeMap<&Value, (usize, &Value)> = BTreeMap::new();
+    for error in history.clients().filter_map(|op| op.error.as_deref()) {
+        let name = error.as_seq().and_then(<[Value]>::first).unwrap_or(error);
+        groups.entry(name).or_insert((0, error)).0 += 1;
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.sort_by_key(|(count, _)| Reverse(*count));
+    let descriptions: Vec<String> = groups
+        .iter()
+        .take(MAX_NAMED_ERRORS)
+        .map(|(count, first)| match count {
+            1 => format!("{} (once)", describe_error(first)),
+            _ => format!("{} ({count} times)", describe_error(first)),
+        })
+        .chain((groups.len() > MAX_NAMED_ERRORS).then(|| "and others".to_owned()))
+        .collect();
+    (!descriptions.is_empty()).then(|| descriptions.join(", "))
 }
 
 impl AvailabilityAnalysis {
@@ -135,6 +165,23 @@ mod tests {
              0 ok read 1",
         );
         check(&history, required.map(|text| text.parse().unwrap()))
+    }
+
+    #[test]
+    fn errors_are_named_in_order_of_frequency() {
+        let history = history(
+            r#"0 invoke read nil
+               0 info read nil :error :net-timeout
+               1 invoke read nil
+               1 fail read nil :error [:txn-conflict "key 1"]
+               1 invoke read nil
+               1 fail read nil :error [:txn-conflict "key 2"]"#,
+        );
+        assert_eq!(
+            describe_errors(&history).as_deref(),
+            Some("txn-conflict: key 1 (2 times), timed out waiting for a reply (once)")
+        );
+        assert_eq!(describe_errors(&History::default()), None);
     }
 
     #[test]

@@ -144,7 +144,7 @@ impl Analysis for StatsAnalysis {
 
 /// Formats an operation's error in plain words, without Jepsen's terms `net-timeout` and
 /// `indeterminate`.
-fn describe_error(error: &Value) -> String {
+pub(super) fn describe_error(error: &Value) -> String {
     match &*error.to_prose() {
         "net-timeout" => "timed out waiting for a reply".to_owned(),
         text => text.trim_start_matches("indeterminate: ").to_owned(),

@@ -32,9 +32,7 @@ impl Audit for ImpossibleReads {
         match model {
             DataModel::Set => check.check_set_reads(),
             DataModel::Counter => check.check_counter_reads(),
-            DataModel::Logs | DataModel::Lists | DataModel::TxnRegisters => {
-                check.check_keyed_reads()
-            }
+            _ if model.is_transactional() => check.check_transactions(),
             _ => {}
         }
         check.findings.into_values().collect()
@@ -134,8 +132,7 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
-    /// Checks the reads of transactions and of logs. An operation on logs is a transaction that only writes or only reads.
-    fn check_keyed_reads(&mut self) {
+    fn check_transactions(&mut self) {
         // Maps each `(key, value)` pair to the invocation of the transaction that wrote it.
         let mut writers: BTreeMap<(&Value, Cow<'_, Value>), &Operation> = BTreeMap::new();
         for txn in self.run.history.clients() {
@@ -173,14 +170,9 @@ impl<'a> ReadCheck<'a> {
             let values = self.model.values_in(value);
             let writer_of = |value: &'a Value| writers.get(&(key, normalize(value))).copied();
             if let Some(unwritten_value) = values.iter().find(|value| writer_of(value).is_none()) {
-                let writer = if self.model.is_transactional() {
-                    "transaction"
-                } else {
-                    "client"
-                };
                 self.report(WarningKind::UnwrittenValue, txn, || {
                     format!(
-                        "read value {} from key {}, which no {writer} had written",
+                        "read value {} from key {}, which no transaction had written",
                         json_excerpt(unwritten_value),
                         json_excerpt(key)
                     )

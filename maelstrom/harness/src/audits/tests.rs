@@ -528,24 +528,6 @@ fn counter_read_must_be_within_reach_of_the_additions() {
 }
 
 #[test]
-fn polled_message_must_have_been_sent_to_its_key() {
-    let warning_count = |log: &str| {
-        let text = format!(
-            "0 invoke send [[:send \"a\" 7]]\n2 invoke send [[:send \"b\" [1 2]]]\n\
-             1 invoke poll [[:poll]]\n1 ok poll [[:poll {{{log}}}]]"
-        );
-        read_warnings(&Kafka, &text).len()
-    };
-    let logs = [
-        r#""a" [[0 7]]"#,
-        r#""b" [[0 [1 2]]]"#,
-        r#""a" [[0 7] [1 8]]"#,
-        r#""b" [[0 7]]"#,
-    ];
-    assert_eq!(logs.map(warning_count), [0, 0, 1, 1]);
-}
-
-#[test]
 fn reply_must_return_each_write_unchanged() {
     let warnings_for = |workload: &dyn Workload, f: &str, value: &str| {
         let text =

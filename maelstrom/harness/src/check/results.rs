@@ -15,7 +15,7 @@ use super::explanation::Explanation;
 use super::guard::catch_panic;
 use super::nodes::{ClientNames, add_node_names};
 use super::stats::{self, StatsAnalysis};
-use super::{Analysis, Contradiction, Finding, Verdict};
+use super::{Analysis, Contradiction, Finding, VALID_IN_EDDY, Verdict};
 use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::store::anomalies;
@@ -33,6 +33,8 @@ pub struct Results {
     workload: Rc<dyn Analysis>,
     stats: StatsAnalysis,
     availability: AvailabilityAnalysis,
+    /// The errors that made the run miss its required availability, in words.
+    availability_errors: Option<String>,
     exceptions: ExceptionsAnalysis,
     /// The result of checking that the history contains enough evidence for a meaningful verdict.
     evidence: EvidenceAnalysis,
@@ -74,6 +76,10 @@ pub fn check(
     if !adversary_moves(history).is_empty() {
         stats = stats.accepting_any_success();
     }
+    let availability = availability::check(history, settings.availability);
+    let availability_errors = (availability.verdict() == Verdict::Invalid)
+        .then(|| availability::describe_errors(history))
+        .flatten();
     let mut results = Results {
         workload: match history.well_formed() {
             Ok(()) => catch_panic(|| workload.check(history, settings))
@@ -81,7 +87,8 @@ pub fn check(
             Err(error) => Rc::new(error),
         },
         stats,
-        availability: availability::check(history, settings.availability),
+        availability,
+        availability_errors,
         exceptions: exceptions::check(history),
         evidence: evidence::check(history, workload),
         extra_sentences: Vec::new(),
@@ -138,6 +145,19 @@ impl Results {
     /// they prove an anomaly.
     pub(crate) fn uses_workload_findings(&self) -> bool {
         self.uses_findings_of(&*self.workload)
+    }
+
+    /// Returns whether the workload's checker found an anomaly. The verdict is then invalid, or unknown if Maelstrom's
+    /// checker crashes on the history.
+    #[doc(hidden)]
+    pub fn has_workload_anomaly(&self) -> bool {
+        match self.workload.verdict() {
+            Verdict::Valid => false,
+            Verdict::Invalid => true,
+            Verdict::Unknown => {
+                self.workload.to_edn().get(VALID_IN_EDDY) == Some(&Value::Bool(false))
+            }
+        }
     }
 
     /// Sets the client name of each process, as it appears in the messages.
@@ -354,6 +374,10 @@ impl Results {
             .into_iter()
             .filter(|(_, analysis)| self.uses_findings_of(*analysis))
             .filter_map(|(key, analysis)| Some((key, analysis.explanation()?)))
+            .map(|(key, text)| match (key, &self.availability_errors) {
+                ("availability", Some(errors)) => (key, format!("{text}. Errors: {errors}")),
+                _ => (key, text),
+            })
     }
 
     /// Returns the *remarks* of the workload's checker: notes for the user that apply regardless of the verdict.
@@ -362,7 +386,7 @@ impl Results {
     }
 
     /// Returns the names of the anomalies that the workload's checker found. If there are none, returns the names of
-    /// the checkers whose verdict is `invalid`. The set is empty if the run's verdict is not `invalid`.
+    /// the checkers whose verdict is `invalid`. The set is empty if the run is valid.
     pub fn failures(&self) -> BTreeSet<String> {
         let failures = self.workload_failures();
         if !failures.is_empty() || self.verdict() != Verdict::Invalid {
@@ -376,10 +400,10 @@ impl Results {
     }
 
     /// Returns the names of the anomalies that the workload's checker found. If the anomalies have no names, the set
-    /// contains only the string `"invalid"`. The set is empty if the checker's verdict is not `invalid`.
+    /// contains only the string `"invalid"`. The set is empty if the checker found no anomaly.
     pub fn workload_failures(&self) -> BTreeSet<String> {
         let analysis = self.workload();
-        if analysis.verdict() != Verdict::Invalid || !self.uses_findings_of(analysis) {
+        if !self.has_workload_anomaly() || !self.uses_findings_of(analysis) {
             return BTreeSet::new();
         }
         let findings = analysis.findings().into_iter();
@@ -424,7 +448,7 @@ impl Results {
         let mut terms: Vec<String> = findings.map(|finding| finding.anomaly).collect();
         for (key, analysis) in self.sections() {
             let term = match key {
-                "workload" => "no-stable-value",
+                "workload" if !self.has_workload_anomaly() => "no-stable-value",
                 "stats" => "never-ok",
                 "availability" => "availability",
                 "evidence" => "no-evidence",

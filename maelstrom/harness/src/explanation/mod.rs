@@ -42,7 +42,7 @@ use self::anomaly::Anomaly;
 use self::cause::Cause;
 use self::experiment::Experiments;
 use self::records::Records;
-use crate::check::{Results, Verdict};
+use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
 use crate::trace::{MessageTable, fault_intervals};
@@ -89,7 +89,7 @@ impl Explanation {
         messages: Option<&MessageTable>,
         replay: Option<Replay<'_>>,
     ) -> Option<Explanation> {
-        if results.workload().verdict() != Verdict::Invalid {
+        if !results.has_workload_anomaly() {
             return None;
         }
         let records = Records::new(workload, results, history, messages);

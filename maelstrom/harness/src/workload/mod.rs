@@ -45,9 +45,9 @@ pub use audit::{Audit, CompletedRun};
 pub use broadcast::{Broadcast, Topology};
 pub use counter::{GCounter, PnCounter};
 pub use data::{DataModel, Effect, EffectKind};
+pub(crate) use data::{as_integer, normalize};
 #[doc(hidden)]
 pub use decoder::Decoder;
-pub(crate) use data::{as_integer, normalize};
 pub use echo::{Echo, EchoAnalysis};
 pub use fields::{Fields, Malformed};
 pub use g_set::GSet;

@@ -63,8 +63,8 @@ pub(super) fn detect_timestamp_ids(records: &Records<'_>) -> Option<AnyCause> {
 }
 
 /// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
-/// every large ID must look like a double that Go or JavaScript printed. These languages print only enough significant
-/// digits to identify the double, and fill the remaining places with zeros.
+/// every large ID must look like a printed double. Go and JavaScript print only enough significant digits to identify
+/// the double, and fill the remaining places with zeros. C, Lua and Python's `int` print its exact value.
 pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -> Option<AnyCause> {
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
     as_large_number(&records.ok_completion(duplicate)?.value)?;
@@ -72,12 +72,24 @@ pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -
         .map(|op| &op.value)
         .filter(|id| as_large_number(id).is_some())
         .collect();
-    let looks_like_double = |id: &&Value| {
-        !id.is_integer()
-            || as_large_number(id).is_some_and(|double| id.to_prose() == double.to_string())
+    let are_all_printed_as = |print: fn(f64) -> String| {
+        ids.iter().all(|id| {
+            !id.is_integer()
+                || as_large_number(id).is_some_and(|double| id.to_prose() == print(double))
+        })
     };
-    // Require at least two distinct large IDs. A single large ID may be a constant that happens to look rounded.
-    (ids.len() > 1 && ids.iter().all(looks_like_double)).then_some(RoundedIds.into())
+    // A single large ID may be a constant that happens to look rounded.
+    if ids.len() < 2 {
+        return None;
+    }
+    let are_exact = are_all_printed_as(|double| format!("{double:.0}"));
+    let are_shortest = are_all_printed_as(|double| double.to_string());
+    (are_exact || are_shortest).then(|| {
+        RoundedIds {
+            may_lack_low_bits: !are_shortest,
+        }
+        .into()
+    })
 }
 
 /// Detects that a node forgot its earlier IDs when it restarted. `operations` are the two operations that returned the
@@ -147,7 +159,11 @@ impl Cause for TimestampIds {
 
 /// The generated IDs were rounded, because they are too large for a double-precision float to represent exactly.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct RoundedIds;
+pub(super) struct RoundedIds {
+    /// Whether the IDs would look the same if the node left their low bits zero, as in a Snowflake ID without a sequence
+    /// number.
+    may_lack_low_bits: bool,
+}
 
 impl Cause for RoundedIds {
     fn name(&self) -> &'static str {
@@ -155,6 +171,11 @@ impl Cause for RoundedIds {
     }
 
     fn render(&self, _: &mut Anomaly<'_>) -> String {
+        if self.may_lack_low_bits {
+            return "the IDs are above 2^53 and their low bits are always zero, so either they are rounded to doubles \
+                    on their way and should be sent as strings, or the node never sets those bits"
+                .to_owned();
+        }
         "IDs above 2^53 are rounded to doubles on their way, as in the Reply of Maelstrom's Go \
          library and in JavaScript, so send them as strings"
             .to_owned()
@@ -190,6 +211,9 @@ mod tests {
         for (other, cause) in [
             ("7300000000000001000", Some("rounded-ids")),
             ("7300000000000001001", None),
+            // This is the exact value of the double that Go prints as 7300000000000001000.
+            ("7300000000000001024", Some("rounded-ids")),
+            ("7300000000000001025", None),
             // This ID is small, so the history has only one distinct large ID. That is not enough evidence.
             ("5", None),
         ] {

@@ -615,3 +615,17 @@ fn partition_is_not_blamed_without_a_message_log() {
         "n1 oversold product p by 1: n0 and n1 took orders for it."
     );
 }
+
+/// Maelstrom's checker crashes on a key that polls list without ever returning one of its messages.
+#[test]
+fn log_anomaly_is_explained_although_the_verdict_is_unknown() {
+    let headline = |logs: &str| {
+        let history = format!(
+            "0 invoke send [[:send \"a\" 1]]\n0 ok send [[:send \"a\" [0 1]]]\n\
+             0 invoke send [[:send \"a\" 2]]\n0 ok send [[:send \"a\" [0 2]]]\n\
+             0 invoke poll [[:poll]]\n0 ok poll [[:poll {logs}]]"
+        );
+        explain_run(&Kafka, &history, &[]).headline()
+    };
+    assert_eq!(headline(r#"{"a" []}"#), headline("{}"));
+}

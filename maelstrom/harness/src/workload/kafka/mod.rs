@@ -29,7 +29,7 @@ use super::{
 use crate::check::{Analysis, log};
 use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
-use crate::history::{History, Kind, Operation};
+use crate::history::{History, Operation};
 use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
 use commits::Commits;
@@ -113,7 +113,7 @@ impl Workload for Kafka {
         let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
         micro_ops
             .filter_map(Value::as_seq)
-            .flat_map(|micro_op| effects_of_micro_op(micro_op, operation.kind))
+            .flat_map(effects_of_micro_op)
             .collect()
     }
 
@@ -168,12 +168,10 @@ impl Workload for Kafka {
 }
 
 /// Decodes `[:send key record]` and `[:poll {key [record …]}]`. A record is `[offset message]`, or only the message of a
-/// send that has not succeeded. `outcome` is the kind of the history entry.
-fn effects_of_micro_op<'a>(micro_op: &'a [Value], outcome: Kind) -> Vec<Effect<'a>> {
+/// send whose offset is unknown.
+fn effects_of_micro_op<'a>(micro_op: &'a [Value]) -> Vec<Effect<'a>> {
     let effect = |kind, key, record: &'a Value| match record.as_seq() {
-        Some([offset, message]) if outcome == Kind::Ok => {
-            Effect::new(kind, key, message).at_offset(offset.as_int())
-        }
+        Some([offset, message]) => Effect::new(kind, key, message).at_offset(offset.as_int()),
         _ => Effect::new(kind, key, record),
     };
     match micro_op {
