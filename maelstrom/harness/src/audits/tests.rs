@@ -12,7 +12,9 @@ use eddy_checkers::notation::history;
 use super::*;
 use crate::net::Role;
 use crate::observer::Transit;
-use crate::workload::{GCounter, GSet, Kafka, LinKv, PnCounter, TxnListAppend, TxnRwRegister};
+use crate::workload::{
+    Echo, GCounter, GSet, Kafka, LinKv, PnCounter, TxnListAppend, TxnRwRegister,
+};
 
 type Route = [(Role, usize); 2];
 
@@ -617,4 +619,21 @@ fn cas_must_match_a_value_that_is_certain() {
         cas,
         "1 fail cas [1 [7 8]] :error [:temporarily-unavailable \"\"]"
     ]));
+}
+
+#[test]
+fn echo_must_be_answered_unless_there_is_a_fault() {
+    let warnings_for = |first_lines: &str| {
+        let timeout = "0 invoke echo \"b\"\n0 info echo \"b\" :error :net-timeout";
+        read_warnings(&Echo, &format!("{first_lines}\n{timeout}"))
+    };
+    let success = "0 invoke echo \"a\"\n0 ok echo {:echo \"a\"}";
+    assert_eq!(
+        warnings_for(success),
+        ["unanswered-echo: operation 3 on n0 at 0.030 s timed out, although there was no fault"]
+    );
+    assert_eq!(
+        warnings_for(&format!("{success}\nnemesis info pause :one")),
+        [""; 0]
+    );
 }

@@ -349,7 +349,10 @@ fn history_describes_malformed_error_replies() {
         "{errors:?}"
     );
     assert!(errors[1].contains(r#"{\"a\":[1]}"#), "{errors:?}");
-    assert_eq!(warning_kinds(&outcome), [WarningKind::MalformedReply]);
+    assert_eq!(
+        warning_kinds(&outcome),
+        [WarningKind::MalformedReply, WarningKind::UnansweredEcho]
+    );
 }
 
 #[test]

@@ -189,6 +189,8 @@ warning_kinds! {
     ),
     /// A second `init_ok` for one `init` request.
     RepeatedInitOk => ("repeated-init-ok", "second reply to init", "second replies to init"),
+    /// An echo request that timed out or got an unusable reply, in a run without faults.
+    UnansweredEcho => ("unanswered-echo", "request without an echo", "requests without an echo"),
 }
 
 impl WarningKind {
@@ -262,6 +264,7 @@ impl WarningKind {
 | WarningKind::UncommittedOffset
 | WarningKind::AlteredWrite
 | WarningKind::DeniedWrite
+| WarningKind::UnansweredEcho
             )
     }
 

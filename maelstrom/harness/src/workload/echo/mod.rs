@@ -1,16 +1,18 @@
 //! The echo workload: each reply must contain the same value as its request.
 
 mod check;
+mod unanswered;
 
 use rand::RngExt;
 use serde_json::Value as Json;
 
 use super::calls::{Call, CallTable};
-use super::{Client, Phases, RequestSpec, Settings, Workload};
+use super::{Audit, Client, Phases, RequestSpec, Settings, Workload};
 use crate::check::Analysis;
 use crate::generator::{EachThread, Invocation, Stagger};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
+use unanswered::UnansweredEchoes;
 
 pub use check::EchoAnalysis;
 
@@ -49,6 +51,10 @@ impl Workload for Echo {
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         CALLS.operation(request)
+    }
+
+    fn audits(&self, _: &Settings) -> Vec<Box<dyn Audit>> {
+        vec![Box::<UnansweredEchoes>::default()]
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -1,0 +1,45 @@
+//! Detects requests that got no echo. The checker ignores an operation with an unknown outcome, so it accepts a node that
+//! drops some of its requests.
+
+use crate::history::Kind;
+use crate::observer::{Event, Observer};
+use crate::warning::{Warning, WarningKind, short_excerpt};
+use crate::workload::{Audit, CompletedRun};
+
+#[derive(Default)]
+pub(super) struct UnansweredEchoes {
+    /// Whether a user or a schedule has intervened, for example by holding a message back.
+    has_seen_command: bool,
+}
+
+impl Observer for UnansweredEchoes {
+    fn observe(&mut self, event: Event<'_>) {
+        self.has_seen_command |= matches!(event, Event::Command { .. });
+    }
+}
+
+impl Audit for UnansweredEchoes {
+    fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+        // A run without any success is already invalid.
+        let has_success = run.history.clients().any(|op| op.kind == Kind::Ok);
+        if self.has_seen_command || !run.faults.is_empty() || !has_success {
+            return Vec::new();
+        }
+        let unanswered = run.history.clients().filter(|op| op.kind == Kind::Info);
+        let warnings = unanswered.filter_map(|completion| {
+            let problem = match &*completion.error.as_ref()?.to_prose() {
+                "net-timeout" => "timed out".to_owned(),
+                error => format!(
+                    "failed with {}",
+                    short_excerpt(error.trim_start_matches("indeterminate: "))
+                ),
+            };
+            let first = format!(
+                "{} {problem}, although there was no fault",
+                run.cite(completion)
+            );
+            Some(Warning::of_cluster(WarningKind::UnansweredEcho, 1, first))
+        });
+        warnings.collect()
+    }
+}
