@@ -9,6 +9,7 @@ use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal::print_lines;
 
 use super::console::stale_link_warning;
+use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::history::Operation;
 use crate::report::RunDirectory;
@@ -18,7 +19,7 @@ pub(super) struct ExportOptions {
     /// What to print
     record: ExportKind,
 
-    /// The directory of the run
+    /// The directory of the run, or a test such as 3d for its latest run
     #[arg(default_value = "store/latest")]
     run: PathBuf,
 }
@@ -32,11 +33,14 @@ enum ExportKind {
 }
 
 pub(super) fn run(options: &ExportOptions) -> Result<u8> {
-    let run = RunDirectory::open(&options.run);
+    let run = RunDirectory::open(&run_argument::resolve(
+        &options.run,
+        DEFAULT_STORE.as_ref(),
+    )?);
     if !run.has_history() {
         return Err(usage_error(format_args!(
             "{} has no history: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
-            options.run.display()
+            run.path().display()
         )));
     }
     if let Some(warning) = stale_link_warning(&options.run) {

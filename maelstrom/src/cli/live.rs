@@ -11,6 +11,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::console::print;
+use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::Workbench;
 use crate::live::Live;
@@ -18,7 +19,9 @@ use crate::net::{Body, body_text};
 use crate::report::RunDirectory;
 use crate::run::{CheckedRun, LiveSession, run_and_check};
 use crate::spec::values::{Concurrency, parse_interval};
-use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec};
+use crate::spec::{
+    ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec, own_program_name,
+};
 use crate::workload::DataModel;
 use eddy_bench::phases::RecordedPrefix;
 
@@ -50,8 +53,9 @@ pub(super) struct LiveOptions {
     #[arg(short, long, value_name = "PORT", default_value_t = 0)]
     port: u16,
 
-    /// Resume this stored run at the time given by --at. To restore a node, Eddy replays the messages that the node had
-    /// received by then. The run keeps its options, but --bin can name another program
+    /// Resume this stored run, or the latest run of a test such as 3d, at the time given by --at. To restore a node,
+    /// Eddy replays the messages that the node had received by then. The run keeps its options, but --bin can name
+    /// another program
     #[arg(long, value_name = "RUN", requires = "at", conflicts_with = "simulate")]
     from: Option<PathBuf>,
 
@@ -131,6 +135,7 @@ fn prepare_to_resume(
     from: &Path,
     at: Duration,
 ) -> Result<(TestConfig, Option<(RecordedPrefix, String)>)> {
+    let from = &run_argument::resolve(from, DEFAULT_STORE.as_ref())?;
     let run = RunDirectory::open(from);
     // Only Eddy's runs have a known seed. Maelstrom's runs do not.
     let record = run
@@ -158,7 +163,10 @@ fn prepare_to_resume(
     let from = resolve_run_path(from)?;
     let (from, at) = (from.display(), at.as_secs_f64());
     let bin = config.program().display();
-    let command = format!("eddy live --from {from} --at {at} --bin {bin}");
+    let command = format!(
+        "{} live --from {from} --at {at} --bin {bin}",
+        own_program_name()
+    );
     Ok((config, Some((prefix, command))))
 }
 

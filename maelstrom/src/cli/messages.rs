@@ -12,6 +12,7 @@ use eddy_bench::text::shortened;
 use eddy_bench::trace::{LogLine, StateLog};
 
 use super::console::stale_link_warning;
+use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::net::Fate;
 use crate::report::{
@@ -22,8 +23,8 @@ use crate::views::messages::{Entry, delivery_status, micros_to_secs};
 
 #[derive(Args, Clone)]
 pub(super) struct MessagesOptions {
-    /// The directory of the run, or its messages.jsonl
-    #[arg(value_name = "DIR", default_value = "store/latest")]
+    /// The directory of the run, its messages.jsonl, or a test such as 3d for its latest run
+    #[arg(value_name = "RUN", default_value = "store/latest")]
     run: PathBuf,
 
     /// Only the messages and log lines of this node, service or client
@@ -76,7 +77,7 @@ pub(super) struct MessagesOptions {
 }
 
 pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
-    let path = options.run.as_path();
+    let path = &*run_argument::resolve(&options.run, DEFAULT_STORE.as_ref())?;
     let (directory, table) = if path.is_file() {
         (
             path.parent().unwrap_or(Path::new("")),

@@ -13,6 +13,7 @@ mod live;
 mod messages;
 mod new;
 mod rank;
+mod run_argument;
 mod scorecard;
 mod serve;
 mod suite;
@@ -89,7 +90,7 @@ enum Command {
     Check(check::CheckOptions),
     /// Shows stored runs side by side: options, metrics, latencies and verdicts
     Compare(compare::CompareOptions),
-    /// Lists stored runs with their verdicts
+    /// Lists stored runs with their tests, verdicts and metrics
     List(list::ListOptions),
     /// Serves stored runs to a browser
     Serve(serve::ServeOptions),

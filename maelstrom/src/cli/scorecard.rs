@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use clap::Args;
 use eddy_bench::stderr::eprint_line;
 
@@ -12,7 +12,7 @@ use super::usage_error;
 use crate::Workbench;
 use crate::exit::exit_code;
 use crate::harness::{HarnessChoice, Task};
-use crate::programs::{Program, Programs, Terminal};
+use crate::programs::{Program, Programs, Terminal, other_workload_suites};
 use crate::results::Bench;
 use crate::suite::Suite;
 use crate::views::scorecard::Scorecard;
@@ -24,6 +24,9 @@ once, and saves the answers in scorecard.toml. You can also write that file your
 
   broadcast = \"bin/gossip\"
   3e = \"python3 gossip.py --interval 500\"
+  lin-kv = \"bin/raft\"
+
+Maelstrom's other workloads (g-set, pn-counter, lin-kv and txn-list-append) get a row if that file names a program.
 
 Examples:
   eddy scorecard ~/go/bin
@@ -124,6 +127,16 @@ fn selected_challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<
         options.file.as_deref(),
         options.harness.init_timeout,
     )?;
+    for suite in other_workload_suites() {
+        if programs.has_entry(&suite) {
+            suites.push(suite);
+        } else if options.only.contains(&suite.name) {
+            bail!(
+                "{} is not one of Fly.io's challenges: name its program in scorecard.toml",
+                suite.name
+            );
+        }
+    }
     if !options.only.is_empty() {
         let mut selected = Vec::new();
         for name in &options.only {

@@ -220,18 +220,11 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
     overrides.node_args.append(&mut node_args);
     overrides.test_count = options.repeat.or(overrides.test_count);
     let directory = bin_dir(options)?;
-    let featured_index = suites::featured_suite_index(&suites);
-    let build_task = |(index, suite): (usize, Suite)| {
-        // Storing a run takes longer than simulating it, and people rarely open the reports of our own solutions.
-        // Passing runs of these solutions are therefore normally not stored. They are stored if `--json` is set. They
-        // are also stored for the *featured* suite, whose report is linked at the end of the output.
-        let needs_no_report =
-            suite.is_final_or_simple_solution && options.json.is_none() && index != featured_index;
-        let storage = match options.repeat {
-            Some(_) => Storage::Everything,
-            None if needs_no_report => Storage::Failed,
-            None => Storage::FirstAndFailed,
-        };
+    let storage = match options.repeat {
+        Some(_) => Storage::Everything,
+        None => Storage::FirstAndFailed,
+    };
+    let build_task = |suite: Suite| {
         let program = options
             .bin
             .clone()
@@ -241,7 +234,7 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
             ..Task::new(suite, &program, workbench)?.with_overrides(overrides.clone())
         })
     };
-    let tasks = suites.into_iter().enumerate().map(build_task);
+    let tasks = suites.into_iter().map(build_task);
     options
         .harness
         .apply(tasks.collect::<Result<_>>()?, workbench)

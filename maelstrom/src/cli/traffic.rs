@@ -7,24 +7,24 @@ use clap::Args;
 use eddy_inspect::traffic::{NET_JOURNAL, Traffic};
 
 use super::console::print;
+use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::Workbench;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
 use crate::results::{MachineLoad, StoredRun};
-use crate::spec::matching_challenges;
 use crate::views::traffic::Report;
 
 const EXAMPLES: &str = "\
 Example:
   eddy suite 3d --bin ./my-node --bench simulated
-  eddy traffic";
+  eddy traffic 3d";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct TrafficOptions {
-    /// The output directory of an Eddy or Maelstrom run
-    #[arg(value_name = "DIR", default_value = "store/latest")]
+    /// A test such as 3d for its latest run, or the directory of an Eddy or Maelstrom run
+    #[arg(value_name = "RUN", default_value = "store/latest")]
     run: PathBuf,
 
     /// Print JSON
@@ -33,33 +33,40 @@ pub(super) struct TrafficOptions {
 }
 
 pub(super) fn run(options: &TrafficOptions, workbench: &Workbench) -> Result<u8> {
-    let directory = RunDirectory::open(&options.run);
+    let path = run_argument::resolve(&options.run, DEFAULT_STORE.as_ref())?;
+    let directory = RunDirectory::open(&path);
     let Some(record) = directory.record()? else {
         return Err(usage_error(format_args!(
             "there is no run at {}: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
-            options.run.display()
+            path.display()
         )));
     };
     if let (false, Some(problem)) = (directory.has_history(), fatal_problem(&directory)) {
         return Err(usage_error(problem));
     }
     let history = directory.history()?;
-    let Some(messages) = read_messages(&options.run, &history).map_err(usage_error)? else {
+    let Some(messages) = read_messages(&path, &history).map_err(usage_error)? else {
         return Err(usage_error(format_args!(
             "{} has no messages: expected Eddy's {MESSAGES_FILE} or Maelstrom's {NET_JOURNAL}",
-            options.run.display()
+            path.display()
         )));
     };
     let operation_count = history.pairs().count();
     let workload = workbench.workloads.decoder(&record.workload);
     let traffic = Traffic::of(&messages, workload, operation_count);
-    let result = StoredRun::read(&directory).result;
+    let StoredRun {
+        result,
+        tags,
+        program,
+        ..
+    } = StoredRun::with_history(&directory, &history);
     let report = Report {
         record: &record,
         traffic: &traffic,
-        challenges: matching_challenges(&record),
+        program: &program,
+        tags: &tags,
         problem: fatal_problem(&directory),
-        overload: MachineLoad::read_from_run(&options.run).filter(|load| load.is_overloaded()),
+        overload: MachineLoad::read_from_run(&path).filter(|load| load.is_overloaded()),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
     };
     print(&if options.json {

@@ -54,12 +54,14 @@ impl HarnessChoice {
         workbench: &Workbench,
     ) -> Result<HarnessChoice> {
         let benches = requested_benches(tasks, &preferences).map_err(usage_error)?;
-        if benches.is_empty() {
-            HarnessChoice::from_defaults(tasks, preferences, workbench).map_err(usage_error)
+        let mut choice = if benches.is_empty() {
+            HarnessChoice::from_defaults(tasks, preferences, workbench)
         } else {
             HarnessChoice::from_requested_benches(&benches, tasks, preferences, workbench)
-                .map_err(usage_error)
         }
+        .map_err(usage_error)?;
+        Job::tag_runs(&mut choice.jobs);
+        Ok(choice)
     }
 
     fn from_requested_benches(
@@ -180,6 +182,11 @@ fn default_maelstrom(
     if maelstrom.origin == Origin::Path {
         return prefer_eddy(
             "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
+        );
+    }
+    if maelstrom.origin == Origin::BesideEddy {
+        return prefer_eddy(
+            "outside its clone, the installed Maelstrom runs only with --bench maelstrom",
         );
     }
     // Collecting into an `Option` yields `Some` only if every task is unsupported by Maelstrom.

@@ -18,7 +18,7 @@ use crate::results::{Bench, MachineLoad, Metric, RunResult, RunTermination, Suit
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::ShardResult;
-use crate::spec::{Seeds, TestConfig, TestSpec, command_line_without_seed};
+use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -193,11 +193,12 @@ impl Job {
             attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
-            // Record how busy the machine is, because its load affects real-time runs.
-            result.load = MachineLoad::current();
-            if let (Some(load), Some(directory)) = (result.load, &result.directory) {
-                load.store(directory);
-            }
+            // The machine's load affects real-time runs. Prefer the stored value, so that the report agrees.
+            let stored_load = result
+                .directory
+                .as_deref()
+                .and_then(MachineLoad::read_from_run);
+            result.load = stored_load.or_else(MachineLoad::current);
         } else if is_first_run
             && !matches!(self.purpose, Purpose::Show(..))
             && let Some(caveat) = run::explain_simulation_only_failure(spec, seed, &result)
@@ -257,6 +258,27 @@ impl Job {
         let is_same_challenge = |official: &Suite| official.challenge == self.suite.challenge;
         Suite::official().iter().any(is_same_challenge)
             && !self.spec.challenges().iter().any(is_same_challenge)
+    }
+
+    /// Makes each job store the names of its suites with its runs. Jobs that share their runs get each other's names.
+    pub(super) fn tag_runs(jobs: &mut [Job]) {
+        for index in 0..jobs.len() {
+            jobs[index].spec.suite_tags = jobs
+                .iter()
+                .filter(|job| matches!(job.purpose, Purpose::Assess(_)))
+                .filter(|job| job.has_same_runs(&jobs[index]))
+                .map(|job| SuiteTag {
+                    suite: job.suite.clone(),
+                    has_custom_options: job.overrides_official_options(),
+                })
+                .collect();
+        }
+    }
+
+    /// Returns whether this job starts its nodes with the command of `other`, possibly with more arguments.
+    pub(super) fn extends_command_of(&self, other: &Job) -> bool {
+        let (config, other_config) = (&self.spec.config, &other.spec.config);
+        config.bin == other_config.bin && config.node_args.starts_with(&other_config.node_args)
     }
 
     /// Returns whether two jobs differ only in their performance targets, as Fly.io's challenges 3d and 3e do. Such

@@ -3,7 +3,9 @@
 mod estimate;
 mod installation;
 
-use std::path::Path;
+use std::fs;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -12,20 +14,29 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use eddy_bench::host::{Interrupted, Interrupts, spawn};
 use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::{MAELSTROM_STORE, MaelstromFailure, RunDirectory, create_in_store};
-use rustix::process::{Pid, Signal, kill_process};
+use eddy_bench::store::{
+    MAELSTROM_STORE, MaelstromFailure, RunDirectory, create_in_store, warnings_for_failed_writes,
+};
+use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::history::History;
 use crate::report::{find_runs, write_maelstrom_report};
-use crate::results::{RunResult, StoredRun, is_valid_in_eddy};
+use crate::results::{MAELSTROM_COMMAND_FILE, MachineLoad, RunResult, StoredRun, is_valid_in_eddy};
 use crate::run::housekeeping;
-use crate::spec::{TestConfig, TestSpec};
+use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
 
 pub(super) use estimate::Estimate;
 pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
 
 /// How often to check for an interrupt while Maelstrom runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How long an interrupted Maelstrom may take to exit before it is killed. A launcher that runs Maelstrom in a container
+/// needs this time to pass the signal on.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Jepsen logs this line once every node has answered `init`.
+const NODES_STARTED_LINE: &str = "Relative time begins now";
 
 /// The workloads that Maelstrom supports.
 const WORKLOADS: [&str; 10] = [
@@ -65,6 +76,12 @@ impl Maelstrom {
             bin: None,
             node_args: Vec::new(),
             lww_kv: None,
+            nodes_file: spec
+                .config
+                .nodes_file
+                .as_ref()
+                .map(std::path::absolute)
+                .transpose()?,
             ..spec.config.clone()
         };
         let mut command = self.command();
@@ -74,8 +91,14 @@ impl Maelstrom {
             .arg("--bin")
             .arg(std::path::absolute(spec.config.program())?)
             .args((!spec.config.node_args.is_empty()).then_some("--"))
-            .args(&spec.config.node_args)
+            .args(
+                spec.config
+                    .node_args
+                    .iter()
+                    .map(|arg| with_absolute_path(arg)),
+            )
             .current_dir(working_directory);
+        let command_line = to_shell(&command);
         let output = self.run_to_completion(command)?;
         let text = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes))
@@ -107,6 +130,13 @@ impl Maelstrom {
         // Update the store's symlinks, such as `latest`, to point to this run. Print a warning for any link that cannot
         // be updated.
         print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
+        MachineLoad::store_current(run.path());
+        let writes = [
+            SuiteTag::store(&spec.suite_tags, &run),
+            fs::write(run.file(MAELSTROM_COMMAND_FILE), command_line + "\n")
+                .context(MAELSTROM_COMMAND_FILE),
+        ];
+        print_warnings(&run, warnings_for_failed_writes(writes));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
             bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
         }
@@ -115,41 +145,85 @@ impl Maelstrom {
         } else {
             History::default()
         };
-        let result = StoredRun::with_history(&run, &history)
+        let mut result = StoredRun::with_history(&run, &history)
             .result
             .ok_or_else(no_verdict_error)?;
+        result.has_failed_to_start = result.verdict().is_none() && !have_nodes_started(&run);
         Ok(write_report_and_add_explanation(
             result, &run, spec, &history,
         ))
     }
 
-    /// Runs Maelstrom to completion. If a signal interrupts this process, terminates Maelstrom too. The terminal sends
-    /// Ctrl-C to both processes, but after any other signal Maelstrom would keep running.
+    /// Runs Maelstrom to completion. If a signal interrupts this process, terminates Maelstrom and its nodes.
+    ///
+    /// An interrupted Maelstrom does not stop its nodes, so it gets a process group of its own, which the nodes inherit.
     fn run_to_completion(&self, mut command: Command) -> Result<Output> {
         let interrupts = Interrupts::watch()?;
         let child = spawn(
             command
                 .stdin(Stdio::null())
                 .stdout(Stdio::piped())
-                .stderr(Stdio::piped()),
+                .stderr(Stdio::piped())
+                .process_group(0),
         )
         .with_context(|| format!("cannot run {}", self.launcher.display()))?;
-        let pid = Pid::from_child(&child);
+        let group = Pid::from_child(&child);
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || sender.send(child.wait_with_output()));
-        loop {
+        // Errors of the signals are ignored, because the group may be empty already.
+        let output = loop {
             match receiver.recv_timeout(POLL_INTERVAL) {
                 Err(RecvTimeoutError::Timeout) if interrupts.arrived() => {
-                    // Ignore an error, because Maelstrom may already have exited.
-                    let _ = kill_process(pid, Signal::TERM);
-                    return Err(Interrupted.into());
+                    let _ = kill_process_group(group, Signal::TERM);
+                    break receiver.recv_timeout(EXIT_TIMEOUT);
                 }
                 Err(RecvTimeoutError::Timeout) => {}
-                _ if interrupts.arrived() => return Err(Interrupted.into()),
-                output => return Ok(output??),
+                output => break output,
             }
+        };
+        let _ = kill_process_group(group, Signal::KILL);
+        if interrupts.arrived() {
+            return Err(Interrupted.into());
         }
+        Ok(output??)
     }
+}
+
+/// Makes a node's argument absolute if it is the relative path of an existing file, because Maelstrom starts nodes in
+/// another directory. A plain word such as `simple` is never taken for a path.
+fn with_absolute_path(argument: &str) -> PathBuf {
+    let is_path = argument.contains(['.', '/']) && Path::new(argument).exists();
+    is_path
+        .then(|| std::path::absolute(argument).ok())
+        .flatten()
+        .unwrap_or_else(|| argument.into())
+}
+
+/// Replaces a bare `maelstrom` at the start of a shell command with the installed launcher, which may not be on the
+/// `PATH`. Any other command is returned as it is.
+pub fn with_installed_launcher(command: String) -> String {
+    command
+        .strip_prefix("maelstrom ")
+        .and_then(|arguments| {
+            let maelstrom = Maelstrom::find().ok()??;
+            Some(format!("{} {arguments}", to_shell(&maelstrom.command())))
+        })
+        .unwrap_or(command)
+}
+
+/// Returns a command as a line that a shell can run.
+fn to_shell(command: &Command) -> String {
+    let words: Vec<String> = [command.get_program()]
+        .into_iter()
+        .chain(command.get_args())
+        .map(|word| shell_quote(&word.to_string_lossy()))
+        .collect();
+    words.join(" ")
+}
+
+fn have_nodes_started(run: &RunDirectory) -> bool {
+    fs::read(run.file("jepsen.log"))
+        .is_ok_and(|log| memchr::memmem::find(&log, NODES_STARTED_LINE.as_bytes()).is_some())
 }
 
 /// Returns the part of Maelstrom's output that follows its last `INFO` log line. The earlier output may quote a node's

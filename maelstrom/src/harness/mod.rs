@@ -20,6 +20,7 @@ mod task;
 pub use challenge::Challenge;
 pub use choice::{HarnessChoice, RunPreferences};
 pub use job::Job;
+pub use maelstrom::with_installed_launcher;
 pub use purpose::{Purpose, Storage};
 pub use reference::{reference_run, reference_seeds};
 use seeds::SeedList;

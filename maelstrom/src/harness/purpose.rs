@@ -36,8 +36,6 @@ pub enum Purpose {
 pub enum Storage {
     /// No runs.
     Nothing,
-    /// The run that shows why the task failed.
-    Failed,
     /// The first run, and the run that shows why the task failed.
     FirstAndFailed,
     /// All runs.
@@ -69,7 +67,7 @@ impl Purpose {
         let has_verdict = run.verdict().is_some();
         match (self, run.outcome()) {
             (_, Outcome::HarnessError(_)) => true,
-            (Purpose::Assess(Storage::Everything), _) => false,
+            (Purpose::Assess(Storage::Everything), _) => run.has_failed_to_start,
             // Stop if the run aborted without a verdict. A program that makes a run abort is often very slow to test,
             // so further runs would waste time.
             (Purpose::Assess(_), _) => !has_verdict,

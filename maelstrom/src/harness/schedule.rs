@@ -119,6 +119,9 @@ impl HarnessChoice {
                     {
                         scheduler.wait_for_capacity(needed_cores);
                     }
+                    if run_index == 0 && scheduler.skip_if_program_cannot_start(series_index) {
+                        break;
+                    }
                     let is_past_limit = job
                         .time_limit()
                         .is_some_and(|limit| start_time.elapsed() >= limit);
@@ -189,6 +192,7 @@ impl HarnessChoice {
                     out_of_order: BTreeMap::new(),
                     total_runs: None,
                     is_finished: false,
+                    skip_reason: None,
                 }),
             }
         }
@@ -213,6 +217,8 @@ struct Series<'a> {
     /// The total number of runs. It is `None` until the last run has started.
     total_runs: Option<usize>,
     is_finished: bool,
+    /// Why the series was skipped because of an earlier series' result, if it was.
+    skip_reason: Option<String>,
 }
 
 impl Series<'_> {
@@ -225,7 +231,7 @@ impl Series<'_> {
                 .cloned(),
         );
         SuiteResult {
-            skip_reason: job.skip_reason.clone(),
+            skip_reason: job.skip_reason.clone().or(self.skip_reason.clone()),
             is_interrupted: !self.is_finished && job.skip_reason.is_none(),
             has_custom_options: job.overrides_official_options(),
             settings: Some(job.spec.settings.clone()),
@@ -256,6 +262,19 @@ struct Scheduler<'a> {
 }
 
 impl Scheduler<'_> {
+    /// Skips a series if its program has already failed to start, and returns whether it did. Maelstrom would need
+    /// many seconds to report the same error again.
+    fn skip_if_program_cannot_start(&mut self, series_index: usize) -> bool {
+        let job = self.series[series_index].job;
+        let reason = self.series[..series_index]
+            .iter()
+            .filter(|earlier| job.extends_command_of(earlier.job))
+            .find(|earlier| earlier.runs.iter().any(|run| run.has_failed_to_start))
+            .map(|earlier| format!("The program did not start in {}.", earlier.job.suite.name));
+        self.series[series_index].skip_reason = reason;
+        self.series[series_index].skip_reason.is_some()
+    }
+
     /// Shows in the progress bar that a run has started. For a Maelstrom run, the message includes the estimated time
     /// left. If the bar is hidden because there is no terminal, that message goes to stderr instead.
     fn report_run_start(&mut self, series_index: usize, run_index: usize) {

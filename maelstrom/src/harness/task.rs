@@ -53,6 +53,11 @@ impl Task {
             self.suite.goals.remove(&Metric::Ok);
         }
         self.suite.args.extend_from_slice(&overrides.node_args);
+        // A suite's node count would hide the names on Eddy, and add to them on Maelstrom.
+        if overrides.nodes.is_some() || overrides.nodes_file.is_some() || !overrides.node.is_empty()
+        {
+            self.config.node_count = None;
+        }
         self.config = overrides.layered_over(self.config);
         self
     }

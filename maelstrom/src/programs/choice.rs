@@ -10,7 +10,7 @@
 use std::cmp::Reverse;
 
 use super::inspect::Kind;
-use super::names::Purpose;
+use super::names::{Confidence, Purpose};
 use super::search::Candidate;
 use super::{Programs, list};
 use crate::suite::Suite;
@@ -18,6 +18,7 @@ use crate::suite::Suite;
 /// One of the Fly.io challenges, such as 4, or one part of a challenge, such as 3b.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Challenge {
+    /// The number, or 0 for a workload that is not among Fly.io's challenges. No file matches such a workload.
     pub number: u8,
     part: Option<char>,
 }
@@ -28,7 +29,7 @@ impl Challenge {
         let mut key_chars = list::lookup_keys(suite)[0].chars();
         let number = key_chars.next().and_then(|digit| digit.to_digit(10));
         Challenge {
-            number: number.expect("an official suite has a number") as u8,
+            number: number.unwrap_or(0) as u8,
             part: key_chars.next(),
         }
     }
@@ -71,7 +72,7 @@ impl Programs {
         }
     }
 
-    fn candidates_of_kind(&self, kind: Kind) -> impl Iterator<Item = &Candidate> {
+    pub(super) fn candidates_of_kind(&self, kind: Kind) -> impl Iterator<Item = &Candidate> {
         self.candidates
             .iter()
             .filter(move |candidate| candidate.kind == kind)
@@ -82,6 +83,21 @@ impl Programs {
     pub(super) fn unconfirmed_files(&self) -> impl Iterator<Item = &Candidate> {
         self.candidates_of_kind(Kind::Unconfirmed)
             .filter(|file| !file.is_external && !self.is_configured(file))
+    }
+
+    /// Returns the files without execute permission whose names suggest that they solve a challenge, most likely first.
+    /// Other such files are probably libraries.
+    pub(super) fn non_executable_matches(&self, suite: &Suite) -> Vec<&Candidate> {
+        let match_quality =
+            |file: &Candidate| self.match_quality(file, Challenge::for_suite(suite));
+        let mut files: Vec<&Candidate> = self
+            .candidates_of_kind(Kind::NotExecutable)
+            .filter(|file| {
+                file.name.confidence() > Confidence::Weak && match_quality(file).is_some()
+            })
+            .collect();
+        files.sort_by_key(|file| match_quality(file));
+        files
     }
 
     /// Returns the nodes that best match a challenge, most likely first. If there are several, the user has to choose.

@@ -24,6 +24,9 @@ const IGNORED_EXTENSIONS: [&str; 21] = [
 /// Extensions that identify a file as a script even if it has no `#!` line.
 const SCRIPT_EXTENSIONS: [&str; 4] = ["py", "js", "rb", "sh"];
 
+/// The interpreters of scripts, by extension. They are suggested for a script that cannot be started directly.
+const INTERPRETERS: [(&str, &str); 3] = [("py", "python3"), ("js", "node"), ("rb", "ruby")];
+
 /// The first bytes of ELF, Mach-O and Windows programs.
 const MAGIC_NUMBERS: [&[u8]; 4] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ"];
 
@@ -97,6 +100,10 @@ pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> 
     } else {
         (Kind::NotExecutable, Vec::new())
     };
+    let interpreter = INTERPRETERS
+        .iter()
+        .find(|(extension, _)| file.extension().is_some_and(|other| other == *extension))
+        .map(|(_, interpreter)| *interpreter);
     Some(Candidate {
         path: file.to_owned(),
         display_path,
@@ -104,6 +111,8 @@ pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> 
         name,
         kind,
         mentioned_challenges,
+        is_shell_script: format == Format::Shell && interpreter.is_none(),
+        interpreter: interpreter.filter(|_| kind == Kind::NotExecutable || format == Format::Shell),
         is_external: false,
         modified_at: file.metadata().and_then(|file| file.modified()).ok()?,
     })

@@ -17,22 +17,35 @@ use crate::suite::Suite;
 /// The name of the file that maps challenges to programs.
 pub(super) const FILE_NAME: &str = "scorecard.toml";
 
+/// Maelstrom's workloads that are not among Fly.io's challenges. Each is also the name of a suite.
+const OTHER_WORKLOADS: [&str; 4] = ["g-set", "pn-counter", "lin-kv", "txn-list-append"];
+
+/// Returns a suite for each of Maelstrom's workloads that is not among Fly.io's challenges.
+pub(crate) fn other_workload_suites() -> Vec<Suite> {
+    let mut suites = Suite::named("all").expect("the built-in suites are well-formed");
+    suites.retain(|suite| OTHER_WORKLOADS.contains(&&*suite.name));
+    suites
+}
+
 /// Returns the keys under which `scorecard.toml` may list a challenge, from most to least specific. For example, the
-/// keys for challenge 3d are `3d`, `3` and `broadcast`.
+/// keys for challenge 3d are `3d`, `3` and `broadcast`. The only key of any other workload is its name.
 pub(super) fn lookup_keys(suite: &Suite) -> [&str; 3] {
-    let challenge = suite.challenge.as_deref().unwrap_or_default();
     [
-        challenge,
-        suite.challenge_group().unwrap_or_default(),
+        suite.challenge.as_deref().unwrap_or(&suite.bin),
+        suite.challenge_group().unwrap_or(&suite.bin),
         &suite.bin,
     ]
 }
 
-/// Returns the TOML line that assigns the program at `path` to a challenge.
-pub(super) fn format_entry(suite: &Suite, path: &str) -> String {
-    let command = match path.strip_prefix("~/") {
+/// Returns the TOML line that assigns the program at `path` to a challenge. `interpreter` runs the program.
+pub(super) fn format_entry(suite: &Suite, interpreter: Option<&str>, path: &str) -> String {
+    let path = match path.strip_prefix("~/") {
         Some(rest) => format!("~/{}", shell_quote(rest)),
         None => shell_quote(path),
+    };
+    let command = match interpreter {
+        Some(interpreter) => format!("{interpreter} {path}"),
+        None => path,
     };
     format!("{} = {}", lookup_keys(suite)[0], toml::Value::from(command))
 }
@@ -46,6 +59,7 @@ pub(super) fn read(file: &Path) -> Result<BTreeMap<String, Program>> {
     let commands: BTreeMap<String, String> = toml::from_str(&read_text(file)?)?;
     let suites = Suite::official();
     let mut known_keys: Vec<&str> = suites.iter().flat_map(lookup_keys).collect();
+    known_keys.extend(OTHER_WORKLOADS);
     known_keys.sort_unstable();
     known_keys.dedup();
     let directory = file.parent().unwrap_or(Path::new(""));

@@ -31,7 +31,7 @@ use choice::Challenge;
 use inspect::Kind;
 pub(crate) use interview::Terminal;
 use list::FILE_NAME;
-pub(crate) use list::expand_home;
+pub(crate) use list::{expand_home, other_workload_suites};
 use names::{Confidence, Purpose};
 use search::Candidate;
 
@@ -142,13 +142,28 @@ impl Programs {
             suites.iter().map(|suite| self.program_for(suite)).collect();
         let notes = self.format_notes(suites, &programs);
         if programs.iter().all(Option::is_none) {
+            let has_possible_programs = self
+                .candidates
+                .iter()
+                .any(|file| file.kind != Kind::Tool && !file.is_external);
+            let directory = self.directory.display();
+            if has_possible_programs {
+                bail!(
+                    "there is no program in {directory} that is clearly the node for a selected challenge: name your \
+                     programs in {FILE_NAME}, or compile them if they need it\n{notes}"
+                );
+            }
             bail!(
-                "there is no program for any challenge in {}: build your programs first, name them in {FILE_NAME}, or \
-                 give their directory, as in `eddy scorecard ~/go/bin`\n{notes}",
-                self.directory.display()
+                "there is no program for any challenge in {directory}: build your programs first, name them in \
+                 {FILE_NAME}, or give their directory, as in `eddy scorecard ~/go/bin`\n{notes}"
             );
         }
         Ok(Selection { programs, notes })
+    }
+
+    /// Returns whether `scorecard.toml` names a program for a suite.
+    pub fn has_entry(&self, suite: &Suite) -> bool {
+        self.configured_program(suite).is_some()
     }
 
     fn configured_program(&self, suite: &Suite) -> Option<&Program> {
@@ -222,9 +237,9 @@ impl Programs {
     /// Returns the `scorecard.toml` line that assigns a candidate to a challenge.
     fn format_entry(&self, suite: &Suite, candidate: &Candidate) -> String {
         if self.config_path.parent() == Some(&self.directory) {
-            return list::format_entry(suite, &candidate.display_path);
+            return list::format_entry(suite, candidate.interpreter, &candidate.display_path);
         }
         let path = std::path::absolute(&candidate.path).unwrap_or_else(|_| candidate.path.clone());
-        list::format_entry(suite, &path.to_string_lossy())
+        list::format_entry(suite, candidate.interpreter, &path.to_string_lossy())
     }
 }

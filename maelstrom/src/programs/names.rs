@@ -18,9 +18,18 @@ const WORKLOAD_WORDS: [(u8, &[&str]); 6] = [
 ];
 
 /// Names of Maelstrom workloads and tutorials that are not among Fly.io's challenges, written without `-` or `_`.
+/// Each is paired with its workload.
+///
 /// Without this list, a program for such a workload could be mistaken for a solution to a challenge. For example,
 /// `pn-counter` contains a word from [`WORKLOAD_WORDS`], and `06/raft` contains a challenge number.
-const OTHER_WORKLOADS: [&str; 6] = ["pncount", "gset", "linkv", "listappend", "datomic", "raft"];
+const OTHER_WORKLOADS: [(&str, &str); 6] = [
+    ("pncount", "pn-counter"),
+    ("gset", "g-set"),
+    ("linkv", "lin-kv"),
+    ("raft", "lin-kv"),
+    ("listappend", "txn-list-append"),
+    ("datomic", "txn-list-append"),
+];
 
 /// Words from Fly.io's challenge titles that identify a part. Each tuple holds the challenge number, the word and the
 /// part letter. If a name contains several of these words, the earliest entry in this table wins.
@@ -133,6 +142,11 @@ impl ProgramName {
     /// Returns whether the file name without its extension equals `word`.
     pub fn has_stem(&self, word: &str) -> bool {
         self.components[0].0 == [word]
+    }
+
+    /// Returns the Maelstrom workload that the path names, if that workload is not among Fly.io's challenges.
+    pub fn other_workload(&self) -> Option<&'static str> {
+        self.components.iter().find_map(Words::other_workload)
     }
 
     /// Returns whether the name of any parent directory is in `directories`.
@@ -278,9 +292,16 @@ impl Words {
     }
 
     fn is_other_workload(&self) -> bool {
-        (0..self.0.len()).any(|start| {
+        self.other_workload().is_some()
+    }
+
+    fn other_workload(&self) -> Option<&'static str> {
+        (0..self.0.len()).find_map(|start| {
             let rest = self.0[start..].concat();
-            OTHER_WORKLOADS.iter().any(|name| rest.starts_with(name))
+            OTHER_WORKLOADS
+                .iter()
+                .find(|(name, _)| rest.starts_with(name))
+                .map(|&(_, workload)| workload)
         })
     }
 

@@ -10,10 +10,17 @@ use std::fmt::Write;
 
 use super::choice::Challenge;
 use super::inspect::Kind;
-use super::names::Purpose;
+use super::names::{Confidence, Purpose};
 use super::search::Candidate;
 use super::{Program, Programs, list};
 use crate::suite::Suite;
+
+/// A line that could be added to `scorecard.toml`.
+struct Suggestion {
+    entry: String,
+    /// Whether the file in the entry may well be something other than the challenge's node.
+    is_doubtful: bool,
+}
 
 impl Programs {
     /// Returns the notes about the chosen programs. `programs[i]` is the program that was chosen for `suites[i]`, if
@@ -43,9 +50,27 @@ impl Programs {
         for (reason, paths) in paths_by_reason {
             let _ = writeln!(notes, "Not used ({reason}): {}", paths.join(", "));
         }
-        let entries: Vec<String> = self
+        let mut suggestions: Vec<Suggestion> = self
             .unconfigured_suites(suites)
             .filter_map(|suite| self.suggested_entry(suite))
+            .collect();
+        let has_program = programs.iter().any(Option::is_some);
+        if !has_program {
+            suggestions.extend(self.suggestions_for_other_workloads());
+        }
+        // Users may save the entries without reading them, so a doubtful entry is commented out. That would leave
+        // nothing to test if there is no other program.
+        let has_other_program =
+            has_program || suggestions.iter().any(|suggestion| !suggestion.is_doubtful);
+        let entries: Vec<String> = suggestions
+            .into_iter()
+            .map(|Suggestion { entry, is_doubtful }| {
+                if is_doubtful && has_other_program {
+                    format!("# {entry}")
+                } else {
+                    entry
+                }
+            })
             .collect();
         if !entries.is_empty() {
             let action = if self.config_path.exists() {
@@ -59,19 +84,55 @@ impl Programs {
                 self.config_path.display(),
                 entries.join("\n  ")
             );
-        } else if self.unconfirmed_files().next().is_some()
-            && let Some(suite) = self
-                .unconfigured_suites(suites)
-                .find(|suite| self.program_for(suite).is_none())
+        } else if let Some(suite) = self
+            .unconfigured_suites(suites)
+            .find(|suite| self.program_for(suite).is_none())
         {
-            let _ = writeln!(
-                notes,
-                "To use one of them, name it in {} with a line such as {}",
-                self.config_path.display(),
-                list::format_entry(suite, "./my-node")
-            );
+            let unnamed_file = self
+                .startable_files()
+                .find(|file| file.kind != Kind::Node && file.purpose == Purpose::Unknown);
+            let example = match unnamed_file {
+                Some(file) if !has_program => Some(self.format_entry(suite, file)),
+                _ => self
+                    .unconfirmed_files()
+                    .next()
+                    .map(|_| list::format_entry(suite, None, "./my-node")),
+            };
+            if let Some(example) = example {
+                let _ = writeln!(
+                    notes,
+                    "To use one of them, name it in {} with a line such as {example}",
+                    self.config_path.display(),
+                );
+            }
         }
         notes
+    }
+
+    /// Returns the files that an entry could start, apart from tools and shell scripts.
+    fn startable_files(&self) -> impl Iterator<Item = &Candidate> {
+        [Kind::Node, Kind::Unconfirmed, Kind::NotExecutable]
+            .into_iter()
+            .flat_map(|kind| self.candidates_of_kind(kind))
+            .filter(|file| !file.is_shell_script)
+            .filter(|file| file.kind != Kind::NotExecutable || file.interpreter.is_some())
+    }
+
+    /// Suggests an entry for each workload outside Fly.io's challenges that a file is named after.
+    fn suggestions_for_other_workloads(&self) -> Vec<Suggestion> {
+        list::other_workload_suites()
+            .iter()
+            .filter(|suite| !self.has_entry(suite))
+            .filter_map(|suite| {
+                let file = self
+                    .startable_files()
+                    .find(|file| file.name.other_workload() == Some(&*suite.name))?;
+                Some(Suggestion {
+                    entry: self.format_entry(suite, file),
+                    is_doubtful: file.kind == Kind::NotExecutable,
+                })
+            })
+            .collect()
     }
 
     /// Returns why a candidate is not used, or `None` if the candidate is not worth mentioning.
@@ -82,9 +143,18 @@ impl Programs {
             self.match_quality(candidate, Challenge::for_suite(suite))
                 .is_some()
         };
+        let lacks_only_permission = |suite: &Suite| {
+            self.program_for(suite).is_none()
+                && self.unconfirmed_matches(suite).is_empty()
+                && is_among(self.non_executable_matches(suite))
+        };
         let reason = match candidate.kind {
             Kind::Tool => "a build or test script",
-            Kind::NotExecutable => "not executable; try chmod +x",
+            Kind::NotExecutable if suites.iter().any(lacks_only_permission) => {
+                "not executable; try chmod +x"
+            }
+            // The file is probably a library.
+            Kind::NotExecutable => "not executable",
             // An *external* file is a binary in Go's `bin` directory whose source is not in the user's repository. It
             // may belong to another project. Mention it only if it could be the program for an unconfigured suite.
             Kind::Unconfirmed if candidate.is_external => {
@@ -104,7 +174,9 @@ impl Programs {
                 "another program fits better or is newer"
             }
             Kind::Node => match (candidate.purpose, self.probe_results.get(&candidate.path)) {
-                (Purpose::OtherWorkload, _) => "for another workload",
+                (Purpose::OtherWorkload, _) => {
+                    "for another workload; name it in scorecard.toml to test it"
+                }
                 (Purpose::Challenge { .. }, _) => "for a challenge that was not selected",
                 (_, Some(Ok(_))) => "did not answer the requests of any selected challenge",
                 (_, Some(Err(error))) => return Some(format!("{error:#}")),
@@ -116,32 +188,36 @@ impl Programs {
 
     /// Suggests a `scorecard.toml` entry for a challenge. The entry names the most likely program, and ends with a
     /// comment that lists the alternatives. Returns `None` if the choice is unambiguous.
-    fn suggested_entry(&self, suite: &Suite) -> Option<String> {
-        let (best_matches, possible_nodes) =
+    fn suggested_entry(&self, suite: &Suite) -> Option<Suggestion> {
+        let (best_matches, mut possible_nodes) =
             (self.best_matches(suite), self.unconfirmed_matches(suite));
+        if best_matches.is_empty() && possible_nodes.is_empty() {
+            possible_nodes = self.non_executable_matches(suite);
+            possible_nodes.retain(|file| file.interpreter.is_some());
+        }
         if best_matches.len() <= 1 && possible_nodes.is_empty() {
             return None;
         }
         let options = [best_matches, possible_nodes].concat();
         let (best_option, alternatives) = options.split_first()?;
-        // Users may save the suggested entries without reading them, so a doubtful entry is commented out. A confirmed
-        // node or an external file is always trusted. Any other file is trusted if it is the only option that mentions
-        // the request types of a challenge.
+        // A confirmed node or an external file is always trusted. Any other file needs evidence that no alternative
+        // has: it mentions the request types of a challenge, or is named after one and is not a shell script.
+        let has_evidence = !best_option.mentioned_challenges.is_empty()
+            || best_option.name.confidence() > Confidence::Weak && !best_option.is_shell_script;
         let alternative_has_evidence = alternatives
             .iter()
             .any(|other| !other.mentioned_challenges.is_empty());
         let is_doubtful = best_option.kind != Kind::Node
             && !best_option.is_external
-            && (best_option.mentioned_challenges.is_empty() || alternative_has_evidence);
-        let mut line = if is_doubtful { "# " } else { "" }.to_owned();
-        line += &self.format_entry(suite, best_option);
+            && (!has_evidence || alternative_has_evidence);
+        let mut entry = self.format_entry(suite, best_option);
         if !alternatives.is_empty() {
             let paths: Vec<&str> = alternatives
                 .iter()
                 .map(|other| &*other.display_path)
                 .collect();
-            let _ = write!(line, "  # or {}", paths.join(", "));
+            let _ = write!(entry, "  # or {}", paths.join(", "));
         }
-        Some(line)
+        Some(Suggestion { entry, is_doubtful })
     }
 }

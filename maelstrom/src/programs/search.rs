@@ -43,6 +43,10 @@ pub(super) struct Candidate {
     /// typical word from that challenge's requests, and also a string from Maelstrom's protocol, such as `init_ok`.
     /// This heuristic is unreliable, so it is used only to make suggestions.
     pub mentioned_challenges: Vec<u8>,
+    /// Whether the file is a shell script, which is more likely to run tests than to be a node.
+    pub is_shell_script: bool,
+    /// The interpreter that a command must name, if the file is a script that cannot be started directly.
+    pub interpreter: Option<&'static str>,
     /// Whether the file is in Go's `bin` directory and has no source code in the user's repository. Such a file may
     /// belong to another project.
     pub is_external: bool,

@@ -226,6 +226,62 @@ fn suggested_config_selects_only_the_likely_node() {
 }
 
 #[test]
+fn numbered_scripts_are_used_once_the_suggested_config_is_saved() {
+    let script = "#!/usr/bin/env python3\nimport runtime\n";
+    let directory = create_directory(&[
+        ("runtime.py", "#!/usr/bin/env python3\nreply('init_ok')\n"),
+        ("01-echo.py*", script),
+        ("02-unique_id.py*", script),
+    ]);
+    let error = select(&directory).unwrap_err().to_string();
+    assert!(!error.contains("chmod"), "{error}");
+    let (_, config) = error.split_once(":\n\n").unwrap();
+    fs::write(directory.path().join(FILE_NAME), config).unwrap();
+    assert_eq!(
+        format_choices(&select(&directory).unwrap()),
+        "1=01-echo.py 2=02-unique_id.py"
+    );
+}
+
+#[test]
+fn suggested_config_works_if_no_program_is_found() {
+    let python = "#!/usr/bin/env python3\n";
+    for (file, contents, entry) in [
+        ("01-echo.py*", python, r#"1 = "01-echo.py""#),
+        ("01-echo.py*", "import sys\n", r#"1 = "python3 01-echo.py""#),
+        ("echo.py", python, r#"1 = "python3 echo.py""#),
+        ("echo.sh*", MARKER_SCRIPT, r#"1 = "echo.sh""#),
+        ("07-raft.py*", python, r#"lin-kv = "07-raft.py""#),
+        ("answers.py", python, r#"1 = "python3 answers.py""#),
+    ] {
+        let directory = create_directory(&[(file, contents)]);
+        let error = select(&directory).unwrap_err().to_string();
+        assert!(!error.contains("build your programs"), "{error}");
+        assert!(!error.contains('#'), "{error}");
+        assert!(error.ends_with(&format!(" {entry}\n")), "{error}");
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+    }
+}
+
+#[test]
+fn other_workload_gets_only_its_configured_program() {
+    let directory = create_directory(&[
+        ("raft*", NODE_SCRIPT),
+        ("g-set*", GO_LIBRARY_BINARY),
+        (FILE_NAME, "lin-kv = 'raft'"),
+    ]);
+    let suites = other_workload_suites();
+    let programs = Programs::open(directory.path(), None, None).unwrap();
+    let selection = programs.select(&suites, None).unwrap();
+    let chosen: Vec<(&str, &str)> = suites
+        .iter()
+        .zip(&selection.programs)
+        .filter_map(|(suite, program)| Some((&*suite.name, &*program.as_ref()?.name)))
+        .collect();
+    assert_eq!((suites.len(), chosen), (4, vec![("lin-kv", "raft")]));
+}
+
+#[test]
 fn file_confirmed_by_the_user_is_tried_and_remembered() {
     let directory = create_directory(&[
         ("worker*", NODE_SCRIPT),

@@ -14,7 +14,7 @@ use super::runs::is_run;
 use super::{RunDirectory, RunRecord, page};
 use crate::history::History;
 use crate::results::{Assessment, Metric, StoredRun};
-use crate::spec::{applicable_options, matching_challenges};
+use crate::spec::{SuiteTag, applicable_options};
 use crate::table::{Table, align_columns, wrap_text};
 
 /// The latency quantiles to compare, with their labels.
@@ -97,17 +97,19 @@ impl ComparedRun {
         self.stored.record.as_ref()
     }
 
-    /// Returns an assessment, such as "solved", for each challenge that the run matches. A run matches a challenge if
-    /// it has the options of that challenge's official test.
+    /// Returns an assessment, such as "solved", for each test that the run belongs to, unless the user's options
+    /// changed that test.
     ///
-    /// A run that matches no challenge is still assessed as "not solved" if one of its warnings proves a bug. Otherwise
+    /// A run that belongs to no test is still assessed as "not solved" if one of its warnings proves a bug. Otherwise
     /// such a run has no assessment.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         let challenge_assessments = self
-            .record()
-            .map_or_else(Vec::new, matching_challenges)
+            .stored
+            .tags
             .iter()
+            .filter(|tag| !tag.has_custom_options)
+            .map(|tag| &tag.suite)
             .map(|challenge| {
                 let assessment = Assessment::from_runs(challenge, std::slice::from_ref(result));
                 format!(
@@ -180,7 +182,7 @@ impl Comparison {
                 vec![
                     label,
                     row.name.clone(),
-                    truncate_cell(&row.values[index], MAX_VALUE_CHARS),
+                    fit_cells(&row.values, MAX_VALUE_CHARS).remove(index),
                 ]
             }));
         }
@@ -197,9 +199,8 @@ impl Comparison {
                 table_lines.push(vec!["  none".to_owned()]);
             }
             for row in &section.rows {
-                let cells = row.cells().map(|cell| {
-                    truncate_cell(&cell, (MAX_VALUE_CHARS / run_count).max(MIN_CELL_CHARS))
-                });
+                let max_chars = (MAX_VALUE_CHARS / run_count).max(MIN_CELL_CHARS);
+                let cells = fit_cells(&Vec::from_iter(row.cells()), max_chars);
                 table_lines.push(
                     [format!("  {}", row.name)]
                         .into_iter()
@@ -363,8 +364,9 @@ fn build_row(
 
 fn overview_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     type Getter = fn(&ComparedRun) -> Option<String>;
-    let properties: [(&str, Getter); 9] = [
+    let properties: [(&str, Getter); 10] = [
         ("run", |run| Some(run.path.clone())),
+        ("test", |run| SuiteTag::format_names(&run.stored.tags)),
         ("workload", |run| Some(run.record()?.workload.clone())),
         ("started", |run| Some(run.record()?.started.clone())),
         ("seed", |run| Some(run.record()?.known_seed()?.to_string())),
@@ -483,6 +485,22 @@ fn format_change(from: f64, to: f64) -> String {
 
 fn format_number(value: f64) -> String {
     rounded(value, 3)
+}
+
+/// Shortens the cells of a row to `max_chars` characters each. If a cell is too long, the directory that all cells
+/// start with is dropped first, so that their differences remain visible.
+fn fit_cells(cells: &[String], max_chars: usize) -> Vec<String> {
+    let is_too_long = cells.iter().any(|cell| cell.chars().count() > max_chars);
+    let shared_directory = cells[0]
+        .rmatch_indices('/')
+        .map(|(index, _)| &cells[0][..=index])
+        .find(|directory| cells.iter().all(|cell| cell.starts_with(directory)))
+        .filter(|directory| is_too_long && directory.starts_with('/') && directory.len() > 1);
+    let fit_cell = |cell: &String| match shared_directory {
+        Some(directory) => truncate_cell(&format!("…/{}", &cell[directory.len()..]), max_chars),
+        None => truncate_cell(cell, max_chars),
+    };
+    cells.iter().map(fit_cell).collect()
 }
 
 /// Returns the first line of a cell, truncated to `max_chars` characters. A line without spaces is assumed to be a

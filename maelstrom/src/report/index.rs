@@ -1,10 +1,11 @@
-//! Renders a run's index page. The page shows the verdict, the reason for the verdict, and the metrics. It also links
-//! to the run's other files.
+//! Renders a run's index page. The page shows whether the run's test is met, the verdict, the reason for the verdict,
+//! and the metrics. It also links to the run's other files.
 //!
-//! If Eddy has diagnosed an anomaly, the page starts with an explanation of that anomaly (`Results::diagnosis`). This
-//! module calls it the *main explanation*.
+//! If Eddy has diagnosed an anomaly, an explanation of that anomaly (`Results::diagnosis`) follows the test's outcome.
+//! This module calls it the *main explanation*.
 
 mod adversary;
+mod answer;
 mod unsuccessful;
 mod warnings;
 
@@ -14,8 +15,12 @@ use eddy_bench::text::rounded;
 use eddy_bench::trace::latencies as latency_chart;
 use maud::{Markup, PreEscaped, html};
 
+use self::answer::Answer;
 use super::links::Links;
-use super::{MESSAGES_FILE, PageInputs, RunSummary, anomalies, charts, explanation, modules, page};
+use super::{
+    MESSAGES_FILE, PageInputs, RunDirectory, RunSummary, anomalies, charts, explanation, modules,
+    page,
+};
 use crate::check::{Results, Verdict};
 use crate::edn::{Float, Value};
 use crate::history::History;
@@ -58,6 +63,7 @@ const FILES: [(&str, &str); 16] = [
 /// Renders a run's index page. `standard_plots` holds the latency and throughput plots as SVG, and `files` lists the
 /// files in the run's directory.
 pub(super) fn render_page(
+    directory: &RunDirectory,
     inputs: &PageInputs<'_>,
     standard_plots: &[String],
     results: Option<&Results>,
@@ -73,7 +79,9 @@ pub(super) fn render_page(
         Some(verdict) => verdict.name(),
     };
     let main_explanation = results.and_then(Results::diagnosis);
+    let answer = Answer::new(directory, summary, results);
     let content = html! {
+        (answer.render())
         @match main_explanation {
             Some(main_explanation) => {
                 p.about {
@@ -83,6 +91,9 @@ pub(super) fn render_page(
                 (explanation::render_heading(main_explanation))
                 (explanation::render_figure(main_explanation, &inputs.links))
                 (render_definition(summary.workload.name(), &main_explanation.anomaly))
+            }
+            None if answer.title().is_some() => {
+                p.about { (page::badge(verdict_label)) " " span.quiet { (summary.description) } }
             }
             None => {
                 h1 { (summary.workload.name()) " " (page::badge(verdict_label)) }
@@ -108,13 +119,10 @@ pub(super) fn render_page(
         @if main_explanation.is_some() { (modules::render_scripts("story.js", &explanation::MODULES)) }
         script { (PreEscaped(include_str!("assets/plots.js"))) }
     };
-    let title = format!(
-        "{} · {verdict_label} · {}",
-        summary.workload.name(),
-        summary.description
-    );
+    let subject = answer.title().unwrap_or(summary.workload.name().to_owned());
+    let title = format!("{subject} · {verdict_label} · {}", summary.description);
     let nav = page::nav("index.html", inputs.links.has_messages());
-    page::render(&title, STYLE, &nav, &content)
+    page::render(&title, &[STYLE, answer::STYLE].concat(), &nav, &content)
 }
 
 /// Renders the reason why the run aborted (`summary.failure`), or else the problems that the checkers reported.
@@ -224,7 +232,11 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
     let counts = stats.by_f.iter().map(|(f, counts)| (f.as_str(), counts));
     let edn = results.to_edn();
     let lookup = |path| value_at(&edn, path);
-    let stable_latencies = lookup("workload stable-latencies").and_then(Value::as_map);
+    // These latencies cover only the values that reached every node, so they mislead if others were lost.
+    let has_lost_values = lookup("workload lost-count").and_then(Value::as_number) > Some(0.0);
+    let stable_latencies = lookup("workload stable-latencies")
+        .and_then(Value::as_map)
+        .filter(|_| !has_lost_values);
     let mut stable_latencies: Vec<_> = stable_latencies.into_iter().flatten().collect();
     let to_number = |value: &Value| value.as_number().unwrap_or(f64::NAN);
     stable_latencies.sort_by(|(a, _), (b, _)| to_number(a).total_cmp(&to_number(b)));
@@ -260,16 +272,24 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
                 }
             }
         } }
-        p.quiet { "Latencies cover only successful operations." }
-        @for line in results.targets() { p.targets { (line) } }
+        p.quiet { "These are the latencies of successful requests." }
         table {
             @for (name, path) in metric_paths {
                 @if let Some(value) = lookup(path) { tr { td { (name) } td.n { (format_value(value)) } } }
             }
             @for (quantile, latency) in stable_latencies {
-                tr { td { "stable latency, quantile " (quantile) } td.n { (latency) " ms" } }
+                tr { td { "stable latency, " (quantile_name(to_number(quantile))) } td.n { (latency) " ms" } }
             }
         }
+    }
+}
+
+fn quantile_name(quantile: f64) -> String {
+    match quantile {
+        0.0 => "min".to_owned(),
+        0.5 => "median".to_owned(),
+        1.0 => "max".to_owned(),
+        _ => format!("{}th", rounded(100.0 * quantile, 1)),
     }
 }
 

@@ -9,6 +9,7 @@ use eddy_bench::warning::Warning;
 use super::{RunDirectory, RunState, RunSummary};
 use crate::check::{self, Results, Verdict};
 use crate::history::History;
+use crate::results::read_record;
 use crate::workload::Workload;
 
 /// Both Maelstrom and Eddy write files with these names. To avoid overwriting Maelstrom's files, Eddy first renames
@@ -38,7 +39,7 @@ pub fn write_maelstrom_report(
         let new_path = run.file(&format!("maelstrom-{name}"));
         fs::rename(run.file(name), &new_path).with_context(|| new_path.display().to_string())?;
     }
-    let record = run.record()?.unwrap_or_default();
+    let record = read_record(run)?.unwrap_or_default();
     let mut description = record.description.clone();
     let mut results = run.results_edn().map(|maelstrom_results| {
         let settings = record.settings(workload);

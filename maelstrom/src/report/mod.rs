@@ -5,7 +5,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `index.html` | the verdict and its explanation, the metrics, the plots, and links to all other files |
+//! | `index.html` | whether the test is met, the verdict and its explanation, the metrics, the plots, and links to all other files |
 //! | `messages.html` | the *player*, which animates every message |
 //! | `messages.svg` | the first messages, as a Lamport diagram |
 //! | `timeline.html` | the operations of each process, over time |
@@ -198,7 +198,13 @@ pub fn write_pages(
             // they record whether the reports were written.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
-        let page = index::render_page(&inputs, &plots, results.as_deref(), &files);
+        let page = index::render_page(
+            &RunDirectory::open(directory),
+            &inputs,
+            &plots,
+            results.as_deref(),
+            &files,
+        );
         write_file("index.html", &page)
     });
     warn_on_write_error(&mut warnings, index_result);

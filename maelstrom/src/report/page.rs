@@ -74,7 +74,9 @@ pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
 pub(super) fn badge(outcome: &str) -> Markup {
     let class = match outcome {
         "valid" | "invalid" | "unknown" | "running" => outcome,
-        VALID_WITH_BUG => "invalid",
+        "met" => "valid",
+        "not met" | VALID_WITH_BUG => "invalid",
+        "inconclusive" => "unknown",
         // The CSS class for an aborted run.
         _ => "broke-off",
     };

@@ -46,12 +46,23 @@ impl MachineLoad {
         serde_json::from_slice(&fs::read(directory.join(FILE_NAME)).ok()?).ok()
     }
 
-    /// Stores the load in a run's directory. Errors are ignored, because the file is only used to warn about overload.
-    pub fn store(self, directory: &Path) {
-        let _ = fs::write(
-            directory.join(FILE_NAME),
-            format!("{}\n", serde_json::json!(self)),
-        );
+    /// Stores the current load in a run's directory. Errors are ignored, because the file is only used to warn about
+    /// overload.
+    pub fn store_current(directory: &Path) {
+        if let Some(load) = MachineLoad::current() {
+            let _ = fs::write(
+                directory.join(FILE_NAME),
+                format!("{}\n", serde_json::json!(load)),
+            );
+        }
+    }
+
+    /// Copies the stored load, if any, from one directory to another. Errors are ignored, as in
+    /// [`MachineLoad::store_current`].
+    pub fn copy(from: &Path, to: &Path) {
+        if let Ok(bytes) = fs::read(from.join(FILE_NAME)) {
+            let _ = fs::write(to.join(FILE_NAME), bytes);
+        }
     }
 
     /// Returns whether there were more runnable threads than cores, on average.

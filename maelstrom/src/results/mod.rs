@@ -23,10 +23,13 @@ pub use bench::Bench;
 pub use eddy_bench::metrics::{Metric, Metrics};
 pub use load::MachineLoad;
 pub use reference::{Reference, ReferenceRun};
-pub use run::{Outcome, RunResult, RunTermination, first_statement, is_valid_in_eddy};
-pub use stored::{StoredRun, exported_status};
+pub use run::{
+    Outcome, RunResult, RunTermination, count_mismatches, first_statement, is_valid_in_eddy,
+};
+pub use stored::{MAELSTROM_COMMAND_FILE, StoredRun, exported_status, read_record};
 pub use stored_text::description_without_seed;
 pub use suite::SuiteResult;
 pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,
+    lost_value_count,
 };

@@ -11,9 +11,11 @@ use eddy_bench::phases::Recovery;
 use eddy_bench::text::cut_off;
 use eddy_bench::warning::{Warning, WarningKind};
 
+use super::targets::without_misleading_latencies;
 use super::{MachineLoad, Metrics};
 use crate::check::{VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
+use crate::history::{History, Kind, Operation};
 
 /// The maximum number of characters that `first_statement` quotes from an explanation. The test harness's own messages
 /// are always shorter, so only node output is ever truncated.
@@ -54,6 +56,10 @@ pub struct RunResult {
     pub is_valid_in_eddy: bool,
     /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
+    /// The number of failed operations that are correct answers of a key-value store; see [`count_mismatches`].
+    pub mismatches: usize,
+    /// Whether Maelstrom gave up because a node did not start or did not answer `init`.
+    pub has_failed_to_start: bool,
     /// How much virtual time the run took. This is set only for runs that were simulated in memory.
     pub virtual_time: Duration,
     /// The result of the recovery check, which tests whether the cluster returns to full service after its faults end.
@@ -108,7 +114,7 @@ impl RunResult {
     pub fn from_metrics(metrics: Metrics) -> RunResult {
         RunResult {
             operations: metrics.operations,
-            termination: RunTermination::Checked(metrics),
+            termination: RunTermination::Checked(without_misleading_latencies(metrics)),
             ..RunResult::default()
         }
     }
@@ -268,6 +274,27 @@ impl RunResult {
     }
 }
 
+/// Counts the operations of a key-value workload that failed because a compare-and-set found another value, or because
+/// a key did not exist yet. Such failures lower the fraction of successful operations although they are correct.
+pub fn count_mismatches(history: &History) -> usize {
+    let is_mismatch = |operation: &&Operation| {
+        let error = operation.error.as_deref().and_then(Value::as_seq);
+        let name = error.and_then(|parts| parts.first()?.as_keyword());
+        operation.kind == Kind::Fail
+            && matches!(
+                (&*operation.f, name),
+                ("cas", Some("precondition-failed" | "key-does-not-exist"))
+                    | ("read", Some("key-does-not-exist"))
+            )
+    };
+    // Without compare-and-set, the workload is one whose reads must not fail, such as a counter.
+    if history.iter().any(|operation| &*operation.f == "cas") {
+        history.iter().filter(is_mismatch).count()
+    } else {
+        0
+    }
+}
+
 /// Returns whether a run's results have only one problem: Maelstrom's checker crashes on a history that Eddy's checker
 /// accepts.
 pub fn is_valid_in_eddy(results: &Value) -> bool {
@@ -315,6 +342,25 @@ mod tests {
             };
             assert_eq!(run.bug_reason().is_some(), is_bug, "{:?}", run.outcome());
         }
+    }
+
+    #[test]
+    fn only_ordinary_answers_of_a_key_value_store_are_mismatches() {
+        let count = |failures: &[(&str, &str)]| {
+            let lines = failures.iter().map(|(f, error)| {
+                format!(
+                    "{{:type :invoke, :process 0, :f :{f}}}\n{{:type :fail, :process 0, :f :{f}, :error [:{error} nil]}}\n"
+                )
+            });
+            count_mismatches(&crate::history::read_edn(&String::from_iter(lines)).unwrap())
+        };
+        let missing_key = ("read", "key-does-not-exist");
+        let unavailable = ("cas", "temporarily-unavailable");
+        assert_eq!(
+            count(&[("cas", "precondition-failed"), missing_key, unavailable]),
+            2
+        );
+        assert_eq!(count(&[missing_key]), 0);
     }
 
     #[test]

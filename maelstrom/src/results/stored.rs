@@ -1,18 +1,24 @@
 //! Reads the stored results of runs that Eddy or Maelstrom performed.
 
+use std::fs;
 use std::path::Path;
 
+use anyhow::Result;
 use eddy_bench::audits::audit_history;
 use eddy_bench::store::{
     MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
 use eddy_bench::warning::Warning;
 
-use super::{Metric, Metrics, RunResult, is_valid_in_eddy, stored_text};
+use super::{Metric, Metrics, RunResult, count_mismatches, is_valid_in_eddy, stored_text};
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::history::History;
+use crate::spec::SuiteTag;
 use crate::workload::{Settings, Workloads};
+
+/// The file in a Maelstrom run's directory that holds the command with which Eddy started Maelstrom.
+pub const MAELSTROM_COMMAND_FILE: &str = "command.txt";
 
 /// A run that was read from the *store*, the directory in which Eddy saves runs. If the data for a field cannot be
 /// read, that field is `None` or empty.
@@ -20,6 +26,8 @@ use crate::workload::{Settings, Workloads};
 pub struct StoredRun {
     /// The parameters of the run.
     pub record: Option<RunRecord>,
+    /// The suites that the run belongs to.
+    pub tags: Vec<SuiteTag>,
     /// The name of the workload, taken from the name of the run's parent directory.
     pub workload: String,
     /// The node program and its arguments, as the user would type them. Empty if unknown.
@@ -35,30 +43,38 @@ pub struct StoredRun {
 }
 
 impl StoredRun {
-    /// Reads a run quickly, by skipping its history. The result then has no request latencies. It still has every
-    /// metric for which Fly.io's challenges set a limit.
+    /// Reads a run quickly. The history of an Eddy run is skipped, because `results.json` has all its metrics.
     pub fn read(directory: &RunDirectory) -> StoredRun {
-        StoredRun::with_history(directory, &History::default())
+        let history = directory
+            .is_maelstrom_run()
+            .then(|| directory.history().ok())
+            .flatten();
+        StoredRun::with_history(directory, &history.unwrap_or_default())
     }
 
-    /// Reads a run, and uses `history` to compute the metrics that `read` omits.
+    /// Reads a run, and uses `history` to compute the request latencies and the warnings of a Maelstrom run.
     pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
         let (state, results) = (directory.state(), directory.results_edn());
-        let record = directory.record().ok().flatten();
+        let record = read_record(directory).ok().flatten();
         let workload = workload_name(directory.path());
         let result = match (&results, &state) {
             (Some(results), _) => Some(RunResult {
                 explanation: read_explanation(directory, results),
                 warnings: read_warnings(directory, &workload, record.as_ref(), history),
                 is_valid_in_eddy: is_valid_in_eddy(results),
-                ..RunResult::from_metrics(Metrics::read(results, history))
+                mismatches: count_mismatches(history),
+                ..RunResult::from_metrics(read_metrics(directory, results, history))
             }),
-            (None, RunState::Aborted(reason)) => Some(RunResult::aborted(reason.clone())),
+            (None, RunState::Aborted(reason)) => Some(RunResult {
+                warnings: directory.warnings(),
+                ..RunResult::aborted(reason.clone())
+            }),
             (None, _) => None,
         };
         let lookup = |path| value_at(results.as_ref()?, path);
         let program = record.as_ref().map(|record| &record.program[..]);
         StoredRun {
+            tags: SuiteTag::of_run(directory, record.as_ref()),
             workload,
             program: format_program(program.unwrap_or_default(), directory.path()),
             operations: lookup("stats count")
@@ -124,6 +140,36 @@ pub fn exported_status(status: &str) -> &str {
     }
 }
 
+/// Returns a run's record, as [`RunDirectory::record`] does. If Eddy started Maelstrom, the record has that exact
+/// command, because Maelstrom's log does not say where Maelstrom is installed.
+///
+/// # Errors
+///
+/// Returns an error if the record cannot be read.
+pub fn read_record(directory: &RunDirectory) -> Result<Option<RunRecord>> {
+    let mut record = directory.record()?;
+    if let Some(record) = &mut record
+        && let Ok(command) = fs::read_to_string(directory.file(MAELSTROM_COMMAND_FILE))
+    {
+        record.command = Some(command.trim_end().to_owned());
+    }
+    Ok(record)
+}
+
+/// Returns a run's metrics. Without a history, the request latencies come from `results.json`.
+fn read_metrics(directory: &RunDirectory, results: &Value, history: &History) -> Metrics {
+    let mut metrics = Metrics::read(results, history);
+    if history.is_empty() && !metrics.values.contains_key(&Metric::Max) {
+        let json = directory.results_json().unwrap_or_default();
+        for metric in Metric::COMMON {
+            if let Some(value) = json["figures"][metric.name()].as_f64() {
+                metrics.values.entry(metric).or_insert(value);
+            }
+        }
+    }
+    metrics
+}
+
 fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
     let json = directory.results_json().unwrap_or_default();
     let text = json["explanation"]["text"].as_str().map(str::to_owned);
@@ -151,15 +197,7 @@ fn read_warnings(
         || Settings::with_unknown_nodes(&*workload),
         |record| record.settings(&*workload),
     );
-    warnings.extend(if history.is_empty() {
-        audit_history(
-            &*workload,
-            &directory.history().unwrap_or_default(),
-            &settings,
-        )
-    } else {
-        audit_history(&*workload, history, &settings)
-    });
+    warnings.extend(audit_history(&*workload, history, &settings));
     warnings
 }
 
@@ -201,8 +239,6 @@ fn format_program(command: &[String], run_directory: &Path) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
     use super::*;
 
     #[test]

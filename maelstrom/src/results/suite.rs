@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::slice;
 use std::time::Duration;
 
-use eddy_bench::warning::Warning;
+use eddy_bench::warning::{Warning, WarningKind};
 
 use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};
@@ -84,6 +84,16 @@ impl SuiteResult {
                 && self.missed_enforced_goals(&self.runs).is_empty()
     }
 
+    /// Returns `met`, `NOT MET`, `inconclusive` or `skipped`.
+    pub fn outcome_label(&self) -> &'static str {
+        match self.assessment() {
+            _ if self.skip_reason.is_some() => "skipped",
+            Assessment::Inconclusive(_) => "inconclusive",
+            _ if self.is_passing() => "met",
+            _ => "NOT MET",
+        }
+    }
+
     /// Returns whether some runs did not finish. This happens if the user interrupts the command or the harness fails.
     pub fn is_incomplete(&self) -> bool {
         let has_error = |run: &RunResult| matches!(run.outcome(), Outcome::HarnessError(_));
@@ -146,13 +156,19 @@ impl SuiteResult {
             .or_else(|| runs().position(|run| self.failure_reason(run).is_some()))
     }
 
-    /// Returns the first warning of each kind across all runs. Warnings that prove a bug come first.
+    /// Returns the first warning of each kind across all runs. Warnings that prove a bug come first. The warning that a
+    /// fault dropped nothing is omitted if another run tested the faults.
     pub fn first_warnings(&self) -> Vec<&Warning> {
+        let are_faults_tested = self
+            .runs
+            .iter()
+            .any(|run| run.warning(WarningKind::UntestedFault).is_none());
         let mut seen_kinds = BTreeSet::new();
         let mut warnings: Vec<&Warning> = self
             .runs
             .iter()
             .flat_map(|run| &run.warnings)
+            .filter(|warning| warning.kind != WarningKind::UntestedFault || !are_faults_tested)
             .filter(|warning| seen_kinds.insert(warning.kind))
             .collect();
         warnings.sort_by_key(|warning| !warning.kind.proves_bug());
@@ -201,6 +217,25 @@ impl SuiteResult {
         Some(format!(
             "The machine was overloaded ({highest_load}), which raises latencies and msgs/op."
         ))
+    }
+
+    /// Explains a low fraction of successful operations, if ordinary answers of a key-value store contribute to it.
+    pub fn mismatch_note(&self) -> Option<String> {
+        let mismatches: usize = self.runs.iter().map(|run| run.mismatches).sum();
+        let failures: f64 = self
+            .runs
+            .iter()
+            .filter_map(|run| {
+                let metrics = run.metrics()?;
+                Some((1.0 - metrics.values.get(&Metric::Ok)?) * metrics.operations as f64)
+            })
+            .sum();
+        (mismatches > 0).then(|| {
+            format!(
+                "{mismatches} of {failures:.0} failed operations are correct answers: a compare-and-set found another \
+                 value, or a key did not exist yet."
+            )
+        })
     }
 
     /// Returns a note for the user if custom options changed the official test.
@@ -316,6 +351,20 @@ mod tests {
                     goal_policy == GoalPolicy::Waived
                 );
             }
+        }
+    }
+
+    #[test]
+    fn untested_fault_is_reported_only_if_no_run_tested_it() {
+        let mut result = SuiteResult::example_3d(&[1.0, 1.0]);
+        for index in 0..2 {
+            result.runs[index].warnings.push(Warning {
+                kind: WarningKind::UntestedFault,
+                node: None,
+                count: 1,
+                first: "Try another seed".to_owned(),
+            });
+            assert_eq!(result.first_warnings().len(), index);
         }
     }
 

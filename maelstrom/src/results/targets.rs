@@ -13,6 +13,28 @@ use super::{Metric, Metrics, RunResult};
 use crate::history::quantile;
 use crate::suite::Suite;
 
+const LATENCIES: [Metric; 4] = [Metric::Median, Metric::P95, Metric::P99, Metric::Max];
+
+/// Returns the number of acknowledged values that the final reads lack.
+pub fn lost_value_count(metrics: &Metrics) -> usize {
+    let lost_count = metrics
+        .values
+        .get(&Metric::Workload("lost-count".to_owned()));
+    lost_count.map_or(0, |&count| count as usize)
+}
+
+/// Marks the latencies as unmeasured if the run lost values. They cover only the values that reached every node, so a
+/// node that drops its slow values would seem to be fast.
+pub(super) fn without_misleading_latencies(mut metrics: Metrics) -> Metrics {
+    if lost_value_count(&metrics) > 0 {
+        metrics
+            .values
+            .retain(|metric, _| !LATENCIES.contains(metric));
+        metrics.unmeasured.extend(LATENCIES);
+    }
+    metrics
+}
+
 /// The minimum, median and maximum of one metric over several runs.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Spread {
@@ -22,8 +44,13 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// Returns the spread of a metric over the runs that measured it. Returns `None` if no run measured it.
+    /// Returns the spread of a metric over the runs that measured it. Returns `None` if no run measured it. A latency
+    /// has no spread either if any run lost values, because that run would be the worst.
     pub fn from_runs(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
+        let mut all_metrics = runs.iter().filter_map(RunResult::metrics);
+        if LATENCIES.contains(metric) && all_metrics.any(|metrics| lost_value_count(metrics) > 0) {
+            return None;
+        }
         let mut values: Vec<f64> = runs
             .iter()
             .filter_map(|run| run.metrics()?.values.get(metric).copied())
@@ -112,6 +139,7 @@ fn missing_metric_message(metric: &Metric, metrics: &Metrics) -> String {
 
 /// Formats each of a run's metrics next to Fly.io's limit for that metric. Returns `None` if the suite has no limits.
 pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String> {
+    let metrics = without_misleading_latencies(metrics.clone());
     let format_metric = |(metric, &limit): (&Metric, &f64)| {
         let value = metrics.values.get(metric).copied();
         let is_met = value.is_some_and(|value| metric.is_within(value, limit));
@@ -184,11 +212,25 @@ mod tests {
     /// Broadcast latencies are measured only for *stable* values. A value is stable if, from some point on, every read
     /// returns it.
     #[test]
-    fn run_without_stable_values_has_no_latency() {
-        let line = format_against_3d_limits("{:stable-count 0}");
-        assert!(
-            line.ends_with("median ms – ≤ 400 ✗ MISSED, max ms – ≤ 600 ✗ MISSED"),
-            "{line}"
-        );
+    fn run_with_lost_values_or_without_stable_values_has_no_latency() {
+        for results in [
+            "{:stable-count 0}",
+            "{:lost-count 1, :stable-latencies {0.5 0, 1 0}}",
+        ] {
+            let line = format_against_3d_limits(results);
+            assert!(
+                line.ends_with("median ms – ≤ 400 ✗ MISSED, max ms – ≤ 600 ✗ MISSED"),
+                "{line}"
+            );
+        }
+    }
+
+    #[test]
+    fn one_run_with_lost_values_hides_the_latency_of_all_runs() {
+        let runs =
+            [0.0, 1.0].map(|lost| [("lost-count", lost), ("max", 0.0), ("msgs_per_op", 2.0)]);
+        let result = crate::results::SuiteResult::example("3c", &[&runs[0], &runs[1]]);
+        assert_eq!(result.worst(&Metric::Max), None);
+        assert_eq!(result.worst(&Metric::MsgsPerOp), Some(2.0));
     }
 }

@@ -196,7 +196,8 @@ impl CheckedRun {
             None if skips_messages => {
                 let path = directory.path().display();
                 problems.push(format!(
-                    "messages.html was skipped to end sooner; write it with: eddy analyze {path} --report {path}"
+                    "messages.html was skipped to end sooner; write it with: {} analyze {path} --report {path}",
+crate::spec::own_program_name()
                 ));
                 RunTrace::read(&directory, Ok(None), None, problems)
             }

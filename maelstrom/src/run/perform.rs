@@ -14,9 +14,12 @@ use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
-use crate::results::{Metrics, format_against_limits};
+use crate::results::{MachineLoad, Metrics, format_against_limits};
 use crate::seed::Seed;
-use crate::spec::{Output, RunPlan, TestSpec, Verbosity, build_record, is_fatal_to_all_runs};
+use crate::spec::{
+    Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, is_fatal_to_all_runs,
+    own_program_name,
+};
 use crate::steering::InteractiveSteering;
 use eddy_bench::evaluation;
 use eddy_bench::host::{Interrupted, Interrupts};
@@ -54,7 +57,8 @@ impl fmt::Display for Crashed {
         let run_path = self.directory.display();
         write!(
             f,
-            "\nThe operations until then are in {run_path}; check them with: eddy analyze {run_path}"
+            "\nThe operations until then are in {run_path}; check them with: {} analyze {run_path}",
+            own_program_name()
         )
     }
 }
@@ -111,7 +115,10 @@ pub fn run_and_check(
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
-    let write_errors = warnings_for_failed_writes([directory.begin(&record)]);
+    let write_errors = warnings_for_failed_writes([
+        directory.begin(&record),
+        SuiteTag::store(run_plan.suite_tags(), &directory),
+    ]);
     let mut run = StartedRun {
         spec,
         seed,
@@ -179,6 +186,9 @@ impl StartedRun<'_> {
         let launch_message = format!("launching {}", self.record.program.join(" "));
         recorder.console.info(&launch_message);
         let outcome = run_cluster(self.plan, directory, session, &mut recorder);
+        if !self.spec.config.is_simulated() {
+            MachineLoad::store_current(directory.path());
+        }
         let console = recorder.finish(&mut self.write_errors);
         let outcome = outcome.inspect_err(|error| {
             // Ignore a write failure, because the run's error is printed anyway.
@@ -187,7 +197,8 @@ impl StartedRun<'_> {
         if directory.omits_json_history() {
             let path = directory.path().display();
             self.write_errors.push(format!(
-                "the history is too large to be stored as history.jsonl too; print it with: eddy export history {path}"
+                "the history is too large to be stored as history.jsonl too; print it with: {} export history {path}",
+own_program_name()
             ));
         }
         Ok((outcome, console))

@@ -14,7 +14,7 @@ use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::report;
-use crate::results::{Metrics, RunResult, RunTermination, is_valid_in_eddy};
+use crate::results::{Metrics, RunResult, RunTermination, count_mismatches, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line};
@@ -161,6 +161,7 @@ fn result_from_checkers(
     let edn = results.to_edn();
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
+        mismatches: count_mismatches(history),
         explanation: results.explanation(),
         main_reason: results.main_reason(),
         log_lines: results.log_lines(),

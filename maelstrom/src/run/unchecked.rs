@@ -20,7 +20,8 @@ pub fn write_unknown_verdict(
     was_run_interrupted: bool,
 ) -> (serde_json::Value, String) {
     let reason = format!(
-        "interrupted before the checkers finished; check the recorded history with: eddy analyze {}",
+        "interrupted before the checkers finished; check the recorded history with: {} analyze {}",
+        crate::spec::own_program_name(),
         run.path().display()
     );
     // Ignore a write failure, because the reason is also printed on the console.

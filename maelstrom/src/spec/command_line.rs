@@ -38,7 +38,8 @@ pub fn command_line_without_seed(spec: &TestSpec) -> String {
 }
 
 /// Returns the name by which printed commands refer to this program. The name is normally `eddy`. A custom build, such
-/// as one with extra workloads, is referred to by its path.
+/// as one with extra workloads, is referred to by its path. So is an `eddy` that was started by a relative path, as
+/// `make` starts it, because it is probably not on the `PATH`.
 pub fn own_program_name() -> String {
     let program = std::env::args().next();
     display_name_for(&program.unwrap_or_default())
@@ -46,8 +47,7 @@ pub fn own_program_name() -> String {
 
 fn display_name_for(path: &str) -> String {
     match Path::new(path).file_name() {
-        Some(name) if name != "eddy" => shell_quote(path),
-        // Assume that `eddy` is on the PATH. Eddy makes the same assumption in every command that it prints.
+        Some(name) if name != "eddy" || Path::new(path).is_relative() => shell_quote(path),
         _ => "eddy".to_owned(),
     }
 }

@@ -14,6 +14,7 @@ mod reporting;
 mod run_plan;
 mod seeds;
 mod stamp;
+mod suite_tag;
 mod swarm;
 pub mod values;
 
@@ -24,14 +25,13 @@ use std::time::Duration;
 pub use args::TestArgs;
 pub use command_line::{command_line, command_line_without_seed, own_program_name, shell_quote};
 pub use config::TestConfig;
-pub use official::{
-    Conditions, OfficialTest, applicable_options, matching_challenges, official_tests,
-};
+pub use official::{Conditions, OfficialTest, applicable_options, official_tests};
 pub use record::build_record;
 pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::{RunPlan, is_fatal_to_all_runs};
 pub use seeds::Seeds;
 pub use stamp::{combined_stamp, program_and_argument_stamps};
+pub use suite_tag::SuiteTag;
 
 use crate::Workbench;
 use crate::history::read_text;
@@ -65,6 +65,8 @@ pub struct TestSpec {
     /// The official Fly.io challenges that match this test. Each `Suite` holds one challenge's performance targets,
     /// which the run summary shows.
     pub official_suites: Vec<Suite>,
+    /// The suites that the test was started as. They are stored with each run.
+    pub suite_tags: Vec<SuiteTag>,
     /// The maximum number of messages that the nodes may send in total. A simulated run aborts when it reaches this
     /// limit.
     pub message_limit: Option<u64>,
@@ -171,6 +173,7 @@ impl TestConfig {
             commands,
             config: self,
             official_suites: Vec::new(),
+            suite_tags: Vec::new(),
         };
         // `--shrunk TOKEN` replays a minimized run. Build a plan now, only to check that the token is valid.
         if spec.config.shrunk.is_some() {

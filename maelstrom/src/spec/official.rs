@@ -1,4 +1,5 @@
-//! Determines whether a new test or a stored run has the same options as one of Fly.io's official tests.
+//! Determines whether a new test or a stored run has the same options as one of Fly.io's official tests, or as
+//! another built-in suite.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -30,20 +31,45 @@ pub fn official_tests() -> &'static [OfficialTest] {
 }
 
 fn parse_official_tests() -> Vec<OfficialTest> {
-    let parse_test = |suite: Suite| {
-        let spec = TestSpec::parse(suite.options.iter().map(Into::into), &Workbench::new())
-            .expect("the official options fit together");
-        OfficialTest {
-            conditions: spec.conditions(),
-            suite,
-        }
+    let parse_test = |suite: Suite| OfficialTest {
+        conditions: conditions_of_suite(&suite),
+        suite,
     };
     Suite::official().into_iter().map(parse_test).collect()
 }
 
-/// Returns the challenges whose official test matches a stored run.
-pub fn matching_challenges(record: &RunRecord) -> Vec<Suite> {
-    Conditions::of(record).map_or_else(Vec::new, |conditions| conditions.challenges())
+fn conditions_of_suite(suite: &Suite) -> Conditions {
+    TestSpec::parse(suite.options.iter().map(Into::into), &Workbench::new())
+        .expect("the built-in options fit together")
+        .conditions()
+}
+
+/// Returns the built-in suites that have the options of a stored run.
+///
+/// Some suites differ only in the arguments for our solution, such as `--profile frugal` in 3e. A run with exactly
+/// those arguments belongs to that suite alone.
+pub(super) fn matching_suites(record: &RunRecord) -> Vec<Suite> {
+    static SUITES: LazyLock<Vec<(Conditions, Suite)>> = LazyLock::new(|| {
+        Suite::named("all")
+            .expect("the built-in suites are well-formed")
+            .into_iter()
+            .map(|suite| (conditions_of_suite(&suite), suite))
+            .collect()
+    });
+    let Some(run_conditions) = Conditions::of(record) else {
+        return Vec::new();
+    };
+    let run_args = record.program.get(1..).unwrap_or_default();
+    let (with_same_args, others): (Vec<Suite>, Vec<Suite>) = SUITES
+        .iter()
+        .filter(|(conditions, _)| *conditions == run_conditions)
+        .map(|(_, suite)| suite.clone())
+        .partition(|suite| !run_args.is_empty() && suite.args == run_args);
+    if with_same_args.is_empty() {
+        Suite::filter_for_user_program(others)
+    } else {
+        with_same_args
+    }
 }
 
 impl TestSpec {
@@ -162,6 +188,26 @@ mod tests {
         let spec = TestSpec::parse(words.map(Into::into), &Workbench::new()).unwrap();
         let suites = spec.challenges().into_iter();
         suites.filter_map(|suite| suite.challenge).collect()
+    }
+
+    #[test]
+    fn arguments_tell_suites_with_the_same_options_apart() {
+        let options = "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100";
+        let spec = TestSpec::parse(options.split(' ').map(Into::into), &Workbench::new()).unwrap();
+        for (program, expected) in [
+            ("node", &["3d", "3e"][..]),
+            ("node --strategy simple", &["3d", "3e"]),
+            ("node --profile frugal", &["3e"]),
+            ("node --profile swift", &["broadcast-swift"]),
+        ] {
+            let record = RunRecord {
+                program: program.split(' ').map(str::to_owned).collect(),
+                ..RunRecord::new("broadcast", &spec.settings, Seed(1))
+            };
+            let suites = matching_suites(&record);
+            let names: Vec<&str> = suites.iter().map(Suite::short_name).collect();
+            assert_eq!(names, expected, "{program}");
+        }
     }
 
     #[test]

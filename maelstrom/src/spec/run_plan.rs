@@ -18,6 +18,7 @@ use std::time::Duration;
 use anyhow::{Error, Result};
 use rustix::io::Errno;
 
+use super::SuiteTag;
 use super::{ENDLESS_TIME_LIMIT, TestSpec};
 use crate::nemesis::{Adversary, Fault, Nemesis, Schedule};
 use crate::net::{InFlight, Latency};
@@ -267,13 +268,25 @@ impl RunPlan<'_> {
     /// options and its limits on the metrics. The list is empty for a swarm run or a reduced run, because such runs
     /// deviate from the test's options.
     pub fn official_suites(&self) -> &[Suite] {
-        let deviates_from_options =
-            self.swarm_sample.is_some() || self.test.config.shrunk.is_some();
-        if deviates_from_options {
+        if self.deviates_from_options() {
             &[]
         } else {
             &self.test.official_suites
         }
+    }
+
+    /// Returns the suites to store with this run. Like [`RunPlan::official_suites`], the list is empty for a swarm run
+    /// or a reduced run.
+    pub fn suite_tags(&self) -> &[SuiteTag] {
+        if self.deviates_from_options() {
+            &[]
+        } else {
+            &self.test.suite_tags
+        }
+    }
+
+    fn deviates_from_options(&self) -> bool {
+        self.swarm_sample.is_some() || self.test.config.shrunk.is_some()
     }
 
     /// Returns the fault schedules.

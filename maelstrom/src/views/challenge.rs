@@ -113,6 +113,8 @@ impl ChallengeReport<'_> {
             result.custom_options_caveat()
         };
         remarks.extend(caveat.map(|caveat| wrap_text(&caveat, "")));
+        let mismatch_note = result.mismatch_note().filter(|_| result.is_correct());
+        remarks.extend(mismatch_note.map(|note| wrap_text(&note, "")));
         remarks.extend(format_warnings(result));
         let mut sections = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),

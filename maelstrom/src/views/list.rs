@@ -6,20 +6,16 @@ use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
 use crate::results::{Metric, StoredRun, exported_status, format_metric_or_dash};
+use crate::spec::SuiteTag;
 use crate::table::Table;
 
 /// Formats the runs as a table with one row per run. A failed run's row is followed by the cause of the failure.
 /// `omitted_count` is the number of older runs that are not listed.
 pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
-    let header = [
-        "run",
-        "verdict",
-        "operations",
-        "ok",
-        "label",
-        "program",
-        "what",
-    ];
+    let header = ["run", "test", "verdict"]
+        .into_iter()
+        .chain(Metric::MAIN.iter().map(Metric::name))
+        .chain(["operations", "ok", "label", "program", "what"]);
     let mut table = Table::new(header);
     for (path, run) in runs {
         table.push(cells(path, run));
@@ -34,21 +30,26 @@ pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
     text.trim_end().to_owned()
 }
 
-fn cells(path: &Path, run: &StoredRun) -> [String; 7] {
+fn cells(path: &Path, run: &StoredRun) -> Vec<String> {
     let record = run.record.as_ref();
-    let label = record.and_then(|record| record.label.clone());
-    [
+    let or_dash = |text: Option<String>| text.unwrap_or("–".to_owned());
+    let format_metric = |metric: &Metric| format_metric_or_dash(metric, run.metric(metric));
+    let mut cells = vec![
         path.display().to_string(),
+        or_dash(SuiteTag::format_names(&run.tags)),
         run.display_status(),
-        run.operations
-            .map_or("–".to_owned(), |count| count.to_string()),
-        format_metric_or_dash(&Metric::Ok, run.metric(&Metric::Ok)),
-        label.unwrap_or("–".to_owned()),
+    ];
+    cells.extend(Metric::MAIN.iter().map(format_metric));
+    cells.extend([
+        or_dash(run.operations.map(|count| count.to_string())),
+        format_metric(&Metric::Ok),
+        or_dash(record.and_then(|record| record.label.clone())),
         run.program.clone(),
         record
             .map_or(&run.workload, |record| &record.description)
             .clone(),
-    ]
+    ]);
+    cells
 }
 
 /// Returns a JSON array with one object per run. Unknown values are `null`.
@@ -66,6 +67,10 @@ pub fn to_json(runs: &[(&PathBuf, StoredRun)]) -> Json {
             "description": record.map(|record| &record.description),
             "operations": run.operations,
             "ok-fraction": run.metric(&Metric::Ok),
+            "suites": Vec::from_iter(run.tags.iter().map(|tag| &tag.suite.name)),
+            "msgs-per-op": run.metric(&Metric::MsgsPerOp),
+            "median-ms": run.metric(&Metric::Median),
+            "max-ms": run.metric(&Metric::Max),
             "run": path,
         })
     };

@@ -29,6 +29,9 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     for caveat in result.caveats() {
         table.push_note(&caveat);
     }
+    if let Some(note) = result.mismatch_note() {
+        table.push_note(&note);
+    }
     let Some(run) = result.failing_run_index().map(|index| &result.runs[index]) else {
         return;
     };

@@ -17,9 +17,8 @@ use eddy_bench::text::counted;
 
 use super::add_assessment_notes;
 use crate::check::Verdict;
-use crate::results::{
-    Assessment, Metric, RunResult, SuiteResult, format_bound, format_metric_or_dash,
-};
+use crate::results::{Metric, RunResult, SuiteResult, format_bound, format_metric_or_dash};
+use crate::spec::own_program_name;
 use crate::suite::{GoalPolicy, Suite};
 use crate::table::{LINE_WIDTH, Table, wrap_text};
 
@@ -62,7 +61,7 @@ pub fn format_footer(results: &[SuiteResult]) -> String {
 
 /// Returns the index of the *featured* suite, which is the suite whose report is linked at the end of the output. This
 /// is the first suite that has limits, or suite 0 if none has limits.
-pub fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
+fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
     suites
         .into_iter()
         .position(|suite| !suite.limits.is_empty())
@@ -70,7 +69,8 @@ pub fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> 
 }
 
 /// Returns the last lines of the output, which give the paths of the JSON results and of one report. If the suites are
-/// built in and all test the same program, a third line gives the path of the lesson for that challenge.
+/// built in and all test the same program, further lines give the path of the challenge's lesson, and a command that
+/// examines the reported run.
 pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
     let mut lines = vec![format!("JSON:   {}", json.display())];
     let featured = &results[featured_suite_index(results.iter().map(|result| &result.suite))];
@@ -89,6 +89,19 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
             .all(|result| result.suite.bin == featured.suite.bin)
     {
         lines.push(format!("Lesson: {}", featured.suite.lesson()));
+        if featured
+            .runs
+            .iter()
+            .any(|run| run.directory.is_some() && run.metrics().is_some())
+        {
+            let (eddy, name) = (own_program_name(), featured.suite.short_name());
+            // A path that exists would take precedence over the name.
+            if !Path::new(name).exists() {
+                lines.push(format!(
+                    "Next:   {eddy} traffic {name}  # where the messages go"
+                ));
+            }
+        }
     }
     lines.join("\n")
 }
@@ -173,7 +186,7 @@ impl Columns {
                 .map(|metric| metric_cell(result, metric)),
         );
         cells.extend([
-            outcome_label(result).to_owned(),
+            result.outcome_label().to_owned(),
             result.suite.args.join(" "),
         ]);
         cells
@@ -181,12 +194,35 @@ impl Columns {
 
     fn table(&self, results: &[&SuiteResult]) -> Table {
         let mut table = Table::new(self.header());
-        for result in results {
+        for (index, result) in results.iter().enumerate() {
             table.push(self.cells(result));
-            add_notes(&mut table, result);
+            let cause = abort_cause(result);
+            let has_same_cause =
+                |earlier: &&&SuiteResult| cause.is_some() && abort_cause(earlier) == cause;
+            match results[..index].iter().find(has_same_cause) {
+                Some(earlier) => table.push_note(&format!(
+                    "Aborted with the same error as {}.",
+                    earlier.suite.name
+                )),
+                None => add_notes(&mut table, result),
+            }
         }
         table
     }
+}
+
+/// Returns the words of the error that aborted a suite's first run. The names of the nodes are left out, because it is
+/// chance which node fails first.
+fn abort_cause(result: &SuiteResult) -> Option<Vec<String>> {
+    let run = result.runs.first().filter(|run| run.verdict().is_none())?;
+    let nodes = &result.settings.as_ref()?.nodes;
+    let words = run
+        .bug_reason()?
+        .split_whitespace()
+        .filter(|word| nodes.iter().all(|node| node != word))
+        .map(str::to_owned)
+        .collect();
+    Some(words)
 }
 
 /// Formats the worst value of a metric, followed by its limit and its goal. For example, `1.06 ≤ 30 (1.1)` shows the
@@ -229,15 +265,6 @@ fn verdict_cell(result: &SuiteResult) -> String {
         None => "–".to_owned(),
         Some(run) if run.verdict() == Some(Verdict::Valid) => run.status().to_owned(),
         Some(run) => run.status().to_uppercase(),
-    }
-}
-
-fn outcome_label(result: &SuiteResult) -> &'static str {
-    match result.assessment() {
-        _ if result.skip_reason.is_some() => "skipped",
-        Assessment::Inconclusive(_) => "inconclusive",
-        _ if result.is_passing() => "met",
-        _ => "NOT MET",
     }
 }
 

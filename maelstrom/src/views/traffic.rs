@@ -8,7 +8,8 @@ use eddy_inspect::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, Val
 use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
-use crate::results::{MachineLoad, Metric};
+use crate::results::{MachineLoad, Metric, Reference};
+use crate::spec::SuiteTag;
 use crate::suite::Suite;
 use crate::table::{Table, align_columns, wrap_text};
 
@@ -25,9 +26,10 @@ const INVALID_NOTE: &str = "This run is invalid, so its traffic may differ from 
 pub struct Report<'a> {
     pub record: &'a RunRecord,
     pub traffic: &'a Traffic,
-    /// The Fly.io challenges whose official test matches this run. Each `Suite` describes one challenge's test and
-    /// limits.
-    pub challenges: Vec<Suite>,
+    /// The node program and its arguments.
+    pub program: &'a str,
+    /// The suites that the run belongs to.
+    pub tags: &'a [SuiteTag],
     /// Why the nodes did not finish the test, or `None` if they did. This reason is shown instead of advice.
     pub problem: Option<String>,
     /// The machine's load, if the machine was overloaded during a real-time (not simulated) run.
@@ -42,7 +44,7 @@ impl Report<'_> {
 
     pub fn to_text(&self) -> String {
         let traffic = self.traffic;
-        let mut parts = vec![wrap_text(&self.record.description, "")];
+        let mut parts = vec![self.heading()];
         if traffic.messages == 0 {
             parts.push("The servers sent each other no messages.".to_owned());
         } else {
@@ -58,6 +60,22 @@ impl Report<'_> {
         parts.join("\n\n")
     }
 
+    fn heading(&self) -> String {
+        let description = wrap_text(&self.record.description, "");
+        match SuiteTag::format_names(self.tags) {
+            Some(names) => format!("Test {names}: {}\n{description}", self.program),
+            None => description,
+        }
+    }
+
+    /// Returns the suites whose limits apply to the run.
+    fn suites(&self) -> impl Iterator<Item = &Suite> {
+        self.tags
+            .iter()
+            .filter(|tag| !tag.has_custom_options)
+            .map(|tag| &tag.suite)
+    }
+
     fn slowest_path(&self) -> Option<&ValuePath> {
         self.traffic.values.as_ref()?.slowest.as_ref()
     }
@@ -69,8 +87,7 @@ impl Report<'_> {
             self.slowest_path()
                 .is_some_and(|path| waits_too_long(path, suite))
         };
-        self.challenges
-            .iter()
+        self.suites()
             .filter(failed_due_to_waiting)
             .map(Suite::short_name)
             .collect()
@@ -80,15 +97,32 @@ impl Report<'_> {
         // Each piece of advice points to a section of a lesson about reducing messages or hops. If the only problem is
         // that nodes wait too long before forwarding, no such section would help, so give no advice.
         let failed_count = self.challenges_failed_due_to_waiting().len();
-        if self.problem.is_some() || (failed_count > 0 && failed_count == self.challenges.len()) {
+        if self.problem.is_some() || (failed_count > 0 && failed_count == self.suites().count()) {
             return None;
         }
-        let strictest_limit = self
-            .challenges
-            .iter()
-            .filter_map(latency_limit_ms)
-            .reduce(f64::min);
+        let strictest_limit = self.suites().filter_map(latency_limit_ms).reduce(f64::min);
         advise(self.traffic, &self.record.workload, strictest_limit)
+            // Overload looks like needless waits and retries, even in our final solution. Only a step that saves
+            // messages is then sure to be an improvement, unless the run is invalid.
+            .filter(|advice| {
+                self.overload.is_none() || self.is_invalid || self.saves_messages(advice.step)
+            })
+    }
+
+    /// Returns whether our program for a lesson's step is known to send fewer messages than this run did.
+    fn saves_messages(&self, step: &str) -> bool {
+        let msgs_per_op = self.traffic.per_op(self.traffic.messages);
+        self.suites().any(|suite| {
+            Reference::for_suite(suite)
+                .iter()
+                .filter(|reference| reference.name == step)
+                .filter_map(|reference| {
+                    reference
+                        .to_result(suite, usize::MAX)
+                        .worst(&Metric::MsgsPerOp)
+                })
+                .any(|step_msgs_per_op| step_msgs_per_op < msgs_per_op)
+        })
     }
 
     fn conclusion(&self) -> String {
@@ -289,6 +323,57 @@ mod tests {
     use eddy_inspect::traffic::Hop;
 
     use super::*;
+
+    #[test]
+    fn overloaded_run_is_not_sent_to_a_costlier_step() {
+        let record = RunRecord {
+            workload: "broadcast".to_owned(),
+            ..RunRecord::default()
+        };
+        let tags = [SuiteTag {
+            suite: Suite::named("3d").unwrap().remove(0),
+            has_custom_options: false,
+        }];
+        let overload = Some(MachineLoad {
+            average: 9.0,
+            cores: 2,
+        });
+        for (msgs_per_op, overload, has_advice) in
+            [(1, None, true), (1, overload, false), (60, overload, true)]
+        {
+            // Half of the messages are replies, which a step of the lesson avoids.
+            let traffic = Traffic {
+                operations: 100,
+                messages: 100 * msgs_per_op,
+                replies: 50 * msgs_per_op,
+                bytes: 0,
+                truncated: 0,
+                types: Vec::new(),
+                errors: 0,
+                retries: 0,
+                needless_retries: 0,
+                dropped: 0,
+                with_services: 0,
+                busiest: None,
+                values: None,
+                untraceable: None,
+            };
+            let report = Report {
+                record: &record,
+                traffic: &traffic,
+                program: "node",
+                tags: &tags,
+                problem: None,
+                overload,
+                is_invalid: false,
+            };
+            assert_eq!(
+                report.advice().is_some(),
+                has_advice,
+                "{msgs_per_op} msgs/op, {overload:?}"
+            );
+        }
+    }
 
     #[test]
     fn waiting_is_blamed_only_for_short_paths_over_the_limit() {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"strconv"
 	"sync"
 	"time"
 )
@@ -33,6 +34,15 @@ func handle(src string, request Body) Body {
 
 // background runs beside the handlers, for gossip and timers: for range time.Tick(500 * time.Millisecond) { … }
 func background() {}
+
+// integer returns a number from a message, as in integer(request["delta"]). It panics on any other value.
+func integer(value any) int {
+	number, err := strconv.Atoi(string(value.(json.Number)))
+	if err != nil {
+		panic(err)
+	}
+	return number
+}
 
 // send sends a message, which the network may lose.
 func send(dest string, body Body) {

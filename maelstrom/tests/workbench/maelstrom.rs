@@ -6,11 +6,13 @@
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use super::limited::find_program;
+use super::processes::wait_for;
 
 /// The script of the fake Maelstrom. It creates a new run by copying the directory `recorded` into Maelstrom's `store`
 /// directory. The script counts its runs by appending a line to the file `started`. The count is part of each run's
@@ -57,6 +59,22 @@ impl TestDirectory {
         let logs = manifest_path("harness/src/store/upstream/logs");
         fs::copy(logs.join(fixture), dir.path("recorded").join(file_name)).unwrap();
         dir
+    }
+
+    /// Makes the fake Maelstrom's runs valid, with the given metrics.
+    fn set_results(&self, msgs_per_op: f64, max_ms: u32) {
+        let results = format!(
+            "{{:valid? true, :net {{:servers {{:msgs-per-op {msgs_per_op}}}}}, \
+             :workload {{:valid? true, :stable-count 9, :stable-latencies {{0.5 321, 1 {max_ms}}}}}}}"
+        );
+        fs::write(self.path("recorded/results.edn"), results).unwrap();
+    }
+
+    fn run_count(&self) -> usize {
+        fs::read_to_string(self.path("started"))
+            .unwrap()
+            .lines()
+            .count()
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -133,6 +151,208 @@ fn eddy_subcommands_can_inspect_a_maelstrom_run() {
     assert_output(dir.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
     assert_output(dir.eddy("compare"), 0, &[first_run, second_run]);
     assert_output(dir.eddy("messages --operation 2"), 0, &["n1", "read_ok"]);
+}
+
+#[test]
+fn name_of_a_test_means_its_latest_run() {
+    let dir = TestDirectory::new();
+    for (suite, msgs_per_op) in [("3d", 25.5), ("3d", 12.75), ("3e", 3.5), ("3b", 1.5)] {
+        dir.set_results(msgs_per_op, 555);
+        dir.eddy(&format!("suite {suite} --bin ./node"));
+    }
+    assert_output(
+        dir.eddy("compare 3d"),
+        0,
+        &["test 3d", "msgs/op 25.5 12.75 (-50.0 %)"],
+    );
+    assert_output(
+        dir.eddy("compare broadcast-3d 3E"),
+        0,
+        &["msgs/op 12.75 3.5"],
+    );
+    assert_output(dir.eddy("traffic 3e"), 0, &["Test 3e:"]);
+    assert_output(dir.eddy("analyze 3e"), 1, &["T000003"]);
+    assert_output(dir.eddy("messages 3e"), 0, &["read_ok"]);
+    assert_output(dir.eddy("export history 3e"), 0, &["invoke"]);
+    assert_output(
+        dir.eddy("list"),
+        0,
+        &["T000002.000Z 3d valid 12.75 321 555"],
+    );
+    for (arguments, error) in [
+        ("compare 3e", "is the only run of 3e"),
+        (
+            "traffic 3c",
+            "store has no run of 3c. The tests with stored runs are: 3b, 3d, 3e.",
+        ),
+        ("traffic 3", "3 is a group of tests"),
+    ] {
+        assert_output(dir.eddy(arguments), 254, &[error]);
+    }
+    fs::create_dir(dir.path("3e")).unwrap();
+    assert_output(dir.eddy("traffic 3e"), 254, &["there is no run at 3e"]);
+}
+
+#[test]
+fn report_starts_with_the_test_and_its_limits() {
+    let dir = TestDirectory::new();
+    let top_of_report = |suite: &str| {
+        dir.eddy(&format!("suite {suite} --bin ./node"));
+        let page = fs::read_to_string(dir.path("store/latest/index.html")).unwrap();
+        let (_, answer) = page.split_once("<section class=\"answer\">").unwrap();
+        answer.split_once("</section>").unwrap().0.to_owned()
+    };
+    let lost_values = top_of_report("3d");
+    assert!(lost_values.contains(">not met<") && lost_values.contains("There is no latency"));
+    dir.set_results(7.25, 700);
+    for (suite, parts) in [
+        ("3d", ["broadcast-3d", ">not met<", "700 ✗", "≤ 600"]),
+        (
+            "3e",
+            ["broadcast-3e", ">met<", "our one-file", "our hardened"],
+        ),
+    ] {
+        let top = top_of_report(suite);
+        assert!(parts.iter().all(|part| top.contains(part)), "{top}");
+    }
+}
+
+#[test]
+fn printed_replay_command_runs_in_a_shell() {
+    let dir = TestDirectory::new();
+    let script = format!("{FAKE_MAELSTROM}echo \"$@\" > ../../arguments\n");
+    dir.write_script("maelstrom", &script);
+    fs::write(dir.path("nodes.txt"), "n0\nn1\n").unwrap();
+    let (_, text) = dir.eddy("suite 3b --bin ./node -- --nodes-file nodes.txt -- ./node node");
+    let arguments = fs::read_to_string(dir.path("arguments")).unwrap();
+    let root = dir.path("").canonicalize().unwrap().display().to_string();
+    assert!(
+        arguments.contains(&format!("-w broadcast --nodes-file {root}/nodes.txt ")),
+        "{arguments}"
+    );
+    assert!(
+        arguments.ends_with(&format!("-- {root}/node node\n")),
+        "{arguments}"
+    );
+    let replay = format!("replay: {root}/maelstrom {}", arguments.trim_end());
+    assert!(text.contains(&replay), "{text}");
+
+    // A run that Eddy did not start has only the command in Maelstrom's log.
+    let (_, text) = dir.eddy("analyze recorded");
+    assert!(text.contains(&format!("{root}/maelstrom test ")), "{text}");
+}
+
+#[test]
+fn program_that_cannot_start_is_tried_once() {
+    let dir = TestDirectory::with_log("silent.txt", "jepsen.log");
+    let (code, text) = dir.eddy("suite 3 --bin ./node --repeat 2");
+    assert_eq!(
+        text.matches("respond to an init message").count(),
+        1,
+        "{text}"
+    );
+    assert_output(
+        (code, text),
+        255,
+        &["did not start in broadcast-3a", "4 skipped"],
+    );
+    assert_eq!(dir.run_count(), 1);
+
+    // A node that crashes later may well pass another test.
+    let log = fs::read_to_string(dir.path("recorded/jepsen.log")).unwrap();
+    fs::write(
+        dir.path("recorded/jepsen.log"),
+        format!("Relative time begins now\n{log}"),
+    )
+    .unwrap();
+    dir.eddy("suite 3 --bin ./node");
+    assert_eq!(dir.run_count(), 5);
+}
+
+#[test]
+fn error_of_a_program_that_cannot_start_is_shown_once_on_eddy_too() {
+    let dir = TestDirectory::new();
+    // The node reads `init` first, so that it ends in the same way in every run.
+    dir.write_script(
+        "node",
+        "#!/bin/sh\nread init\necho 'Error: no module' >&2\nexit 3\n",
+    );
+    let (code, text) = dir.eddy("suite 3 --bin ./node --bench eddy");
+    assert_eq!(text.matches("no module").count(), 1, "{text}");
+    assert_output((code, text), 255, &["the same error as broadcast-3a"]);
+}
+
+#[test]
+fn sigterm_stops_nodes_that_outlive_maelstrom() {
+    let dir = TestDirectory::new();
+    // The node ignores SIGTERM. It holds a pipe open, which lets the test see its end.
+    let script =
+        "#!/bin/sh\n(trap '' TERM; : > ../../started; exec sleep 600) > ../../pipe 2>&1 &\nwait\n";
+    dir.write_script("maelstrom", script);
+    assert!(
+        Command::new("mkfifo")
+            .arg(dir.path("pipe"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    let mut eddy = Command::new(env!("CARGO_BIN_EXE_eddy"))
+        .args(["suite", "3b", "--bin", "./node"])
+        .current_dir(dir.path(""))
+        .env("MAELSTROM", dir.path("maelstrom"))
+        .env("MAELSTROM_SKIP_CHECKS", "1")
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    let pipe = dir.path("pipe");
+    let reader = std::thread::spawn(move || fs::read(pipe));
+    wait_for("the node", || dir.path("started").exists().then_some(()));
+    kill_process(Pid::from_child(&eddy), Signal::TERM).unwrap();
+    eddy.wait().unwrap();
+    wait_for("the end of the node", || reader.is_finished().then_some(()));
+}
+
+#[test]
+fn installed_maelstrom_is_found_from_a_subdirectory() {
+    let dir = TestDirectory::new();
+    for directory in ["clone/maelstrom/upstream/maelstrom", "clone/challenges"] {
+        fs::create_dir_all(dir.path(directory)).unwrap();
+    }
+    dir.write_script("clone/maelstrom/install-upstream", "");
+    dir.write_script(
+        "clone/maelstrom/upstream/maelstrom/maelstrom",
+        "#!/bin/sh\n",
+    );
+    let eddy = env!("CARGO_BIN_EXE_eddy");
+    let script = format!("#!/bin/sh\ncd clone/challenges && MAELSTROM= exec '{eddy}' \"$@\"\n");
+    dir.write_script("in-clone", &script);
+    let output = dir.run(&dir.path("in-clone"), "suite 3b --bin ../../node");
+    assert_output(output, 255, &["because `make maelstrom` installed it"]);
+}
+
+#[test]
+fn java_before_version_11_is_refused() {
+    let dir = TestDirectory::new();
+    fs::create_dir(dir.path("lib")).unwrap();
+    fs::write(dir.path("lib/maelstrom.jar"), "").unwrap();
+    let set_version = |version: &str| {
+        let script = format!("#!/bin/sh\necho 'openjdk version \"{version}\"' >&2\n");
+        dir.write_script("bin/java", &script);
+    };
+    set_version("1.8.0_292");
+    assert_output(
+        dir.eddy("suite 3b --bin ./node"),
+        254,
+        &["java 11 or later (found 8)"],
+    );
+    assert_output(
+        dir.run(&manifest_path("install-upstream"), ""),
+        1,
+        &["this is version 8"],
+    );
+    set_version("11.0.2");
+    assert_output(dir.eddy("suite 3b --bin ./node"), 1, &["Report:"]);
 }
 
 #[test]

@@ -79,6 +79,9 @@ fn install_script_falls_back_to_shasum() {
     std::fs::write(path("bin/shasum"), fake_shasum).unwrap();
     std::fs::set_permissions(path("bin/shasum"), Permissions::from_mode(0o755)).unwrap();
     std::fs::write(path("archive"), "").unwrap();
+    // An installation without `lib/` does not count.
+    std::fs::create_dir_all(path("upstream/maelstrom")).unwrap();
+    symlink(path("bin/bash"), path("upstream/maelstrom/maelstrom")).unwrap();
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("install-upstream");
     let mut command = Command::new(path("bin/bash"));
     command

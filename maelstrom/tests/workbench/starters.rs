@@ -55,7 +55,7 @@ const LANGUAGES: [Language; 5] = [
         program: "node",
         forwarding_patch: [
             "\tswitch request[\"type\"]",
-            "\tif _, ok := request[\"key\"]; ok {\n\t\treturn call(\"lin-kv\", request, time.Second)\n\t}\n",
+            "\tif _, ok := request[\"key\"]; ok {\n\t\trequest[\"key\"] = integer(request[\"key\"])\n\t\treturn call(\"lin-kv\", request, time.Second)\n\t}\n",
         ],
     },
     Language {

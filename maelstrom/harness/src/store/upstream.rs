@@ -9,6 +9,7 @@ mod failure;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
+use std::iter;
 use std::path::Path;
 use std::time::Duration;
 
@@ -37,6 +38,16 @@ const MAX_LOG_IDLE_TIME: Duration = Duration::from_secs(60);
 /// An error from the log is truncated to this many characters when it is quoted in a warning. Errors can be long,
 /// because they include the node's whole invalid message.
 const MAX_ERROR_CHARS: usize = 160;
+
+/// The beginnings of the log lines that follow a quotation of a node's output.
+const QUOTE_ENDS: [&str; 3] = [
+    "Did you mean to encode",
+    "This is malformed because",
+    "\tat ",
+];
+
+/// The most lines that are read from a quotation of a node's output. Maelstrom prints a message with one line per field.
+const MAX_QUOTED_LINES: usize = 20;
 
 /// The names of the workload-specific options.
 const WORKLOAD_OPTIONS: [&str; 4] = [
@@ -135,7 +146,8 @@ pub(super) fn warnings(log: &Path) -> Vec<Warning> {
 fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
     let mut warnings: Vec<Warning> = Vec::new();
     let mut previous_line = String::new();
-    for line in lines {
+    let mut lines = lines.peekable();
+    while let Some(line) = lines.next() {
         // Maelstrom logs an error on two lines. The first line is like `[n1 stdout] maelstrom.process: Error!`, and the
         // second line holds the exception.
         let error_header = previous_line
@@ -155,14 +167,25 @@ fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
                 _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
                 _ => WarningKind::UnknownDestination,
             };
+            let mut first = format!(
+                "Maelstrom ignored all output of {node} after this error: {}",
+                cut_off(error, MAX_ERROR_CHARS)
+            );
+            // After a colon, the next lines quote the node's output, up to Maelstrom's advice or the stack trace.
+            if error.ends_with(':') {
+                let is_quoted = |line: &String| QUOTE_ENDS.iter().all(|end| !line.starts_with(end));
+                let quoted_lines: Vec<String> = iter::from_fn(|| lines.next_if(is_quoted))
+                    .take(MAX_QUOTED_LINES)
+                    .map(|line| line.trim().to_owned())
+                    .collect();
+                let quote = cut_off(quoted_lines.join(" ").trim(), MAX_ERROR_CHARS);
+                first += &format!(" `{quote}`");
+            }
             warnings.push(Warning {
                 kind,
                 node: Some(node.to_owned()),
                 count: 1,
-                first: format!(
-                    "Maelstrom ignored all output of {node} after this error: {}",
-                    cut_off(error, MAX_ERROR_CHARS)
-                ),
+                first,
             });
         }
         previous_line = line;
@@ -266,6 +289,18 @@ fn describe(record: &RunRecord) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stray_line_is_quoted() {
+        let log = "WARN\t[n0 stdout] maelstrom.process: Error!\n\
+                   clojure.lang.ExceptionInfo: Node n0 printed a line to STDOUT which was not well-formed JSON:\n\
+                   got a request\nDid you mean to encode this line as JSON?\n\tat slingshot.support\n";
+        let warnings = warnings_from_lines(log.lines().map(str::to_owned));
+        assert!(
+            warnings[0].first.ends_with("JSON: `got a request`"),
+            "{warnings:?}"
+        );
+    }
 
     #[test]
     fn stdout_errors_yield_one_warning_per_node() {

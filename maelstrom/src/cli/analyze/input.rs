@@ -8,9 +8,11 @@ use eddy_bench::warning::Warning;
 use super::AnalyzeOptions;
 use crate::Workbench;
 use crate::cli::console::missing_store_message;
+use crate::cli::run_argument;
+use crate::harness::with_installed_launcher;
 use crate::history::History;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
-use crate::results::first_statement;
+use crate::results::{first_statement, read_record};
 use crate::workload::{AnyWorkload, Settings};
 
 /// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read any of them.
@@ -59,8 +61,11 @@ impl Input {
         let parent_run = || RunDirectory::open(directory_of(&path));
         let parent_run = name.starts_with("history.").then(parent_run);
         let source_run = run.as_ref().or(parent_run.as_ref());
-        let record = source_run.map_or(Ok(None), RunDirectory::record);
-        let record = record.map_err(|error| format!("{error:#}"))?;
+        let record = source_run.map_or(Ok(None), read_record);
+        let mut record = record.map_err(|error| format!("{error:#}"))?;
+        if let Some(record) = &mut record {
+            record.command = record.command.take().map(with_installed_launcher);
+        }
         if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
             if let RunState::Aborted(reason) = run.state() {
                 return Err(format!(
@@ -133,9 +138,11 @@ fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
     // The *store* is the directory of saved runs. The value of `--test` is either a run's path or a run's index in the
     // store. Index 0 is the oldest run, and -1 is the newest. `find_runs` lists the newest run first.
     let selector = options.test.as_deref().unwrap_or("-1");
+    let resolve = |path| run_argument::resolve(path, store).map_err(|error| error.to_string());
     let path = match (&options.path, selector.parse::<i64>()) {
-        (Some(path), _) => path.clone(),
-        (None, Err(_)) => PathBuf::from(selector),
+        (Some(path), _) if path.ends_with("history.jsonl") => path.clone(),
+        (Some(path), _) => resolve(path)?,
+        (None, Err(_)) => resolve(Path::new(selector))?,
         (None, Ok(_)) if !store.is_dir() => return Err(missing_store_message(store)),
         (None, Ok(index)) => {
             let runs = find_runs(store);

@@ -16,20 +16,21 @@ use crate::Workbench;
 use crate::check::{self, Availability};
 use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunSummary};
+use crate::results::MachineLoad;
 use crate::run::ConsoleSummary;
-use crate::spec::Output;
+use crate::spec::{Output, SuiteTag};
 use crate::workload::Decoder;
 use eddy_bench::evaluation::{RunTrace, RunWriter};
 use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::{LOGS_FILE, STATES_FILE};
+use eddy_bench::store::{LOGS_FILE, STATES_FILE, warnings_for_failed_writes};
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {
-    /// A run directory such as store/latest, or a history file: history.edn (plain or gzipped) or
-    /// history.jsonl [default: the newest run in the store]
+    /// A test such as 3d for its latest run, a run directory such as store/latest, or a history file: history.edn
+    /// (plain or gzipped) or history.jsonl [default: the newest run in the store]
     path: Option<PathBuf>,
 
-    /// The run to check, by index (0 is the oldest, -1 the newest) or by directory
+    /// The run to check, by index (0 is the oldest, -1 the newest) or by directory or test
     #[arg(
         short,
         long,
@@ -76,7 +77,10 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         Some(run) => run.history()?,
         None => history::read_file(&input.path)?,
     };
-    let mut results = check::check(&history, &*input.workload, &input.settings, None);
+    // A history has no messages between nodes, so their counts come from the stored results.
+    let stored_results = input.run.as_ref().and_then(RunDirectory::results_edn);
+    let net = stored_results.and_then(|results| results.get("net").cloned());
+    let mut results = check::check(&history, &*input.workload, &input.settings, net);
     let actual_count = results.stats().overall.total() as u64;
     let expected_count = input
         .operation_count
@@ -119,6 +123,17 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
             draw_pages: Some(report::write_pages),
         };
         problems.extend(copy_run_files(input.run.as_ref(), report_dir));
+        if let Some(run) = &input.run {
+            MachineLoad::copy(run.path(), report_dir.path());
+            let mut tags = SuiteTag::of_run(run, record);
+            for tag in &mut tags {
+                tag.has_custom_options |=
+                    options.availability.is_some() || !options.workload_options.is_empty();
+            }
+            problems.extend(warnings_for_failed_writes([SuiteTag::store(
+                &tags, report_dir,
+            )]));
+        }
         problems.extend(writer.write_report(&trace, &mut results));
         problems.extend(writer.write_results(&results));
         page = writer.page();

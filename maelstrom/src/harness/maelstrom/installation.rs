@@ -7,13 +7,21 @@ use anyhow::{Result, bail};
 use eddy_bench::host::is_executable;
 use eddy_bench::text::list;
 
+use crate::suite::directory_of_eddy;
+
 /// Where `make maelstrom` installs the *launcher*, which is the script or JAR file that starts Maelstrom. The path is
 /// relative to the project root.
 const INSTALL_PATH: &str = "maelstrom/upstream/maelstrom/maelstrom";
 
+/// A file that identifies the project root.
+const INSTALLER_PATH: &str = "maelstrom/install-upstream";
+
+/// The oldest version of Java that can run Maelstrom.
+const JAVA_VERSION_MIN: u32 = 11;
+
 /// The advice to print if Maelstrom is not installed.
 pub const INSTALL_ADVICE: &str = "Download it from https://github.com/jepsen-io/maelstrom/releases, and name its launcher or its \
-     maelstrom.jar with MAELSTROM=FILE. For commands in the root of a clone of Glomers, `make maelstrom` is enough. \
+     maelstrom.jar with MAELSTROM=FILE. In a clone of Glomers, `make maelstrom` is enough. \
      Or use Eddy instead with BENCH=eddy or --bench eddy";
 
 /// The environment variable that disables the check for required tools. It is meant for launchers that bring their own
@@ -67,29 +75,51 @@ const DOT: Tool = Tool {
 const ELLE_WORKLOADS: [&str; 3] = ["kafka", "txn-list-append", "txn-rw-register"];
 
 impl Tool {
-    fn is_available(&self) -> bool {
+    /// Returns what Maelstrom needs of this tool, such as `git`, if this machine does not have it.
+    fn unmet_requirement(&self) -> Option<String> {
         let output = Command::new(self.program).arg(self.version_flag).output();
-        output.is_ok_and(|output| output.status.success())
+        let Some(output) = output.ok().filter(|output| output.status.success()) else {
+            return Some(self.program.to_owned());
+        };
+        java_version(&String::from_utf8_lossy(&output.stderr))
+            .filter(|version| self.program == JAVA.program && *version < JAVA_VERSION_MIN)
+            .map(|version| format!("java {JAVA_VERSION_MIN} or later (found {version})"))
     }
 }
 
-/// A nonempty list of required tools that are missing or broken on this machine.
+/// Returns the major version in the output of `java -version`. Up to Java 8, a version has the form `1.8.0`.
+fn java_version(output: &str) -> Option<u32> {
+    let (_, version) = output.split_once(" version \"")?;
+    let version = version.strip_prefix("1.").unwrap_or(version);
+    version
+        .split(|c: char| !c.is_ascii_digit())
+        .next()?
+        .parse()
+        .ok()
+}
+
+/// A nonempty list of required tools that are missing, broken or too old on this machine. Each is paired with its
+/// name in messages.
 #[derive(Debug)]
-pub struct MissingTools(Vec<&'static Tool>);
+pub struct MissingTools(Vec<(&'static Tool, String)>);
 
 impl MissingTools {
     /// Describes the missing tools. The text has no final period, so it can be embedded in a longer sentence.
     pub fn description(&self) -> String {
-        let programs = list(self.0.iter().map(|tool| tool.program.to_owned()));
+        let programs = list(self.0.iter().map(|(_, name)| name.clone()));
         let verb = if self.0.len() == 1 { "does" } else { "do" };
         format!("Maelstrom needs {programs}, which {verb} not run here")
     }
 
     /// Returns an error that names the missing tools and explains how to install them.
     pub fn to_error(&self) -> anyhow::Error {
-        let debian_packages: Vec<&str> = self.0.iter().map(|tool| tool.debian_package).collect();
-        let homebrew_packages: Vec<&str> =
-            self.0.iter().map(|tool| tool.homebrew_package).collect();
+        let debian_packages: Vec<&str> =
+            self.0.iter().map(|(tool, _)| tool.debian_package).collect();
+        let homebrew_packages: Vec<&str> = self
+            .0
+            .iter()
+            .map(|(tool, _)| tool.homebrew_package)
+            .collect();
         anyhow::anyhow!(
             "{}.\n  Debian:   apt-get install {}\n  Homebrew: brew install {}\n\
              Or use Eddy instead with BENCH=eddy or --bench eddy. If your launcher brings its own tools, set \
@@ -106,8 +136,10 @@ impl MissingTools {
 pub enum Origin {
     /// The `MAELSTROM` environment variable points to it.
     EnvVar,
-    /// `make maelstrom` installed it.
+    /// `make maelstrom` installed it in the clone that contains the working directory.
     Installed,
+    /// `make maelstrom` installed it in the clone that contains this executable.
+    BesideEddy,
     /// It is on the `PATH`.
     Path,
 }
@@ -121,8 +153,8 @@ pub struct Maelstrom {
 }
 
 impl Maelstrom {
-    /// Looks for Maelstrom in three places, in this order: the path in the `MAELSTROM` environment variable, the
-    /// directory that `make maelstrom` installs to, and the `PATH`. Returns `None` if Maelstrom is not found.
+    /// Looks for Maelstrom in the `MAELSTROM` environment variable, the clone that contains the working directory,
+    /// the `PATH`, and the clone that contains this executable, in this order. Returns `None` if it is not found.
     ///
     /// # Errors
     ///
@@ -136,9 +168,13 @@ impl Maelstrom {
         };
         let configured_path = std::env::var_os("MAELSTROM").filter(|name| !name.is_empty());
         let Some(configured_path) = configured_path.map(PathBuf::from) else {
-            let installed_path = Path::new(INSTALL_PATH).canonicalize().ok();
-            return Ok(with_origin(installed_path, Origin::Installed)
-                .or_else(|| with_origin(find_on_path(), Origin::Path)));
+            let in_working_directory = Path::new(INSTALL_PATH).canonicalize().ok();
+            let installed =
+                in_working_directory.or_else(|| find_in_clone(&std::env::current_dir().ok()?));
+            let beside_eddy = || find_in_clone(&directory_of_eddy().ok()?);
+            return Ok(with_origin(installed, Origin::Installed)
+                .or_else(|| with_origin(find_on_path(), Origin::Path))
+                .or_else(|| with_origin(beside_eddy(), Origin::BesideEddy)));
         };
         let candidates = [
             configured_path.join("maelstrom"),
@@ -169,19 +205,20 @@ impl Maelstrom {
         // A JAR file or an official Maelstrom release uses the `java` on the `PATH`. Any other launcher may bundle its
         // own JVM, so do not require Java for it.
         let is_release = self.launcher.with_file_name("lib/maelstrom.jar").is_file();
-        let needs_java = self.is_jar() || is_release || self.origin == Origin::Installed;
+        let is_installed = matches!(self.origin, Origin::Installed | Origin::BesideEddy);
+        let needs_java = self.is_jar() || is_release || is_installed;
         let needs_dot = workloads
             .into_iter()
             .any(|name| ELLE_WORKLOADS.contains(&name));
-        let missing: Vec<&Tool> = [
+        let missing: Vec<(&Tool, String)> = [
             (&JAVA, needs_java),
             (&GIT, true),
             (&GNUPLOT, true),
             (&DOT, needs_dot),
         ]
         .into_iter()
-        .filter(|(tool, is_needed)| *is_needed && !tool.is_available())
-        .map(|(tool, _)| tool)
+        .filter(|(_, is_needed)| *is_needed)
+        .filter_map(|(tool, _)| Some((tool, tool.unmet_requirement()?)))
         .collect();
         if missing.is_empty() {
             Ok(())
@@ -206,6 +243,14 @@ impl Maelstrom {
             .extension()
             .is_some_and(|extension| extension == "jar")
     }
+}
+
+/// Returns the launcher that `make maelstrom` installed in the clone that contains `directory`.
+fn find_in_clone(directory: &Path) -> Option<PathBuf> {
+    let root = directory
+        .ancestors()
+        .find(|root| root.join(INSTALLER_PATH).is_file())?;
+    root.join(INSTALL_PATH).canonicalize().ok()
 }
 
 /// Returns the first `maelstrom` on the `PATH` that is not a link to Eddy.

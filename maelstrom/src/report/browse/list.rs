@@ -8,6 +8,7 @@ use crate::report::RunRecord;
 use crate::report::modules::{self, Module};
 use crate::report::page::badge;
 use crate::results::{Metric, format_metric_value};
+use crate::spec::SuiteTag;
 
 /// The style sheet for the list of runs.
 pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
@@ -23,7 +24,7 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
     }
     html! {
         p.controls {
-            input #filter type="search" placeholder="label, program, workload, verdict, option …"
+            input #filter type="search" placeholder="test, label, program, workload, verdict, option …"
                 aria-label="Filter the runs";
             output #count { (runs.len()) " runs" }
             button #compare disabled { "Compare two selected runs" }
@@ -32,9 +33,9 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
         div.scroll {
             table #runs {
                 thead { tr {
-                    th { span.unseen { "compare" } } th { "run" } th { "who" } th { "outcome" }
-                    th.n { "operations" } th.n { "ok %" } th.n { "msgs/op" }
-                    th.n title="median and maximum stable latency" { "stable ms" }
+                    th { span.unseen { "compare" } } th { "run" } th { "who" } th { "test" } th { "outcome" }
+                    th.n { "operations" } th.n { "ok %" }
+                    @for metric in Metric::MAIN { th.n { (metric.name()) } }
                 } }
                 tbody { @for run in runs { (render_row(run)) } }
             }
@@ -45,15 +46,11 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
 
 fn render_row(run: &ListedRun) -> Markup {
     let stored = &run.stored;
-    let format_metric = |metric: Metric| {
+    let format_metric = |metric: &Metric| {
         stored
-            .metric(&metric)
-            .map(|value| format_metric_value(&metric, value))
+            .metric(metric)
+            .map(|value| format_metric_value(metric, value))
     };
-    // In a workload such as broadcast, a value's *stable latency* is the time until every read returns that value. The
-    // run's results contain the median and maximum stable latency. The page omits request latencies, because computing
-    // them would require loading each run's history.
-    let stable_latency = format_metric(Metric::Median).zip(format_metric(Metric::Max));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);
     html! {
@@ -67,14 +64,16 @@ fn render_row(run: &ListedRun) -> Markup {
                 @if let Some(label) = run.label() { b { (label) } " " }
                 @if !stored.program.is_empty() { code { (stored.program) } }
             }
+            td { @if let Some(names) = SuiteTag::format_names(&stored.tags) { b { (names) } } }
             td {
                 (badge(stored.status()))
                 @if let Some(cause) = stored.cause() { div.cause { (cause) } }
             }
             td.n data-name="operations" { @if let Some(count) = stored.operations { (count) } }
             td.n data-name="ok %" { (ok_percent.unwrap_or_default()) }
-            td.n data-name="msgs/op" { (format_metric(Metric::MsgsPerOp).unwrap_or_default()) }
-            td.n data-name="stable ms" { @if let Some((median, max)) = stable_latency { (median) " / " (max) } }
+            @for metric in &Metric::MAIN {
+                td.n data-name=(metric.name()) { (format_metric(metric).unwrap_or_default()) }
+            }
         }
     }
 }

@@ -164,3 +164,17 @@ fn truncation_keeps_the_end_of_a_path_but_the_start_of_a_sentence() {
     );
     assert_eq!(truncate_cell("a\nb", 60), "a");
 }
+
+#[test]
+fn long_programs_in_one_directory_remain_distinguishable() {
+    let program = "/home/ann/projects/distributed/glomers/target/release/broadcast";
+    let cells = [" --profile swift", " --profile frugal"].map(|args| format!("{program}{args}"));
+    assert_eq!(
+        fit_cells(&cells, 36),
+        [
+            "…/broadcast --profile swift",
+            "…/broadcast --profile frugal"
+        ]
+    );
+    assert_eq!(fit_cells(&cells, 100), cells);
+}

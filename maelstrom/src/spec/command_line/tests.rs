@@ -162,6 +162,8 @@ fn display_name_is_eddy_or_the_custom_binary_path() {
     for (path, expected) in [
         ("target/debug/bank", "target/debug/bank"),
         ("/usr/bin/eddy", "eddy"),
+        ("eddy", "eddy"),
+        ("target/release/eddy", "target/release/eddy"),
         ("./my bank", "'./my bank'"),
         ("", "eddy"),
     ] {

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Columns, metric_cell};
+use super::{Columns, add_notes, metric_cell};
 use crate::results::{Metric, SuiteResult};
+use crate::table::Table;
 
 /// The number of characters reserved for a value. This fits values such as `1.05` and `1490`. A longer value shifts the
 /// rest of its row.
@@ -52,9 +53,9 @@ impl RowPrinter {
         let program_suites: Vec<&SuiteResult> =
             self.planned_suites.iter().filter(is_same_program).collect();
         let columns = Columns::fit_to_line(&program_suites, &self.planned_suites);
-        let mut table = columns
-            .table(&[result])
-            .with_widths(estimate_widths(&columns, &program_suites));
+        let mut table =
+            Table::new(columns.header()).with_widths(estimate_widths(&columns, &program_suites));
+        table.push(columns.cells(result));
         // If the fraction of successful operations is below 1 and has no column of its own, show it in a note.
         let ok_fraction = result.worst(&Metric::Ok);
         if ok_fraction.is_some_and(|fraction| fraction < 1.0)
@@ -63,6 +64,7 @@ impl RowPrinter {
             let (name, value) = (Metric::Ok.name(), metric_cell(result, &Metric::Ok));
             table.push_note(&format!("{name} is {value}"));
         }
+        add_notes(&mut table, result);
         let text = table.to_text();
         match self.planned_suites[..self.printed_count].last() {
             None => text,
@@ -120,8 +122,8 @@ mod tests {
 
             suite  verdict  msgs/op  median ms  max ms
             echo   valid    –        –          –       NOT MET
-                the fraction of successful operations is 0.5, below our goal of 1
                 ok-fraction is 0.5 (1 ✗)
+                the fraction of successful operations is 0.5, below our goal of 1
         "#]]
         .assert_eq(&parts.concat());
     }

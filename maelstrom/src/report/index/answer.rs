@@ -1,0 +1,211 @@
+//! Renders the top of a run's index page: which tests the run belongs to, whether they are met, and the metrics that
+//! decide this.
+
+use std::collections::BTreeSet;
+
+use eddy_inspect::traffic::NET_JOURNAL;
+use maud::{Markup, html};
+
+use crate::check::Results;
+use crate::report::{RunDirectory, RunSummary, page};
+use crate::results::{
+    Bench, MachineLoad, Metric, Metrics, Reference, RunResult, RunTermination, SuiteResult,
+    format_bound, format_metric_or_dash, is_valid_in_eddy, lost_value_count,
+};
+use crate::spec::{SuiteTag, is_fatal_to_all_runs};
+use crate::suite::Suite;
+use crate::table::Table;
+
+/// The styles of this part of the page.
+pub(super) const STYLE: &str = "
+.answers { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 34rem), 1fr)); gap: 1rem; }
+.answer { min-width: 0; padding: .2rem 1.2rem .6rem; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
+.answer h2 { font-size: 1.7rem; margin: .5rem 0; } .answer p { margin: .5rem 0; overflow-wrap: anywhere; }
+.answer th.n { white-space: normal; vertical-align: bottom; } .answer td { white-space: nowrap; }
+.answer .missed { color: var(--wrong); }
+.overload { padding: .4rem 1rem; border-left: 4px solid var(--fault-ink); background: var(--fault); }";
+
+/// How one run did in each of its tests.
+pub(super) struct Answer {
+    results: Vec<SuiteResult>,
+    load: Option<MachineLoad>,
+}
+
+impl Answer {
+    /// Assesses the run in `directory`. `results` is `None` if the run aborted.
+    pub fn new(
+        directory: &RunDirectory,
+        summary: &RunSummary<'_>,
+        results: Option<&Results>,
+    ) -> Answer {
+        let run = RunResult {
+            warnings: summary.warnings.to_vec(),
+            load: MachineLoad::read_from_run(directory.path()),
+            ..run_result(directory, summary, results)
+        };
+        let record = directory.record().ok().flatten();
+        let to_result = |tag: SuiteTag| SuiteResult {
+            has_custom_options: tag.has_custom_options,
+            is_interrupted: results.is_some_and(Results::is_interrupted),
+            // The harness plays no part in an assessment.
+            ..SuiteResult::new(tag.suite, Bench::Eddy, vec![run.clone()])
+        };
+        Answer {
+            results: SuiteTag::of_run(directory, record.as_ref())
+                .into_iter()
+                .map(to_result)
+                .collect(),
+            load: run.load,
+        }
+    }
+
+    /// Returns the tests and their outcomes for the page's title, or `None` if the run belongs to no test.
+    pub fn title(&self) -> Option<String> {
+        self.results
+            .iter()
+            .map(|result| format!("{} {}", result.suite.name, outcome(result)))
+            .reduce(|joined, next| format!("{joined}, {next}"))
+    }
+
+    pub fn render(&self) -> Markup {
+        html! {
+            div.answers { @for result in &self.results { (render_test(result)) } }
+            @if let Some(load) = self.load.filter(|load| load.is_overloaded()) {
+                p.overload { b { "The machine was overloaded" } " (" (load) "), which raises latencies and msgs/op." }
+            }
+        }
+    }
+}
+
+fn run_result(
+    directory: &RunDirectory,
+    summary: &RunSummary<'_>,
+    results: Option<&Results>,
+) -> RunResult {
+    let Some(results) = results.filter(|_| summary.failure.is_none()) else {
+        let termination = if summary.failure.is_some_and(is_fatal_to_all_runs) {
+            RunTermination::HarnessError
+        } else {
+            RunTermination::Aborted
+        };
+        return RunResult {
+            termination,
+            ..RunResult::default()
+        };
+    };
+    let edn = results.to_edn();
+    // As on the console, Maelstrom's own verdict and metrics count for its runs.
+    let maelstrom_edn = directory
+        .file(NET_JOURNAL)
+        .is_dir()
+        .then(|| directory.results_edn())
+        .flatten();
+    let metrics = Metrics::read(maelstrom_edn.as_ref().unwrap_or(&edn), summary.history);
+    RunResult {
+        anomalies: results.failures(),
+        is_valid_in_eddy: is_valid_in_eddy(&edn),
+        ..RunResult::from_metrics(metrics)
+    }
+}
+
+fn outcome(result: &SuiteResult) -> String {
+    // The verdict of an interrupted run is unknown, which says nothing about the program.
+    if result.is_interrupted && !result.runs[0].has_anomaly() {
+        return "inconclusive".to_owned();
+    }
+    result.outcome_label().to_lowercase()
+}
+
+fn render_test(result: &SuiteResult) -> Markup {
+    let run = &result.runs[0];
+    // The rest of the page explains a bug, so only the other reasons are given here.
+    let reasons = (result.is_correct() && run.metrics().is_some()).then(|| {
+        let reason = result.assessment().reason().map(str::to_owned);
+        reason
+            .into_iter()
+            .chain(result.missed_enforced_goals(&result.runs))
+    });
+    html! {
+        section.answer {
+            h2 { (result.suite.name) " " (page::badge(&outcome(result))) }
+            @for reason in reasons.into_iter().flatten() { p { b { (reason) } } }
+            @if let Some(caveat) = result.custom_options_caveat() { p { (caveat) } }
+            @if let Some(metrics) = run.metrics() { (render_metrics(result, metrics)) }
+        }
+    }
+}
+
+fn render_metrics(result: &SuiteResult, metrics: &Metrics) -> Markup {
+    let suite = &result.suite;
+    let solutions = our_solutions(result);
+    let targets: Vec<_> = [("Fly.io's limit", &suite.limits), ("goal", &suite.goals)]
+        .into_iter()
+        .filter(|(_, targets)| !targets.is_empty())
+        .collect();
+    let header: Vec<&str> = ["", "this run"]
+        .into_iter()
+        .chain(targets.iter().map(|(name, _)| *name))
+        .chain(solutions.iter().map(|(name, _)| *name))
+        .collect();
+    let mut table = Table::new(header.clone()).with_numeric_columns(1..header.len());
+    let shown_metrics: BTreeSet<&Metric> = targets
+        .iter()
+        .flat_map(|(_, targets)| targets.keys())
+        .chain(&Metric::MAIN)
+        .collect();
+    for metric in shown_metrics {
+        let value = metrics.values.get(metric).copied();
+        let is_missed = value
+            .zip(suite.target(metric))
+            .is_some_and(|(value, target)| !metric.is_within(value, target));
+        let mut cells = vec![
+            html! { (metric.name()) },
+            html! { b.missed[is_missed] { (format_metric_or_dash(metric, value)) @if is_missed { " ✗" } } },
+        ];
+        cells.extend(targets.iter().map(|(_, targets)| {
+            html! { @if let Some(&target) = targets.get(metric) { (format_bound(metric, target)) } }
+        }));
+        cells.extend(solutions.iter().map(|(_, solution)| {
+            html! { (format_metric_or_dash(metric, solution.worst(metric))) }
+        }));
+        table.push(cells);
+    }
+    let has_stable_latency = metrics
+        .values
+        .contains_key(&Metric::Workload("stable-count".to_owned()));
+    html! {
+        (table.to_html())
+        p.quiet {
+            @if lost_value_count(metrics) > 0 {
+                "There is no latency, because some values never reached every node."
+            } @else if has_stable_latency {
+                "The times show how long a value takes to reach every node."
+            } @else {
+                "The times are the latencies of successful requests."
+            }
+            @if !solutions.is_empty() { " Our results are those of the worst simulated run." }
+        }
+    }
+}
+
+/// Returns the column title and the results of our one-file and hardened solutions, if Eddy has them for this test.
+fn our_solutions(result: &SuiteResult) -> Vec<(&'static str, SuiteResult)> {
+    let is_same_test = |official: &Suite| {
+        official.name == result.suite.name && official.options == result.suite.options
+    };
+    let official = Suite::official().into_iter().find(is_same_test);
+    let Some(official) = official.filter(|_| !result.has_custom_options) else {
+        return Vec::new();
+    };
+    let references = Reference::for_suite(&official);
+    let one_file = references
+        .iter()
+        .find(|reference| reference.is_one_file_solution());
+    let hardened = references
+        .iter()
+        .find(|reference| reference.args == official.args);
+    [("our one-file", one_file), ("our hardened", hardened)]
+        .into_iter()
+        .filter_map(|(title, reference)| Some((title, reference?.to_result(&official, usize::MAX))))
+        .collect()
+}

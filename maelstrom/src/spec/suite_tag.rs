@@ -1,0 +1,177 @@
+//! Records which suites a stored run belongs to, so that commands and reports can refer to the run by a name such as
+//! `3d`.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use anyhow::{Context, Result};
+use eddy_bench::metrics::Metric;
+use eddy_bench::store::{RunDirectory, RunRecord};
+use serde::{Deserialize, Serialize};
+
+use super::official::matching_suites;
+use crate::suite::{GoalPolicy, Suite};
+
+/// The file in a run's directory that holds the run's tags.
+const FILE_NAME: &str = "suites.json";
+
+/// A suite that a run belongs to. A run has several tags if suites differ only in their targets, as 3d and 3e do.
+#[derive(Clone, Debug)]
+pub struct SuiteTag {
+    /// The suite. In a stored run's tag, it has only the goals that were enforced.
+    pub suite: Suite,
+    /// Whether the user's options changed the challenge's official test.
+    pub has_custom_options: bool,
+}
+
+/// The format of a tag in [`FILE_NAME`].
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+struct StoredTag {
+    name: String,
+    challenge: Option<String>,
+    options: Vec<String>,
+    custom_options: bool,
+    our_solution: bool,
+    limits: BTreeMap<String, f64>,
+    enforced_goals: BTreeMap<String, f64>,
+}
+
+impl SuiteTag {
+    /// Returns the tags of a stored run. A run that was not started as a suite, or by an earlier release, belongs to
+    /// the built-in suites that have its options.
+    pub fn of_run(directory: &RunDirectory, record: Option<&RunRecord>) -> Vec<SuiteTag> {
+        SuiteTag::read(directory).unwrap_or_else(|| {
+            let suites = record.map_or_else(Vec::new, matching_suites);
+            // A suite's goals were set for one program, and the options do not show whether it ran.
+            let to_tag = |suite: Suite| SuiteTag {
+                suite: Suite {
+                    goals: BTreeMap::new(),
+                    ..suite
+                },
+                has_custom_options: false,
+            };
+            suites.into_iter().map(to_tag).collect()
+        })
+    }
+
+    fn read(directory: &RunDirectory) -> Option<Vec<SuiteTag>> {
+        let bytes = fs::read(directory.file(FILE_NAME)).ok()?;
+        let stored_tags: Vec<StoredTag> = serde_json::from_slice(&bytes).ok()?;
+        stored_tags.into_iter().map(StoredTag::into_tag).collect()
+    }
+
+    /// Writes `tags` to a run's directory. Does nothing if there are none.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be written.
+    pub fn store(tags: &[SuiteTag], directory: &RunDirectory) -> Result<()> {
+        if tags.is_empty() {
+            return Ok(());
+        }
+        let stored_tags: Vec<StoredTag> = tags.iter().map(StoredTag::from_tag).collect();
+        let path = directory.file(FILE_NAME);
+        fs::write(&path, serde_json::to_string_pretty(&stored_tags)? + "\n")
+            .with_context(|| path.display().to_string())
+    }
+
+    /// Returns the names of the suites for a table, such as `3d, 3e`. Returns `None` if there are no tags.
+    pub fn format_names(tags: &[SuiteTag]) -> Option<String> {
+        let names: Vec<&str> = tags.iter().map(|tag| tag.suite.short_name()).collect();
+        let suffix = if tags.first()?.has_custom_options {
+            " (modified)"
+        } else {
+            ""
+        };
+        Some(names.join(", ") + suffix)
+    }
+}
+
+impl StoredTag {
+    fn from_tag(tag: &SuiteTag) -> StoredTag {
+        let suite = &tag.suite;
+        let by_key = |targets: &BTreeMap<Metric, f64>| {
+            targets
+                .iter()
+                .map(|(metric, target)| (metric_key(metric).to_owned(), *target))
+                .collect()
+        };
+        StoredTag {
+            name: suite.name.clone(),
+            challenge: suite.challenge.clone(),
+            options: suite.options.clone(),
+            custom_options: tag.has_custom_options,
+            our_solution: suite.is_final_or_simple_solution,
+            limits: by_key(&suite.limits),
+            enforced_goals: if suite.goal_policy.is_enforced() {
+                by_key(&suite.goals)
+            } else {
+                BTreeMap::new()
+            },
+        }
+    }
+
+    /// Returns `None` if a metric is unknown.
+    fn into_tag(self) -> Option<SuiteTag> {
+        let by_metric = |targets: BTreeMap<String, f64>| {
+            targets
+                .into_iter()
+                .map(|(key, target)| Some((key.try_into().ok()?, target)))
+                .collect::<Option<BTreeMap<Metric, f64>>>()
+        };
+        let suite = Suite {
+            name: self.name,
+            challenge: self.challenge,
+            // The run's record has the program and its arguments.
+            bin: String::new(),
+            args: Vec::new(),
+            options: self.options,
+            limits: by_metric(self.limits)?,
+            goals: by_metric(self.enforced_goals)?,
+            goal_policy: GoalPolicy::Enforced,
+            is_final_or_simple_solution: self.our_solution,
+        };
+        Some(SuiteTag {
+            suite,
+            has_custom_options: self.custom_options,
+        })
+    }
+}
+
+/// Returns the name of a metric in a suite file.
+fn metric_key(metric: &Metric) -> &str {
+    match metric {
+        Metric::Ok => "ok",
+        Metric::MsgsPerOp => "msgs_per_op",
+        Metric::Median => "median",
+        Metric::P95 => "p95",
+        Metric::P99 => "p99",
+        Metric::Max => "max",
+        Metric::Lag => "lag",
+        Metric::Workload(name) => name,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn targets_of_every_built_in_suite_survive_storage() {
+        let temp_dir = tempfile::tempdir().unwrap();
+        let directory = RunDirectory::open(temp_dir.path());
+        for suite in Suite::named("all").unwrap() {
+            let tag = SuiteTag {
+                suite: suite.clone(),
+                has_custom_options: false,
+            };
+            SuiteTag::store(&[tag], &directory).unwrap();
+            let read_back = SuiteTag::of_run(&directory, None).remove(0).suite;
+            assert_eq!(
+                (read_back.name, read_back.limits, read_back.goals),
+                (suite.name, suite.limits, suite.goals)
+            );
+        }
+    }
+}
