@@ -4,7 +4,7 @@
 pub use crate::harness::{reference_run, reference_seeds};
 pub use crate::report::{RunSummary, write};
 pub use crate::results::{Reference, ReferenceRun};
-pub use eddy_bench::host::{Command, ProcessHost};
-pub use eddy_bench::net::{MessageLog, Recording};
-pub use eddy_bench::observer::NoopObserver;
-pub use eddy_bench::phases::{Outcome, Plan, run};
+pub use eddy_harness::host::{Command, ProcessHost};
+pub use eddy_harness::net::{MessageLog, Recording};
+pub use eddy_harness::observer::NoopObserver;
+pub use eddy_harness::phases::{Outcome, Plan, run};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::stderr::eprint_line;
 
 use super::console::print;
 use super::run_argument::{self, DEFAULT_STORE};

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use eddy_bench::stderr::eprint_line;
-use eddy_bench::terminal::print_lines;
+use eddy_harness::stderr::eprint_line;
+use eddy_harness::terminal::print_lines;
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};

@@ -11,7 +11,7 @@ use crate::report::anomalies;
 use crate::service;
 use crate::spec::own_program_name;
 use crate::workload::Workloads;
-use eddy_bench::names::unknown as unknown_name_message;
+use eddy_harness::names::unknown as unknown_name_message;
 
 /// The documentation page for the built-in services.
 const SERVICES_PAGE: &str = include_str!("../../docs/services.md");

@@ -23,7 +23,7 @@ use crate::spec::{
     ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec, own_program_name,
 };
 use crate::workload::DataModel;
-use eddy_bench::phases::RecordedPrefix;
+use eddy_harness::phases::RecordedPrefix;
 
 /// The text that `eddy live --help` prints after the options.
 pub(super) const EXAMPLES: &str = "\

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use clap::Args;
-use eddy_bench::stderr::eprint_line;
-use eddy_bench::terminal::print_lines;
-use eddy_bench::text::shortened;
-use eddy_bench::trace::{LogLine, StateLog};
+use eddy_harness::stderr::eprint_line;
+use eddy_harness::terminal::print_lines;
+use eddy_harness::text::shortened;
+use eddy_harness::trace::{LogLine, StateLog};
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};

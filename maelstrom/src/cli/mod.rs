@@ -31,8 +31,8 @@ use crate::exit::{EXIT_CRASH, EXIT_USAGE, UsageError, usage_error};
 use crate::run::{as_maelstrom, console, housekeeping};
 use crate::spec::args::{with_workload_options, workload_option_values};
 use crate::table::align_columns;
-use eddy_bench::stderr::eprint_line;
-use eddy_bench::terminal;
+use eddy_harness::stderr::eprint_line;
+use eddy_harness::terminal;
 
 /// The headings of `eddy --help`, each with its commands. Beginners need only the first group.
 const COMMAND_GROUPS: [(&str, &[&str]); 5] = [

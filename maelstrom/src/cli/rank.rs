@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use eddy_bench::host::Command;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::Command;
+use eddy_harness::stderr::eprint_line;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;

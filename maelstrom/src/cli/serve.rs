@@ -9,7 +9,7 @@ use super::console::{missing_store_message, print};
 use super::usage_error;
 use crate::http::{Hosts, Request, Response, Server, Site};
 use crate::report::StoreBrowser;
-use eddy_bench::host::Interrupts;
+use eddy_harness::host::Interrupts;
 
 #[derive(Args)]
 pub(super) struct ServeOptions {

@@ -4,7 +4,7 @@
 //! (`Bench::Eddy`), or Maelstrom (`Bench::Maelstrom`).
 
 use anyhow::{Context, Result, bail};
-use eddy_bench::text::counted;
+use eddy_harness::text::counted;
 use eddy_supervised_host::SupervisedHost;
 
 use super::Task;

@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use eddy_bench::host::{Interrupted, Interrupts};
+use eddy_harness::host::{Interrupted, Interrupts};
 use serde_json::json;
 
 use super::maelstrom::{self, Maelstrom};

@@ -12,9 +12,9 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use eddy_bench::host::{Interrupted, Interrupts, spawn};
-use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::{
+use eddy_harness::host::{Interrupted, Interrupts, spawn};
+use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::{
     MAELSTROM_STORE, MaelstromFailure, RunDirectory, create_in_store, warnings_for_failed_writes,
 };
 use rustix::process::{Pid, Signal, kill_process_group};

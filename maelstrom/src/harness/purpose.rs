@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use eddy_bench::host::Interrupted;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::Interrupted;
+use eddy_harness::stderr::eprint_line;
 
 use super::Strategies;
 use crate::Workbench;

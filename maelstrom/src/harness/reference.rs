@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use eddy_bench::host::{NodeFactory, SimulatedHost};
+use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
 use super::job::Job;

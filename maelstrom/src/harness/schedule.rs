@@ -16,9 +16,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_bench::host::{Interrupts, raise_file_limit};
-use eddy_bench::progress;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::{Interrupts, raise_file_limit};
+use eddy_harness::progress;
+use eddy_harness::stderr::eprint_line;
 use indicatif::ProgressBar;
 
 use super::job::Job;

@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_bench::host::Interrupted;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::Interrupted;
+use eddy_harness::stderr::eprint_line;
 
 use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;

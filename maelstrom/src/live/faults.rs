@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use eddy_bench::trace::Faults;
+use eddy_harness::trace::Faults;
 use serde_json::{Value as Json, json};
 
 /// The maximum number of faults that are shown. Older faults are omitted.
@@ -59,7 +59,7 @@ pub(super) fn micros(time: Duration) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     #[test]
     fn fault_intervals_and_node_statuses_match_history() {

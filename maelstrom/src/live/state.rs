@@ -15,9 +15,9 @@ use crate::history::{Operation, Process};
 use crate::steering::{Command, ScheduledCommand};
 use crate::workload::tracker::Tracker;
 use crate::workload::{AnyWorkload, Decoder, Settings};
-use eddy_bench::explanation::value_in_words;
-use eddy_bench::text::shortened;
-use eddy_bench::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
+use eddy_harness::explanation::value_in_words;
+use eddy_harness::text::shortened;
+use eddy_harness::trace::{EndpointRole, Faults, MessageEvent, NodeState, role};
 
 /// The maximum number of notes (warnings and progress messages) that are kept.
 const MAX_NOTES: usize = 50;

@@ -27,7 +27,7 @@ impl Tracker for NoTracker {}
 mod tests {
     use std::time::Duration;
 
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     use super::*;
     use crate::workload::Workloads;

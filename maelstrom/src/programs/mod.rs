@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use eddy_bench::host::Command;
+use eddy_harness::host::Command;
 
 use crate::suite::Suite;
 use choice::Challenge;

@@ -10,9 +10,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_bench::host::{scratch_directory, spawn};
-use eddy_bench::seed::{ChaCha8Rng, Seed};
-use eddy_bench::service::{self, Service, ServiceOptions};
+use eddy_harness::host::{scratch_directory, spawn};
+use eddy_harness::seed::{ChaCha8Rng, Seed};
+use eddy_harness::service::{self, Service, ServiceOptions};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;

@@ -6,7 +6,7 @@
 
 use std::sync::LazyLock;
 
-use eddy_bench::names::similar;
+use eddy_harness::names::similar;
 use maud::html;
 
 use super::page;

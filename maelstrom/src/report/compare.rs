@@ -6,7 +6,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use eddy_bench::text::{rounded, shortened};
+use eddy_harness::text::{rounded, shortened};
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 

@@ -100,10 +100,10 @@ fn histogram(sorted_samples: &[f64], scale: Scale) -> Vec<(f64, f64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eddy_bench::trace::{fault_intervals, latencies};
+    use eddy_harness::trace::{fault_intervals, latencies};
 
     use crate::chart::Chart;
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     #[test]
     fn operations_during_faults_are_grouped_separately() {

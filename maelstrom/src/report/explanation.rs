@@ -4,7 +4,7 @@
 //! The diagram is drawn in both a wide and a narrow layout, and the style sheet selects which layout to show. Without
 //! JavaScript, the page shows the diagram and all sentences. With JavaScript, the arrow keys step through the events.
 
-use eddy_bench::explanation::{Event, Explanation, Record};
+use eddy_harness::explanation::{Event, Explanation, Record};
 use eddy_inspect::drawing::{Layout, draw};
 use maud::{Markup, PreEscaped, html};
 

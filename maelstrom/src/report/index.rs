@@ -9,10 +9,10 @@ mod answer;
 mod unsuccessful;
 mod warnings;
 
-use eddy_bench::explanation::Explanation;
-use eddy_bench::store::{LOGS_FILE, value_at};
-use eddy_bench::text::rounded;
-use eddy_bench::trace::latencies as latency_chart;
+use eddy_harness::explanation::Explanation;
+use eddy_harness::store::{LOGS_FILE, value_at};
+use eddy_harness::text::rounded;
+use eddy_harness::trace::latencies as latency_chart;
 use maud::{Markup, PreEscaped, html};
 
 use self::answer::Answer;

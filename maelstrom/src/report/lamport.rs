@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 
-use eddy_bench::svg::Svg;
-use eddy_bench::text::shortened;
-use eddy_bench::trace::{EndpointRole, role};
+use eddy_harness::svg::Svg;
+use eddy_harness::text::shortened;
+use eddy_harness::trace::{EndpointRole, role};
 use eddy_inspect::drawing::space_time::{Lanes, OnLane, TimeAxis, cross};
 
 use super::{MessageRow, MessageTable};

@@ -96,7 +96,7 @@ impl<'a> Links<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     #[test]
     fn operations_nodes_and_times_become_links() {

@@ -4,7 +4,7 @@
 use std::fs;
 
 use anyhow::{Context, Result, anyhow};
-use eddy_bench::warning::Warning;
+use eddy_harness::warning::Warning;
 
 use super::{RunDirectory, RunState, RunSummary};
 use crate::check::{self, Results, Verdict};

@@ -47,12 +47,12 @@ use anyhow::{Context, Result};
 pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
 pub use compare::Comparison;
-use eddy_bench::explanation::Explanation;
-pub use eddy_bench::store::{
+use eddy_harness::explanation::Explanation;
+pub use eddy_harness::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunState, RunSummary,
 };
-use eddy_bench::trace::{FaultInterval, fault_intervals};
-pub use eddy_bench::trace::{MessageRow, MessageTable};
+use eddy_harness::trace::{FaultInterval, fault_intervals};
+pub use eddy_harness::trace::{MessageRow, MessageTable};
 use eddy_inspect::recording::Recording;
 use eddy_inspect::traffic::{NET_JOURNAL, read_net_journal};
 pub use maelstrom::write_maelstrom_report;
@@ -64,7 +64,7 @@ use self::links::Links;
 use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
-use eddy_bench::evaluation::RunTrace;
+use eddy_harness::evaluation::RunTrace;
 
 /// The data from which all pages of a run are rendered.
 struct PageInputs<'a> {

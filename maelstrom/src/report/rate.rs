@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use eddy_bench::trace::{FaultInterval, Timing};
+use eddy_harness::trace::{FaultInterval, Timing};
 
 use super::latency::{Timings, window_seconds};
 use super::plot::{Plot, Scale, Series};
@@ -53,7 +53,7 @@ fn rates(timings: &[&Timing], window_secs: f64, end: Duration) -> Vec<(f64, f64)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     #[test]
     fn operations_are_counted_by_completion_time() {

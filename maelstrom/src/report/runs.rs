@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_bench::store::{MAELSTROM_STORE, is_copied_link};
+use eddy_harness::store::{MAELSTROM_STORE, is_copied_link};
 use walkdir::{DirEntry, WalkDir};
 
 use super::RunDirectory;

@@ -6,8 +6,8 @@
 
 use std::slice;
 
-use eddy_bench::text::counted;
-use eddy_bench::warning::WarningKind;
+use eddy_harness::text::counted;
+use eddy_harness::warning::WarningKind;
 
 use super::targets::missed_targets;
 use super::{MachineLoad, Metric, Outcome, RunResult};
@@ -128,7 +128,7 @@ pub(super) fn is_slow_only_due_to_overload(suite: &Suite, runs: &[RunResult]) ->
 
 #[cfg(test)]
 mod tests {
-    use eddy_bench::warning::Warning;
+    use eddy_harness::warning::Warning;
 
     use super::*;
     use crate::results::SuiteResult;

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use eddy_bench::host::spawn;
-use eddy_bench::text::counted;
+use eddy_harness::host::spawn;
+use eddy_harness::text::counted;
 use serde::{Deserialize, Serialize};
 
 /// The name of the file that stores the load average. The load is measured at the end of a real-time run.

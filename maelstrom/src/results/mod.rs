@@ -20,7 +20,7 @@ mod targets;
 
 pub use assessment::Assessment;
 pub use bench::Bench;
-pub use eddy_bench::metrics::{Metric, Metrics};
+pub use eddy_harness::metrics::{Metric, Metrics};
 pub use load::MachineLoad;
 pub use reference::{Reference, ReferenceRun};
 pub use run::{

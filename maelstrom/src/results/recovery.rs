@@ -2,7 +2,7 @@
 //! faults end. The check can find that the cluster is slow, is stuck, or has lost values. It reports each finding as a
 //! `Warning`. The field `Warning::first` describes the first occurrence of the problem.
 
-use eddy_bench::warning::{RecoveryStatus, WarningKind};
+use eddy_harness::warning::{RecoveryStatus, WarningKind};
 
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
@@ -71,7 +71,7 @@ impl RunResult {
 
 #[cfg(test)]
 mod tests {
-    use eddy_bench::warning::Warning;
+    use eddy_harness::warning::Warning;
 
     use super::*;
     use crate::results::{RunTermination, SuiteResult};

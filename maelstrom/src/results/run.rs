@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use eddy_bench::phases::Recovery;
-use eddy_bench::text::cut_off;
-use eddy_bench::warning::{Warning, WarningKind};
+use eddy_harness::phases::Recovery;
+use eddy_harness::text::cut_off;
+use eddy_harness::warning::{Warning, WarningKind};
 
 use super::targets::without_misleading_latencies;
 use super::{MachineLoad, Metrics};

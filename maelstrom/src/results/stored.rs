@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use eddy_bench::audits::audit_history;
-use eddy_bench::store::{
+use eddy_harness::audits::audit_history;
+use eddy_harness::store::{
     MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
-use eddy_bench::warning::Warning;
+use eddy_harness::warning::Warning;
 
 use super::{Metric, Metrics, RunResult, count_mismatches, is_valid_in_eddy, stored_text};
 use crate::check::Verdict;

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::slice;
 use std::time::Duration;
 
-use eddy_bench::warning::{Warning, WarningKind};
+use eddy_harness::warning::{Warning, WarningKind};
 
 use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};

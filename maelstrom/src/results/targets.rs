@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::names::similar;
-use eddy_bench::text::rounded;
+use eddy_harness::names::similar;
+use eddy_harness::text::rounded;
 use serde::Serialize;
 
 use super::{Metric, Metrics, RunResult};
@@ -186,7 +186,7 @@ pub fn format_bound(metric: &Metric, target: f64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     use super::*;
     use crate::edn;

@@ -6,8 +6,8 @@
 use std::path::Path;
 
 use anyhow::Result;
-use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::{Interrupted, Interrupts};
+use eddy_harness::stderr::eprint_line;
 
 use super::run_in_memory;
 use crate::report::{RunDirectory, find_runs};

@@ -8,11 +8,11 @@ use crate::history::History;
 use crate::net::Journal;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::workload::AnyWorkload;
-use eddy_bench::evaluation::{DrawPages, RunTrace, RunWriter};
-use eddy_bench::explanation::Replay;
-use eddy_bench::host::Interrupts;
-use eddy_bench::phases::Recovery;
-use eddy_bench::warning::{Warning, WarningKind};
+use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
+use eddy_harness::explanation::Replay;
+use eddy_harness::host::Interrupts;
+use eddy_harness::phases::Recovery;
+use eddy_harness::warning::{Warning, WarningKind};
 
 /// If an interrupted run has more messages than this and shows no anomaly, its report omits the messages. Reading and
 /// rendering 100,000 messages takes about half a second, and a node that floods the network can send twenty times that

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::stderr::eprint_line;
 use walkdir::WalkDir;
 
 use crate::report::RunDirectory;

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use eddy_bench::store::warnings_for_failed_writes;
+use eddy_harness::store::warnings_for_failed_writes;
 
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
@@ -21,9 +21,9 @@ use crate::spec::{
     own_program_name,
 };
 use crate::steering::InteractiveSteering;
-use eddy_bench::evaluation;
-use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::phases::{self, Outcome, Plan, RecordedPrefix};
+use eddy_harness::evaluation;
+use eddy_harness::host::{Interrupted, Interrupts};
+use eddy_harness::phases::{self, Outcome, Plan, RecordedPrefix};
 use eddy_supervised_host::SupervisedHost;
 
 /// Connects a run in progress to the browsers in which users watch and control it.

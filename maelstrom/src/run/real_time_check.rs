@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use eddy_bench::host::TooManyMessages;
+use eddy_harness::host::TooManyMessages;
 
 use crate::check::Verdict;
 use crate::results::{RunResult, RunTermination};

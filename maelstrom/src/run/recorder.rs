@@ -5,7 +5,7 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use eddy_bench::store::warnings_for_failed_writes;
+use eddy_harness::store::warnings_for_failed_writes;
 
 use super::console::Console;
 use crate::history::Operation;
@@ -14,8 +14,8 @@ use crate::net::MessageLog;
 use crate::report::{LineStream, MESSAGES_FILE, RunDirectory};
 use crate::spec::{TestSpec, Verbosity};
 use crate::steering::ScheduledCommand;
-use eddy_bench::observer::{Event, Observer, Transit};
-use eddy_bench::trace::{LogLine, StateReport};
+use eddy_harness::observer::{Event, Observer, Transit};
+use eddy_harness::trace::{LogLine, StateReport};
 
 /// The name of the file that records the commands given during a run, with their times. For example, a viewer can give
 /// a command to inject a fault.

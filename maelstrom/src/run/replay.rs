@@ -7,7 +7,7 @@ use crate::report::{MESSAGES_FILE, RunDirectory};
 use crate::seed::Seed;
 use crate::simulation::{Warning, WarningKind, first_differing_message};
 use crate::spec::{RunPlan, TestSpec};
-use eddy_bench::host::Interrupted;
+use eddy_harness::host::Interrupted;
 
 /// A message that lists the likely reasons why a replay differs from the original run.
 pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \

@@ -4,8 +4,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_bench::host::Interrupted;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::Interrupted;
+use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
 
 use super::replay::{find_replay_difference, replay_differs_warning};

@@ -1,8 +1,8 @@
 //! Executes one run of `eddy test -w WORKLOAD`, and prints its log and summary to the console.
 
 use anyhow::Result;
-use eddy_bench::host::Interrupts;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::Interrupts;
+use eddy_harness::stderr::eprint_line;
 
 use super::changed_program::find_failing_variation;
 use super::console::print;

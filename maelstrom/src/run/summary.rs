@@ -10,10 +10,10 @@ use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
-use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::{stable_latency, value_at};
-use eddy_bench::terminal::{Color, print_in};
-use eddy_bench::text::{self, counted, cut_off};
+use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::{stable_latency, value_at};
+use eddy_harness::terminal::{Color, print_in};
+use eddy_harness::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
 /// The maximum number of lines in a summary.
@@ -239,7 +239,7 @@ impl ConsoleSummary<'_> {
             .into_iter()
             .flat_map(|diagnosis| &diagnosis.events);
         let end_time = events.map(|event| event.at).max();
-        let mut moves = eddy_bench::trace::adversary_moves(self.run.history);
+        let mut moves = eddy_harness::trace::adversary_moves(self.run.history);
         moves.retain(|adversary_move| Some(adversary_move.at) <= end_time);
         let recent_moves = &moves[moves.len().saturating_sub(MOVES_MAX)..];
         let heading =
@@ -339,7 +339,7 @@ mod tests {
     use super::*;
     use crate::check;
     use crate::workload::{GSet, Settings};
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     fn lines(text: &str, warnings: &[Warning], problems: &[String]) -> Vec<String> {
         let history = history(text);

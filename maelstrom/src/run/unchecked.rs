@@ -7,7 +7,7 @@ use crate::check::Verdict;
 use crate::exit::EXIT_CRASH;
 use crate::report::{RunDirectory, RunRecord};
 use crate::spec::Output;
-use eddy_bench::host::Interrupts;
+use eddy_harness::host::Interrupts;
 
 /// Stores the verdict `unknown`, along with instructions for checking the run later. Returns the content of
 /// `results.json` and a message that explains the verdict.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::warning::{Warning, WarningKind};
+use eddy_harness::warning::{Warning, WarningKind};
 
 /// The maximum number of node names in one line of the summary.
 const MAX_LISTED_NODES: usize = 3;

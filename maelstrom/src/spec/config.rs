@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use eddy_bench::host::Command;
+use eddy_harness::host::Command;
 
 use super::Seeds;
 use super::values::{

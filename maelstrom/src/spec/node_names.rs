@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::TestConfig;
 use crate::history::read_text;
-use eddy_bench::limits::NODES;
+use eddy_harness::limits::NODES;
 
 /// The maximum length of a node name, in bytes. Node names are also used as file names.
 const NAME_BYTES_MAX: usize = 64;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use eddy_bench::store::RunRecord;
+use eddy_harness::store::RunRecord;
 
 use super::TestSpec;
 use crate::Workbench;

@@ -3,8 +3,8 @@
 
 use super::command_line::command_line;
 use super::{RunPlan, combined_stamp};
-use eddy_bench::host::Command;
-use eddy_bench::store::RunRecord;
+use eddy_harness::host::Command;
+use eddy_harness::store::RunRecord;
 
 /// Builds the record for a run. `command` is the command that starts a node. The record gives the current time as the
 /// run's start time.

@@ -27,10 +27,10 @@ use crate::simulation::{Configuration, FaultKind, Outage, Reduction, Run};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::Settings;
-use eddy_bench::generator::PinnedOperation;
-use eddy_bench::host::{Host, Interrupted, ProcessHost, scratch_directory};
-use eddy_bench::phases::Plan;
-use eddy_bench::text::counted;
+use eddy_harness::generator::PinnedOperation;
+use eddy_harness::host::{Host, Interrupted, ProcessHost, scratch_directory};
+use eddy_harness::phases::Plan;
+use eddy_harness::text::counted;
 use eddy_supervised_host::{CannotSimulate, SupervisedHost};
 
 /// A run should test both partitions and the recovery from them. This range therefore bounds the fraction of the run

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use anyhow::{Context, Result};
-use eddy_bench::metrics::Metric;
-use eddy_bench::store::{RunDirectory, RunRecord};
+use eddy_harness::metrics::Metric;
+use eddy_harness::store::{RunDirectory, RunRecord};
 use serde::{Deserialize, Serialize};
 
 use super::official::matching_suites;

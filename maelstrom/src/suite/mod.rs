@@ -23,7 +23,7 @@ use anyhow::{Context, Result, bail};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use eddy_bench::metrics::Metric;
+use eddy_harness::metrics::Metric;
 pub use programs::{
     BUNDLED_PROGRAMS_ADVICE, SIMPLE_STRATEGY_ARGS, directory_of_eddy, selects_step,
 };
@@ -263,7 +263,7 @@ impl Suite {
 
 #[cfg(test)]
 mod tests {
-    use eddy_bench::metrics::Metrics;
+    use eddy_harness::metrics::Metrics;
 
     use super::*;
 
@@ -349,7 +349,7 @@ mod tests {
         let results = crate::edn::parse(
             "{:valid? true, :workload {:valid? true, :split-brain-ms 0.0, :failover-median-ms nil}}",
         );
-        let history = eddy_judge::notation::history("");
+        let history = eddy_checkers::notation::history("");
         let metrics = Metrics::read(&results.unwrap(), &history);
         let metric = |name: &str| Metric::try_from(name.to_owned()).unwrap();
         assert_eq!(metrics.values[&metric("split-brain-ms")], 0.0);

@@ -3,8 +3,8 @@
 
 use std::iter::repeat;
 
-use eddy_bench::terminal::{Color, print, print_in};
-use eddy_bench::text::counted;
+use eddy_harness::terminal::{Color, print, print_in};
+use eddy_harness::text::counted;
 
 use super::describe_conditions;
 use super::recovery::Recoveries;

@@ -210,7 +210,7 @@ fn sanitize_xml(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     use super::*;
     use crate::edn::Value;

@@ -1,6 +1,6 @@
 //! Formats the output of the command `eddy messages`, which lists a run's messages, log lines and node states.
 
-use eddy_bench::trace::{LogLine, MessageRow, MessageTable, NodeState};
+use eddy_harness::trace::{LogLine, MessageRow, MessageTable, NodeState};
 use serde_json::json;
 
 use crate::net::Fate;

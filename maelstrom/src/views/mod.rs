@@ -14,7 +14,7 @@ pub mod suites;
 mod swarm;
 pub mod traffic;
 
-use eddy_bench::text::counted;
+use eddy_harness::text::counted;
 
 use crate::results::SuiteResult;
 use crate::spec::TestSpec;

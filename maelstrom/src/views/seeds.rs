@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_bench::text::{counted, cut_off, rounded};
+use eddy_harness::text::{counted, cut_off, rounded};
 use serde_json::{Value as Json, json};
 
 use super::json::metrics_by_name;

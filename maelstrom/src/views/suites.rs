@@ -13,7 +13,7 @@ mod rows;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use eddy_bench::text::counted;
+use eddy_harness::text::counted;
 
 use super::add_assessment_notes;
 use crate::check::Verdict;

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::terminal::{Color, print, print_in};
-use eddy_bench::text::{counted, list};
+use eddy_harness::terminal::{Color, print, print_in};
+use eddy_harness::text::{counted, list};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 

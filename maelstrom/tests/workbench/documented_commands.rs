@@ -13,7 +13,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use eddy_bench::skip::skipped;
+use eddy_harness::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use tempfile::TempDir;
 

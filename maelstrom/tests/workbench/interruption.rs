@@ -125,7 +125,7 @@ for message in map(json.loads, sys.stdin):
 #[test]
 fn interrupted_recovery_check_does_not_fail_a_swarm() {
     let Some(python) = python_path() else {
-        return eddy_bench::skip::skipped("python3");
+        return eddy_harness::skip::skipped("python3");
     };
     let eddy = Eddy::new();
     let (node, pid_file) = (eddy.path("node.py"), eddy.path("pid"));

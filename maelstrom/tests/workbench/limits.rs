@@ -7,8 +7,8 @@
 use std::fs;
 use std::process::Command;
 
-use eddy_bench::limits::*;
-use eddy_judge::{edn, history};
+use eddy_checkers::{edn, history};
+use eddy_harness::limits::*;
 
 use crate::processes::{Eddy, ProcessOutput};
 

@@ -250,7 +250,7 @@ fn replay_of_a_stored_run_reports_replies_that_differ() {
 fn workspace_binary(name: &str) -> Option<PathBuf> {
     let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
     if !path.is_file() {
-        eddy_bench::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
+        eddy_harness::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
     }
     Some(path).filter(|path| path.is_file())
 }

@@ -169,7 +169,7 @@ fn failure_to_write_reports_gives_warnings_but_keeps_the_verdict() {
 #[test]
 fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
     let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
-    let history = eddy_judge::notation::history(text);
+    let history = eddy_checkers::notation::history(text);
     let settings = Settings::with_unknown_nodes(&workload::GSet);
     let render_index = |kind| {
         let directory = tempfile::tempdir().unwrap();

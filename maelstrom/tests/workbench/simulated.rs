@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::sync::OnceLock;
 
-use eddy_bench::skip::skipped;
+use eddy_harness::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use serde_json::{Value as Json, json};
 

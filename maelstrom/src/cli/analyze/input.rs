@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_bench::audits::audit_history;
-use eddy_bench::warning::Warning;
+use eddy_harness::audits::audit_history;
+use eddy_harness::warning::Warning;
 
 use super::AnalyzeOptions;
 use crate::Workbench;

@@ -20,9 +20,9 @@ use crate::results::MachineLoad;
 use crate::run::ConsoleSummary;
 use crate::spec::{Output, SuiteTag};
 use crate::workload::Decoder;
-use eddy_bench::evaluation::{RunTrace, RunWriter};
-use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::{LOGS_FILE, STATES_FILE, warnings_for_failed_writes};
+use eddy_harness::evaluation::{RunTrace, RunWriter};
+use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::{LOGS_FILE, STATES_FILE, warnings_for_failed_writes};
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
-use eddy_judge::check::models::{CasReturns, Keys, Options};
-use eddy_judge::history::{Dialect, Order, Transcript};
+use eddy_checkers::history::{Dialect, Order, Transcript};
+use eddy_models::{CasReturns, Keys, Options};
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = FORMAT_HEADING)]

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_bench::text::counted;
-use eddy_judge::check::Verdict;
-use eddy_judge::check::models::NamedModel;
+use eddy_checkers::check::Verdict;
+use eddy_harness::text::counted;
+use eddy_models::NamedModel;
 use serde_json::{Value as Json, json};
 
 use super::worker::FileOutcome;

@@ -11,9 +11,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_judge::check::{Verdict, findings, models};
-use eddy_judge::edn::Value;
-use eddy_judge::history::Transcript;
+use eddy_checkers::check::{Verdict, findings};
+use eddy_checkers::edn::Value;
+use eddy_checkers::history::Transcript;
+use eddy_models as models;
 use serde_json::{Value as Json, json};
 
 use super::CheckOptions;

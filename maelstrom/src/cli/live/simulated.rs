@@ -9,7 +9,7 @@ use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
-use eddy_bench::host::Interrupts;
+use eddy_harness::host::Interrupts;
 use eddy_supervised_host::SupervisedHost;
 
 /// Shows the cluster in a browser until the user presses Ctrl-C. The user can issue commands, for example to inject a

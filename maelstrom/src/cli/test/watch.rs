@@ -4,8 +4,8 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_bench::host::Interrupts;
-use eddy_bench::stderr::eprint_line;
+use eddy_harness::host::Interrupts;
+use eddy_harness::stderr::eprint_line;
 
 use crate::exit::EXIT_CRASH;
 use crate::run::housekeeping::{PreviousRuns, warn_if_store_is_large};

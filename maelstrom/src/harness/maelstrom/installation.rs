@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, bail};
-use eddy_bench::host::is_executable;
-use eddy_bench::text::list;
+use eddy_harness::host::is_executable;
+use eddy_harness::text::list;
 
 use crate::suite::directory_of_eddy;
 

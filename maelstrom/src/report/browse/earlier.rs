@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use eddy_bench::trace::fault_intervals;
+use eddy_harness::trace::fault_intervals;
 use eddy_inspect::recording::Recording;
 
 use crate::report::links::Links;

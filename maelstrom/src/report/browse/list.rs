@@ -1,6 +1,6 @@
 //! Renders the web page that lists the stored runs.
 
-use eddy_bench::text::rounded;
+use eddy_harness::text::rounded;
 use maud::{Markup, html};
 
 use super::run::ListedRun;

@@ -10,7 +10,7 @@ use std::time::SystemTime;
 
 use jiff::civil::DateTime;
 
-use eddy_bench::store::MAELSTROM_STORE;
+use eddy_harness::store::MAELSTROM_STORE;
 
 use crate::report::RunDirectory;
 use crate::report::runs::{find_runs, is_run};

@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use eddy_bench::text::counted;
+use eddy_harness::text::counted;
 use maud::{Markup, html};
 
 use super::run::ListedRun;
@@ -269,7 +269,7 @@ mod tests {
     use crate::history::History;
     use crate::report::RunRecord;
     use crate::results::{Metrics, RunResult, StoredRun};
-    use eddy_bench::warning::{Warning, WarningKind};
+    use eddy_harness::warning::{Warning, WarningKind};
 
     fn record(label: &str, node_count: usize) -> RunRecord {
         RunRecord {

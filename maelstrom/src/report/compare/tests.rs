@@ -4,7 +4,7 @@ use super::*;
 use crate::check;
 use crate::seed::Seed;
 use crate::workload::{GSet, Settings};
-use eddy_judge::notation::history;
+use eddy_checkers::notation::history;
 
 /// Creates a directory for a run of the g-set workload, and writes the history to it. If `has_results` is true, also
 /// checks the history and writes the results.

@@ -1,9 +1,9 @@
 //! Renders the adversary section of a run's HTML report. The *adversary* is a fault injector that observes the run and
 //! attacks the most important node, such as the leader. Each action of the adversary is called a *move*.
 
-use eddy_bench::explanation::Explanation;
-use eddy_bench::text::counted;
-use eddy_bench::trace::{AdversaryMove, adversary_moves};
+use eddy_harness::explanation::Explanation;
+use eddy_harness::text::counted;
+use eddy_harness::trace::{AdversaryMove, adversary_moves};
 use maud::{Markup, html};
 
 use crate::history::History;

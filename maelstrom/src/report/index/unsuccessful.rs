@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::text::shortened;
+use eddy_harness::text::shortened;
 use maud::{Markup, html};
 
 use crate::edn::Value;
@@ -106,7 +106,7 @@ fn render_row((f, outcome, _): &GroupKey, group: &Group<'_>) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use eddy_judge::notation::history;
+    use eddy_checkers::notation::history;
 
     #[test]
     fn operations_are_grouped_by_outcome_with_the_rarest_first() {

@@ -1,7 +1,7 @@
 //! Renders a run's warnings. Some warnings prove that a node has a bug, even if the checker found the history valid.
 //! Those warnings are shown first.
 
-use eddy_bench::warning::Warning;
+use eddy_harness::warning::Warning;
 use maud::{Markup, html};
 
 /// Returns whether any of the warnings proves a bug.

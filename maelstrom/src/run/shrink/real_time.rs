@@ -25,8 +25,8 @@ use crate::seed::Seed;
 use crate::simulation::is_same_failure;
 use crate::spec::values::Concurrency;
 use crate::spec::{TestConfig, TestSpec, Verbosity};
-use eddy_bench::host::Interrupted;
-use eddy_bench::text::counted;
+use eddy_harness::host::Interrupted;
+use eddy_harness::text::counted;
 
 /// The maximum number of runs per candidate.
 const TRIALS: u64 = 3;

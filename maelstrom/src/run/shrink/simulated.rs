@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use eddy_bench::progress;
+use eddy_harness::progress;
 
 use super::print_progress;
 use crate::exit::usage_error;
@@ -14,9 +14,9 @@ use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
 use crate::spec::{Reporting, TestSpec, Verbosity, command_line};
-use eddy_bench::host::{Interrupted, Interrupts};
-use eddy_bench::text::counted;
-use eddy_bench::trace::fault_intervals;
+use eddy_harness::host::{Interrupted, Interrupts};
+use eddy_harness::text::counted;
+use eddy_harness::trace::fault_intervals;
 
 /// Shrinks the failing run that `seed` produces, then stores and prints the smallest run found. Returns `false` if the
 /// search found no smaller run or was interrupted.
