@@ -99,7 +99,7 @@ fn exit_report_begins_with_the_reason() {
         ),
         (
             ruby_log,
-            "It last logged: n.rb:3:in `add': undefined method (NoMethodError)",
+            "Its last error: n.rb:3:in `add': undefined method (NoMethodError)",
         ),
         ("no such key\nstate {}\n\n", "It last logged: no such key"),
         ("ready\ngiving up", "It last logged: giving up"),
