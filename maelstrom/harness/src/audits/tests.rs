@@ -268,6 +268,26 @@ fn listed_offset_must_not_skip_an_uncommitted_message() {
 }
 
 #[test]
+fn offsets_must_be_listed_at_least_once() {
+    let timeout = "0 invoke assign [\"k\"]\n0 fail assign [\"k\"] :error :net-timeout\n";
+    let refusal = "0 invoke assign [\"k\"]\n0 fail assign [\"k\"] :error [:not-supported \"\"]\n";
+    let success = "0 invoke assign [\"k\"]\n0 ok assign [\"k\"]\n";
+    let rewind = "0 invoke assign [\"k\"] :seek-to-beginning? true\n0 ok assign [\"k\"]\n";
+    let warnings_for = |lines: &[&str]| read_warnings(&Kafka, &lines.concat());
+    assert_eq!(
+        warnings_for(&[timeout, refusal, refusal, rewind]),
+        [
+            "unlisted-offsets: none of the 3 list_committed_offsets requests succeeded, although there was no fault. \
+             The first timed out"
+        ]
+    );
+    assert_eq!(warnings_for(&[timeout, refusal]), [""; 0]);
+    for excuse in [success, "nemesis info pause :one\n"] {
+        assert_eq!(warnings_for(&[excuse, &timeout.repeat(3)]), [""; 0]);
+    }
+}
+
+#[test]
 fn unanswered_commit_may_be_listed() {
     let mut audit = Audits::of(Kafka, 1);
     let request = r#"{"type":"commit_offsets","offsets":{"k":30},"msg_id":1}"#;

@@ -191,6 +191,12 @@ warning_kinds! {
     RepeatedInitOk => ("repeated-init-ok", "second reply to init", "second replies to init"),
     /// An echo request that timed out or got an unusable reply, in a run without faults.
     UnansweredEcho => ("unanswered-echo", "request without an echo", "requests without an echo"),
+    /// A kafka run without faults in which every `list_committed_offsets` request was refused or timed out.
+    UnlistedOffsets => (
+        "unlisted-offsets",
+        "run without a listing of committed offsets",
+        "runs without a listing of committed offsets"
+    ),
 }
 
 impl WarningKind {
@@ -261,10 +267,11 @@ impl WarningKind {
                     | WarningKind::UnwrittenValue
                     | WarningKind::OwnWriteMissed
                     | WarningKind::SideChannel
-| WarningKind::UncommittedOffset
-| WarningKind::AlteredWrite
-| WarningKind::DeniedWrite
-| WarningKind::UnansweredEcho
+                    | WarningKind::UncommittedOffset
+                    | WarningKind::AlteredWrite
+                    | WarningKind::DeniedWrite
+                    | WarningKind::UnansweredEcho
+                    | WarningKind::UnlistedOffsets
             )
     }
 

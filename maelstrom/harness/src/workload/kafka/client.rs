@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::micro_op_value;
+use super::{SEEK_TO_BEGINNING, micro_op_value};
 use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::workload::{Client, Fields, Malformed, Step};
@@ -177,5 +177,5 @@ fn seeks_to_beginning(invocation: &Invocation) -> bool {
     invocation
         .extra
         .iter()
-        .any(|(name, _)| *name == "seek-to-beginning?")
+        .any(|(name, _)| *name == SEEK_TO_BEGINNING)
 }

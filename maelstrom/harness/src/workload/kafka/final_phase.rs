@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
+use super::SEEK_TO_BEGINNING;
 use super::offsets::{Key, OffsetTracker, highest_offsets};
 use super::{assign, crash, poll};
 use crate::generator::{Generator, Invocation, Next, Turn};
@@ -76,7 +77,7 @@ impl FinalReads {
             Stage::Assign => {
                 reader.stage = Stage::Poll;
                 let offsets = self.offsets.borrow();
-                assign(offsets.highest.keys()).with("seek-to-beginning?", true)
+                assign(offsets.highest.keys()).with(SEEK_TO_BEGINNING, true)
             }
             Stage::Poll => {
                 reader.next_op_time =

@@ -14,6 +14,7 @@ mod lost_commits;
 mod offsets;
 mod traffic;
 mod uncommitted_offsets;
+mod unlisted_offsets;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -39,6 +40,10 @@ use lost_commits::LostCommits;
 use offsets::{Key, OffsetTracker};
 use traffic::TrafficGenerator;
 use uncommitted_offsets::UncommittedOffsets;
+use unlisted_offsets::UnlistedOffsets;
+
+/// The field of an `assign` operation that makes the client read from offset 0, without asking for committed offsets.
+const SEEK_TO_BEGINNING: &str = "seek-to-beginning?";
 
 /// The time limit of the final phase. The phase ends at this limit even if some clients have not read everything.
 const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(10);
@@ -137,6 +142,7 @@ impl Workload for Kafka {
         vec![
             Box::new(LostCommits::new(settings)),
             Box::<UncommittedOffsets>::default(),
+            Box::<UnlistedOffsets>::default(),
         ]
     }
 

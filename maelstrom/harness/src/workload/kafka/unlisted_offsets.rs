@@ -1,0 +1,66 @@
+//! Detects a cluster that refuses or ignores every `list_committed_offsets` request. Clients send that request during
+//! an `assign` operation. The checker only requires that one `assign` succeeds, and those of the final phase always do,
+//! because they send nothing.
+
+use super::SEEK_TO_BEGINNING;
+use crate::history::Operation;
+use crate::observer::{Event, Observer};
+use crate::warning::{Warning, WarningKind, short_excerpt};
+use crate::workload::{Audit, CompletedRun};
+
+/// The fewest failed requests that prove the bug. One or two can time out while a slow node starts.
+const MIN_REQUESTS: usize = 3;
+
+#[derive(Default)]
+pub(super) struct UnlistedOffsets {
+    /// Whether a user or a schedule has intervened, for example by holding a message back.
+    has_seen_command: bool,
+}
+
+impl Observer for UnlistedOffsets {
+    fn observe(&mut self, event: Event<'_>) {
+        self.has_seen_command |= matches!(event, Event::Command { .. });
+    }
+}
+
+impl Audit for UnlistedOffsets {
+    fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+        if self.has_seen_command || !run.faults.is_empty() {
+            return Vec::new();
+        }
+        let problems: Option<Vec<String>> = run
+            .history
+            .pairs()
+            .filter(|(invocation, _)| requests_listing(invocation))
+            .filter_map(|(_, completion)| completion)
+            .map(describe_refusal_or_timeout)
+            .collect();
+        let Some(problems) = problems.filter(|problems| problems.len() >= MIN_REQUESTS) else {
+            return Vec::new();
+        };
+        let first = format!(
+            "none of the {} list_committed_offsets requests succeeded, although there was no fault. The first {}",
+            problems.len(),
+            problems[0]
+        );
+        vec![Warning::of_cluster(WarningKind::UnlistedOffsets, 1, first)]
+    }
+}
+
+fn requests_listing(invocation: &Operation) -> bool {
+    &*invocation.f == "assign"
+        && invocation
+            .extra
+            .iter()
+            .all(|(name, _)| name != SEEK_TO_BEGINNING)
+}
+
+/// Returns `None` for a success, and for a malformed reply, which has a warning of its own.
+fn describe_refusal_or_timeout(completion: &Operation) -> Option<String> {
+    let error = completion.error.as_ref()?;
+    // The history records an error reply as `[name text]`.
+    if error.as_seq().is_some() {
+        return Some(format!("failed with {}", short_excerpt(&error.to_prose())));
+    }
+    (error.as_keyword() == Some("net-timeout")).then(|| "timed out".to_owned())
+}
