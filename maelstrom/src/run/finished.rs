@@ -7,6 +7,7 @@ use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::net::Journal;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
+use crate::spec::own_program_name;
 use crate::workload::AnyWorkload;
 use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
 use eddy_harness::explanation::Replay;
@@ -197,7 +198,7 @@ impl CheckedRun {
                 let path = directory.path().display();
                 problems.push(format!(
                     "messages.html was skipped to end sooner; write it with: {} analyze {path} --report {path}",
-crate::spec::own_program_name()
+                    own_program_name()
                 ));
                 RunTrace::read(&directory, Ok(None), None, problems)
             }

@@ -198,7 +198,7 @@ impl StartedRun<'_> {
             let path = directory.path().display();
             self.write_errors.push(format!(
                 "the history is too large to be stored as history.jsonl too; print it with: {} export history {path}",
-own_program_name()
+                own_program_name()
             ));
         }
         Ok((outcome, console))

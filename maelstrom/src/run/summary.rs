@@ -284,7 +284,9 @@ impl ConsoleSummary<'_> {
         }
         // The *stable latency* of a value is the time from its acknowledgment until it appears in all later reads.
         let stable_latency_ms = |quantile| stable_latency(&edn, quantile).map(rounded);
-        if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
+        if number_at("workload lost-count") > Some(0.0) {
+            text += "; no stable latency, because values were lost";
+        } else if let (Some(median), Some(max)) = (stable_latency_ms(0.5), stable_latency_ms(1.0)) {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
         for metric in self.results.workload().figures() {
@@ -378,6 +380,16 @@ mod tests {
                 "page:   store/index.html",
                 "Everything looks good! ヽ(‘ー`)ノ",
             ]
+        );
+    }
+
+    #[test]
+    fn run_that_lost_values_has_no_stable_latency() {
+        let text = "0 invoke add 1\n0 ok add 1\n0 invoke add 2\n0 ok add 2\n0 invoke read nil\n0 ok read [1]";
+        let metrics = &lines(text, &[], &[])[1];
+        assert!(
+            metrics.ends_with("; no stable latency, because values were lost"),
+            "{metrics}"
         );
     }
 

@@ -6,7 +6,7 @@ use super::summary::verdict_line;
 use crate::check::Verdict;
 use crate::exit::EXIT_CRASH;
 use crate::report::{RunDirectory, RunRecord};
-use crate::spec::Output;
+use crate::spec::{Output, own_program_name};
 use eddy_harness::host::Interrupts;
 
 /// Stores the verdict `unknown`, along with instructions for checking the run later. Returns the content of
@@ -21,7 +21,7 @@ pub fn write_unknown_verdict(
 ) -> (serde_json::Value, String) {
     let reason = format!(
         "interrupted before the checkers finished; check the recorded history with: {} analyze {}",
-        crate::spec::own_program_name(),
+        own_program_name(),
         run.path().display()
     );
     // Ignore a write failure, because the reason is also printed on the console.

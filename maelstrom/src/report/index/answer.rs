@@ -21,7 +21,7 @@ pub(super) const STYLE: &str = "
 .answers { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 34rem), 1fr)); gap: 1rem; }
 .answer { min-width: 0; padding: .2rem 1.2rem .6rem; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
 .answer h2 { font-size: 1.7rem; margin: .5rem 0; } .answer p { margin: .5rem 0; overflow-wrap: anywhere; }
-.answer th.n { white-space: normal; vertical-align: bottom; } .answer td { white-space: nowrap; }
+.answer th.n { white-space: normal; vertical-align: bottom; } .answer tbody :is(th, td) { white-space: nowrap; }
 .answer .missed { color: var(--wrong); }
 .overload { padding: .4rem 1rem; border-left: 4px solid var(--fault-ink); background: var(--fault); }";
 
