@@ -78,10 +78,23 @@ mod uses_eddy_bench {
 
 mod uses_eddy_judge {
     use eddy_judge::check::log::ErrorType;
+    use eddy_judge::check::{Analysis, models};
     use eddy_judge::edn::Value;
+    use eddy_judge::history::History;
 
     fn describe(value: &Value, error: ErrorType) -> Option<String> {
         error.may_be_transient().then(|| value.to_prose())
+    }
+
+    fn check(history: &History) -> Option<Box<dyn Analysis>> {
+        let options = models::Options {
+            keys: None::<models::Keys>,
+            cas_returns: None::<models::CasReturns>,
+            ..models::Options::default()
+        };
+        let _ = (models::consistency_names(), models::NOT_RULED_OUT);
+        let model: &models::NamedModel = models::find(models::MODELS[0].name)?;
+        Some(model.check(history, &options))
     }
 }
 

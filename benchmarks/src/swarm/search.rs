@@ -77,7 +77,7 @@ impl ProgramUnderTest {
     }
 
     /// Returns the first seed, starting at `first_seed`, whose history has an anomaly. Skips runs in which the cluster
-    /// is only stuck, because Eddy cannot shrink them.
+    /// is only stuck, so that all shrunk runs are comparable.
     pub fn first_seed_with_anomaly(&self, first_seed: u64) -> Result<u64> {
         let last_seed = first_seed + ANOMALY_SEARCH_SEEDS;
         let mut next_seed = first_seed;

@@ -17,7 +17,7 @@ use crate::explanation::{Replay, paths};
 use crate::net::Journal;
 use crate::phases::Outcome;
 use crate::store::{MESSAGES_FILE, RunDirectory, RunRecord, RunSummary};
-use crate::trace::{Log, MessageTable, StateLog};
+use crate::trace::{Log, MessageTable, RecoveryRecord, StateLog};
 use crate::workload::{Settings, Workload};
 
 /// Checks the history of a run, and attaches the network's statistics to the results.
@@ -33,12 +33,14 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
 /// What a run recorded besides its history.
 #[derive(Default)]
 pub struct RunTrace {
-    /// The messages, or `None` if they are not available.
+    /// The messages up to the end of the history, or `None` if they are not available.
     pub messages: Option<MessageTable>,
     /// The states that the nodes reported.
     pub states: StateLog,
     /// The nodes' log lines.
     pub log: Log,
+    /// The phases after the history, with their faults and messages.
+    pub recovery: RecoveryRecord,
 }
 
 impl RunTrace {
@@ -58,7 +60,16 @@ impl RunTrace {
             messages: or_empty(messages, "messages", problems),
             states: or_empty(directory.states(), "nodes' states", problems),
             log: or_empty(directory.node_log(), "nodes' logs", problems),
+            recovery: or_empty(directory.recovery(), "later phases", problems),
         }
+    }
+
+    /// Returns the messages of all phases, or `None` if the run had no later phases or their messages are not available.
+    pub fn all_messages(&self) -> Option<MessageTable> {
+        let table = self
+            .complete_messages()
+            .filter(|_| !self.recovery.is_empty())?;
+        table.clone().continued(&self.recovery.messages[..]).ok()
     }
 
     /// Returns the messages only if all of them were recorded. A truncated log cannot support a claim such as "the
@@ -75,12 +86,17 @@ impl RunTrace {
         }
     }
 
-    /// Adds an explanation of the first anomaly to `results`, with the states and the last log lines of the nodes
+    /// Adds an explanation of the first anomaly or of the stall to `results`, with the states and the last log lines of the nodes
     /// involved.
     pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
         results.explain(run.workload, run.history, self.complete_messages());
-        results.show_states(&self.states);
         results.quote_log(run.history, &self.log);
+        if let Some(stall) = &self.recovery.stall {
+            let history = self.recovery.continue_history(run.history);
+            let messages = self.all_messages().filter(|_| !self.recovery.is_truncated);
+            results.explain_stall(run.workload, stall, &history, messages.as_ref(), &self.log);
+        }
+        results.show_states(&self.states);
     }
 
     /// Like [`explain`](RunTrace::explain), but also describes the path that each lost value took through the cluster.
@@ -105,6 +121,7 @@ impl RunTrace {
         if let Some(message_log) = message_log {
             fs::write(directory.file(MESSAGES_FILE), message_log)?;
         }
+        directory.write_recovery(&self.recovery)?;
         if !self.states.reports.is_empty() {
             directory
                 .state_stream()?

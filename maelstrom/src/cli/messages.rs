@@ -9,7 +9,7 @@ use clap::Args;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::terminal::print_lines;
 use eddy_harness::text::shortened;
-use eddy_harness::trace::{LogLine, StateLog};
+use eddy_harness::trace::{LogLine, RecoveryRecord, StateLog};
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};
@@ -96,11 +96,13 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             path.join(MESSAGES_FILE).display()
         )));
     };
+    let recovery = RunDirectory::open(directory).recovery()?;
+    let table = table.continued(&recovery.messages[..])?;
     // `store/latest` is normally a symbolic link. Warn if it is a real directory, which may hold an older run.
     if let Some(warning) = stale_link_warning(&options.run) {
         eprint_line(format_args!("warning: {warning}"));
     }
-    if table.is_truncated() {
+    if table.is_truncated() || recovery.is_truncated {
         let path = path.display();
         eprint_line(format_args!(
             "warning: the log of messages in {path} is truncated, so later messages are missing"
@@ -113,14 +115,14 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
         ..options.clone()
     };
     let (log, states) = (
-        options.read_log_lines(directory)?,
+        options.read_log_lines(directory, &recovery)?,
         options.read_states(directory)?,
     );
     for warning in options.unmatched_filter_warnings(&table) {
         eprint_line(format_args!("warning: {warning}"));
     }
     let entries = options.entries(&table, &log, &states);
-    print_lines(entries.map(|entry| entry.to_line(&table, options.json)));
+    print_lines(entries.map(|entry| entry.to_line(&table, &recovery, options.json)));
     Ok(0)
 }
 
@@ -220,8 +222,8 @@ impl MessagesOptions {
         warnings
     }
 
-    /// Returns the log lines that match the filters.
-    fn read_log_lines(&self, directory: &Path) -> Result<Vec<LogLine>> {
+    /// Returns the log lines that match the filters. In text, a line from Eddy marks the start of each later phase.
+    fn read_log_lines(&self, directory: &Path, recovery: &RecoveryRecord) -> Result<Vec<LogLine>> {
         // Omit log lines by default with `--json`, because scripts expect only messages. Also omit them when filtering
         // by type, fate or operation, because a log line has none of those.
         let wants_messages_only =
@@ -238,6 +240,9 @@ impl MessagesOptions {
             eprint_line(
                 "warning: this run has no log lines with times; node-logs/ has whatever its nodes wrote to stderr",
             );
+        }
+        if !self.json {
+            log = recovery.mark_phases(log);
         }
         let text = self.text.as_deref().unwrap_or_default();
         log.lines.retain(|line| {

@@ -65,7 +65,7 @@ impl Challenge {
                 "each seed chooses the times of its faults",
             ),
             (
-                overrides.shrunk.is_some(),
+                overrides.shrunk.is_some() && overrides.seed.is_none(),
                 "--shrunk",
                 "run the replay command that --shrink printed",
             ),

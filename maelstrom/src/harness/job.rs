@@ -82,6 +82,7 @@ impl Job {
         };
         let mut spec = config.resolve(workbench).map_err(with_suite_name)?;
         spec.official_suites = spec.challenges();
+        spec.outlasts_storms = matches!(purpose, Purpose::Show(..)) && bench == Bench::Eddy;
         // If the command should finish quickly, abort any run that floods the network. Apply this limit only if the
         // test has the official options of a Fly.io challenge. With other options, such as a lower rate, a high number
         // of messages per operation does not imply flooding.

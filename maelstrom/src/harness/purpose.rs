@@ -72,7 +72,8 @@ impl Purpose {
             // so further runs would waste time.
             (Purpose::Assess(_), _) => !has_verdict,
             (Purpose::Search(_), Outcome::Bug(_)) => true,
-            (Purpose::Survey, Outcome::Bug(_)) => false,
+            // A storm takes seconds to simulate.
+            (Purpose::Survey, Outcome::Bug(_)) => run.warning(WarningKind::Storm).is_some(),
             // Stop if the run has no verdict. A *discarded* run is an exception: it is ignored because the machine was
             // overloaded.
             (Purpose::Search(_) | Purpose::Survey, _) => !has_verdict && !run.is_discarded(),
@@ -99,7 +100,7 @@ impl Purpose {
     }
 }
 
-/// Replays a simulated run and stores the replay. Then copies the replay's directory path, log lines and explanation
+/// Replays a simulated run and stores the replay. Then copies the replay's directory path, evidence and explanation
 /// into `result`. The outcome in `result` never changes, even if the replay behaves differently or cannot be stored.
 pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored_run = match run::run_and_store(spec, seed) {
@@ -120,7 +121,9 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
             result.explanation = stored_run.explanation;
             result.main_reason = stored_run.main_reason;
         }
-        result.log_lines = stored_run.log_lines;
+        result.stall_headline = stored_run.stall_headline;
+        result.has_known_cause = stored_run.has_known_cause;
+        result.evidence = stored_run.evidence;
         result.directory = stored_run.directory;
     }
 }

@@ -19,6 +19,7 @@ use anyhow::{Context, Result};
 use eddy_harness::host::{Interrupts, raise_file_limit};
 use eddy_harness::progress;
 use eddy_harness::stderr::eprint_line;
+use eddy_harness::text::{counted, shortened};
 use indicatif::ProgressBar;
 
 use super::job::Job;
@@ -52,6 +53,12 @@ const NODES_PER_CORE: usize = 100;
 /// The maximum number of concurrent nodes on any machine. A much larger number would need more open files than macOS
 /// permits.
 const NODES_MAX: usize = 1500;
+
+/// The time between two lines of progress, which replace the progress bar if stderr is not a terminal.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
+
+/// The maximum length of a failure's reason in the line that precedes its replay.
+const PREVIEW_CHARS_MAX: usize = 80;
 
 /// The stack size of the thread that performs a run. The checkers recurse into the values that nodes return, and those
 /// values can be deeply nested. Each run therefore gets as much stack as the main thread.
@@ -99,6 +106,8 @@ impl HarnessChoice {
             running: BTreeMap::new(),
             receiver,
             bar,
+            start_time,
+            progress_line_count: 0,
             time_estimate: Estimate::default(),
             on_finished: &mut on_finished,
         };
@@ -256,6 +265,8 @@ struct Scheduler<'a> {
     running: BTreeMap<(usize, usize), f64>,
     receiver: mpsc::Receiver<RunCompletion>,
     bar: ProgressBar,
+    start_time: Instant,
+    progress_line_count: u32,
     /// Estimates how long the remaining Maelstrom runs will take.
     time_estimate: Estimate,
     on_finished: &'a mut dyn FnMut(usize, &SuiteResult),
@@ -309,7 +320,7 @@ impl Scheduler<'_> {
             let completion = if has_capacity {
                 self.receiver.try_recv().ok()
             } else {
-                self.receiver.recv().ok()
+                self.wait_for_completion()
             };
             let Some(completion) = completion else { return };
             self.running
@@ -329,6 +340,35 @@ impl Scheduler<'_> {
                 series.out_of_order.insert(run_index, run);
                 self.advance_series(completion.series_index);
             }
+        }
+    }
+
+    /// Waits until a run ends. If the progress bar is hidden because there is no terminal, prints progress meanwhile.
+    fn wait_for_completion(&mut self) -> Option<RunCompletion> {
+        // Maelstrom's runs announce themselves, and a run that is shown prints its own log.
+        let is_silent = |&(index, _): &(usize, usize)| {
+            let job = self.series[index].job;
+            job.bench != Bench::Maelstrom && !matches!(job.purpose, Purpose::Show(..))
+        };
+        if !self.bar.is_hidden()
+            || self.harness.preferences.is_quiet
+            || !self.running.keys().any(is_silent)
+        {
+            return self.receiver.recv().ok();
+        }
+        loop {
+            let due = PROGRESS_INTERVAL * (self.progress_line_count + 1);
+            match self
+                .receiver
+                .recv_timeout(due.saturating_sub(self.start_time.elapsed()))
+            {
+                Err(mpsc::RecvTimeoutError::Timeout) => {}
+                completion => return completion.ok(),
+            }
+            let elapsed = self.start_time.elapsed();
+            self.progress_line_count = elapsed.div_duration_f64(PROGRESS_INTERVAL) as u32;
+            let runs = counted(self.bar.position() as usize, "run");
+            eprint_line(format_args!("Finished {runs} in {} s.", elapsed.as_secs()));
         }
     }
 
@@ -356,7 +396,21 @@ impl Scheduler<'_> {
         for &job_index in &series.job_indices {
             let job = &self.harness.jobs[job_index];
             for run_index in job.purpose.failures_to_store(&series.result(job)) {
-                job.store_run(&mut series.runs[run_index]);
+                let run = &mut series.runs[run_index];
+                // The replay that stores the run can take long, so say first what was found.
+                if let (Some(seed), Some(reason), None) =
+                    (run.seed, run.bug_reason(), &run.directory)
+                    && job.bench == Bench::Simulated
+                    && !self.harness.preferences.is_quiet
+                {
+                    let reason = shortened(&reason, PREVIEW_CHARS_MAX);
+                    self.bar.suspend(|| {
+                        eprint_line(format_args!(
+                            "Replaying seed {seed} for its report. {reason}"
+                        ))
+                    });
+                }
+                job.store_run(run);
             }
             self.bar
                 .suspend(|| (self.on_finished)(job_index, &series.result(job)));

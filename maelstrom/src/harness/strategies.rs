@@ -89,6 +89,7 @@ impl Task {
         // user's rate and time limit may be too low to reach a verdict.
         let control = resolve(TestConfig {
             swarm: false,
+            shrunk: None,
             ..requirements
                 .config(Strategy::NoFaults)
                 .layered_over(overrides)
@@ -174,8 +175,9 @@ impl Strategies {
             return run::run_in_memory(spec, seed).map(with_swarm_flag);
         }
         let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-        let (run, has_machine_stalled) =
-            overload::with_stall_detection(|| plan.run_in_real_time(self.is_canceled.clone()));
+        let (run, has_machine_stalled) = overload::with_stall_detection(|| {
+            plan.run_in_real_time(plan.runner_plan(), self.is_canceled.clone())
+        });
         let run = run?;
         let mut result = with_swarm_flag(run::result_from_in_memory_run(spec, seed, &run));
         result.virtual_time = Duration::ZERO;

@@ -58,6 +58,10 @@ impl Task {
         {
             self.config.node_count = None;
         }
+        // The suite's interval belongs to the faults that the overrides replace.
+        if overrides.nemesis.is_some() && overrides.periodic_faults().is_empty() {
+            self.config.nemesis_interval = None;
+        }
         self.config = overrides.layered_over(self.config);
         self
     }

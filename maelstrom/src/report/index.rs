@@ -10,7 +10,7 @@ mod unsuccessful;
 mod warnings;
 
 use eddy_harness::explanation::Explanation;
-use eddy_harness::store::{LOGS_FILE, value_at};
+use eddy_harness::store::{LOGS_FILE, RECOVERY_FILE, value_at};
 use eddy_harness::text::rounded;
 use eddy_harness::trace::latencies as latency_chart;
 use maud::{Markup, PreEscaped, html};
@@ -38,10 +38,14 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 const MAX_EXTRA_DIAGRAMS: usize = 5;
 
 /// The files that may be in a run's directory, with their descriptions.
-const FILES: [(&str, &str); 16] = [
+const FILES: [(&str, &str); 17] = [
     (
         MESSAGES_FILE,
         "every message, as lines of JSON; eddy messages prints and filters them",
+    ),
+    (
+        RECOVERY_FILE,
+        "the messages and faults of the recovery check",
     ),
     ("results.edn", "the results of all checkers"),
     ("results.json", "the same as JSON"),
@@ -73,9 +77,13 @@ pub(super) fn render_page(
     let verdict = results
         .filter(|_| summary.failure.is_none())
         .map(Results::verdict);
+    let has_stall = results.and_then(Results::stall_diagnosis).is_some();
     let verdict_label = match verdict {
         None => "aborted",
         Some(Verdict::Valid) if warnings::any_proves_bug(summary.warnings) => page::VALID_WITH_BUG,
+        Some(Verdict::Unknown) if has_stall && warnings::any_proves_bug(summary.warnings) => {
+            "stuck"
+        }
         Some(verdict) => verdict.name(),
     };
     let main_explanation = results.and_then(Results::diagnosis);
@@ -100,7 +108,7 @@ pub(super) fn render_page(
                 p.quiet { (summary.description) }
             }
         }
-        (warnings::render_bug_warnings(summary.warnings))
+        (warnings::render_bug_warnings(summary.warnings, has_stall))
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
         (adversary::render_moves(summary.history, results.and_then(Results::diagnosis)))
         @if let Some(results) = results { (render_log_excerpt(results, &inputs.links)) }
@@ -109,6 +117,7 @@ pub(super) fn render_page(
             (render_other_anomalies(results, summary))
         }
         (warnings::render_other_warnings(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
+        (render_phases(inputs))
         (unsuccessful::render_table(summary.history))
         @if let Some(results) = results { (render_metrics(results, summary.history)) }
         h2 { "Plots" }
@@ -171,6 +180,23 @@ fn render_log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
             }
             @if links.has_messages() {
                 p.quiet { "The " a href="messages.html" { "player" } " shows all log lines among the messages." }
+            }
+        }
+    }
+}
+
+/// Renders the phases after the history, each with a link to its first message.
+fn render_phases(inputs: &PageInputs<'_>) -> Markup {
+    html! {
+        @if !inputs.phases.is_empty() {
+            h2 { "After the history" }
+            table {
+                @for phase in inputs.phases {
+                    tr {
+                        td.n { (format!("{:.3} s", phase.at_us as f64 / 1e6)) }
+                        td { a href={ "messages.html#m=" (phase.next_message) } { (phase) } }
+                    }
+                }
             }
         }
     }

@@ -51,7 +51,7 @@ use eddy_harness::explanation::Explanation;
 pub use eddy_harness::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunState, RunSummary,
 };
-use eddy_harness::trace::{FaultInterval, fault_intervals};
+use eddy_harness::trace::{FaultInterval, Phase, fault_intervals};
 pub use eddy_harness::trace::{MessageRow, MessageTable};
 use eddy_inspect::recording::Recording;
 use eddy_inspect::traffic::{NET_JOURNAL, read_net_journal};
@@ -70,6 +70,8 @@ use eddy_harness::evaluation::RunTrace;
 struct PageInputs<'a> {
     summary: &'a RunSummary<'a>,
     faults: Vec<FaultInterval>,
+    /// The phases after the history.
+    phases: &'a [Phase],
     links: Links<'a>,
     /// The history indexes of the anomalous operations, most important first.
     anomalies: Vec<usize>,
@@ -127,6 +129,7 @@ pub fn write_pages(
     let inputs = PageInputs {
         summary,
         faults: fault_intervals(summary.history),
+        phases: &trace.recovery.phases,
         links,
         anomalies: anomalies.unwrap_or_default(),
     };
@@ -153,10 +156,19 @@ pub fn write_pages(
             (write_result, plots.map(|plot| plot(&timings, faults)))
         });
         let player = messages.map(|table| {
+            // The player shows all phases.
+            let all_messages = trace.all_messages();
+            let all_entries =
+                (all_messages.as_ref()).map(|_| trace.recovery.continue_history(history));
+            let (history, table) = all_entries
+                .as_ref()
+                .zip(all_messages.as_ref())
+                .unwrap_or((history, table));
+            let log = trace.recovery.mark_phases(trace.log.clone());
             let recording =
                 Recording::new(workload, history, table, explanation, &all_contradictions)
                     .with_states(&trace.states)
-                    .with_log(&trace.log, nodes_with_logs(directory));
+                    .with_log(&log, nodes_with_logs(directory));
             write_file(
                 "messages.html",
                 &messages::render_page(workload.name(), &recording),

@@ -75,7 +75,7 @@ pub(super) fn badge(outcome: &str) -> Markup {
     let class = match outcome {
         "valid" | "invalid" | "unknown" | "running" => outcome,
         "met" => "valid",
-        "not met" | VALID_WITH_BUG => "invalid",
+        "not met" | "stuck" | VALID_WITH_BUG => "invalid",
         "inconclusive" => "unknown",
         // The CSS class for an aborted run.
         _ => "broke-off",

@@ -50,7 +50,10 @@ impl Assessment {
         }
         if let Some(Outcome::Inconclusive(reason) | Outcome::HarnessError(reason)) = runs
             .iter()
-            .find(|run| run.verdict().is_none() && !run.is_discarded())
+            .filter(|run| !run.is_discarded())
+            .find(|run| {
+                run.verdict().is_none() || run.warning(WarningKind::PossiblyStuck).is_some()
+            })
             .map(RunResult::outcome)
         {
             return Assessment::Inconclusive(reason);

@@ -2,15 +2,11 @@
 //! faults end. The check can find that the cluster is slow, is stuck, or has lost values. It reports each finding as a
 //! `Warning`. The field `Warning::first` describes the first occurrence of the problem.
 
+use eddy_harness::explanation::MISSING_VALUE_ANOMALIES;
 use eddy_harness::warning::{RecoveryStatus, WarningKind};
 
 use super::{Outcome, RunResult};
 use crate::check::Verdict;
-
-/// The anomalies that a checker reports when values are missing from the final reads, possibly because they have not
-/// arrived yet. Set workloads report `lost`, counter workloads report `wrong-sum`, and the `kafka` workload reports
-/// `unseen`.
-const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 impl RunResult {
     /// Returns whether the run is invalid only because some values arrived after the final reads.
@@ -39,29 +35,31 @@ impl RunResult {
                 "Slow, which makes the run invalid: {evidence}"
             )));
         }
-        let bug_warning = self.bug_warning()?;
+        let is_valid = self.verdict()? == Verdict::Valid;
+        let Some(bug_warning) = self.bug_warning() else {
+            let warning = self
+                .warning(WarningKind::PossiblyStuck)
+                .filter(|_| is_valid)?;
+            let finding = self.stall_headline.as_ref().unwrap_or(&warning.first);
+            return Some(Outcome::Inconclusive(format!(
+                "Possibly stuck: {}. Only a swarm or a simulation waits long enough to prove it.",
+                finding.trim_end_matches('.')
+            )));
+        };
         let status_label = match bug_warning.kind.recovery_status()? {
             RecoveryStatus::Lost => "Lost",
             _ => "Stuck",
         };
-        let evidence = &bug_warning.first;
-        let cause = self.problem();
-        let reason = match cause {
-            _ if self.verdict()? == Verdict::Valid => {
-                format!("{status_label}, although the run is valid: {evidence}")
+        let finding = self.stall_headline.as_ref().unwrap_or(&bug_warning.first);
+        let reason = match self.problem() {
+            _ if is_valid => format!("{status_label}, although the run is valid: {finding}"),
+            // The checker only complains that too few requests succeeded, or misses values for the same reason.
+            _ if self.stall_headline.is_some() || !self.has_anomaly() => {
+                format!("{status_label}: {finding}")
             }
-            Some(cause) if self.has_only_missing_values() => {
-                let cause = cause.trim_end_matches('.');
-                format!("Invalid: {cause}. {status_label}: {evidence}")
-            }
-            // Here the checker's only complaint is that too few requests succeeded. In a swarm, which injects many
-            // faults, that alone is not a bug. The recovery check's finding (stuck or lost) does prove a bug, so the
-            // message starts with that finding.
-            Some(cause) if self.is_swarm_run && !self.has_anomaly() => {
-                format!(
-                    "{status_label}: {evidence}. Verdict {}: {cause}",
-                    self.status()
-                )
+            Some(anomaly) if self.has_only_missing_values() && !self.has_known_cause => {
+                let anomaly = anomaly.trim_end_matches('.');
+                format!("Invalid: {anomaly}. {status_label}: {finding}")
             }
             _ => return None,
         };
@@ -115,16 +113,27 @@ mod tests {
     }
 
     #[test]
+    fn known_cause_is_the_only_finding() {
+        let run = RunResult {
+            has_known_cause: true,
+            ..run_with_warning(&["lost"], WarningKind::Stuck, true)
+        };
+        assert_eq!(run.bug_reason().unwrap(), "Invalid: cause.");
+    }
+
+    #[test]
+    fn short_wait_without_progress_is_inconclusive() {
+        let outcome = run_with_warning(&[], WarningKind::PossiblyStuck, false).outcome();
+        assert!(matches!(outcome, Outcome::Inconclusive(_)), "{outcome:?}");
+    }
+
+    #[test]
     fn failure_reason_includes_recovery_status_and_evidence() {
         use WarningKind::{LostValues, Stuck};
         for (anomalies, kind, reason) in [
             (&[][..], Stuck, "Stuck, although the run is valid: evidence"),
             // The anomaly `stats` means only that too few requests succeeded.
-            (
-                &["stats"],
-                Stuck,
-                "Stuck: evidence. Verdict invalid: cause.",
-            ),
+            (&["stats"], Stuck, "Stuck: evidence"),
             (&["lost"], LostValues, "Invalid: cause. Lost: evidence"),
             (&["not-linearizable"], Stuck, "Invalid: cause."),
         ] {

@@ -38,9 +38,12 @@ pub struct RunResult {
     /// The most important of the reasons in `explanation`, if the checkers gave them. Without this, the start of
     /// `explanation` serves as the main reason.
     pub main_reason: Option<String>,
-    /// A heading, followed by the last log lines of each node that was involved in a failure. Only stored runs have
-    /// these lines.
-    pub log_lines: Vec<String>,
+    /// If the cluster made no progress, this sentence states the symptom and the cause, if one was found.
+    pub stall_headline: Option<String>,
+    /// Whether the explanation names a cause.
+    pub has_known_cause: bool,
+    /// The events that explain a stall, and the last log lines of the nodes that were involved in a failure.
+    pub evidence: Vec<String>,
     /// The names of the anomalies that the checkers found.
     pub anomalies: BTreeSet<String>,
     /// The warnings, which are independent of the verdict.
@@ -104,6 +107,7 @@ pub enum Outcome {
     /// - Maelstrom's checker crashes on a valid history.
     /// - The simulator could not run the program.
     /// - The machine stalled during the run.
+    /// - The cluster made no progress during a short wait in real time.
     Inconclusive(String),
     /// The harness failed. This does not mean that the program is incorrect.
     HarnessError(String),
@@ -162,6 +166,11 @@ impl RunResult {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
     }
 
+    /// Returns whether Maelstrom's verdict would hide what is wrong with this run, if anything is.
+    pub fn is_finding_beyond_verdict(&self) -> bool {
+        self.verdict() == Some(Verdict::Valid) || self.stall_headline.is_some()
+    }
+
     /// Returns short labels for the ways in which the run [failed](RunResult::has_failed). If the run has anomalies,
     /// the labels are their names. Otherwise the only label is `warnings` (for denied warnings) or the run's status.
     pub fn failure_kinds(&self) -> BTreeSet<String> {
@@ -184,9 +193,14 @@ impl RunResult {
 
     /// Returns the first warning that is proof of a bug, such as a warning about two leaders.
     pub fn bug_warning(&self) -> Option<&Warning> {
-        self.warnings
+        let bugs = self
+            .warnings
             .iter()
-            .find(|warning| warning.kind.proves_bug())
+            .filter(|warning| warning.kind.proves_bug());
+        // If a stall is explained, its warning goes with that explanation.
+        bugs.min_by_key(|warning| {
+            self.stall_headline.is_some() && warning.kind.recovery_status().is_none()
+        })
     }
 
     /// Returns the first warning of the given kind.

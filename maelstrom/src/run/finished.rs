@@ -102,10 +102,10 @@ impl CheckedRun {
         &self.finished
     }
 
-    /// Explains the verdict, unless it is `Valid`. `replay` replays a simulated run with modified faults, which tests
+    /// Explains the verdict or the stall. `replay` replays a simulated run with modified faults, which tests
     /// the suspected causes of an anomaly.
     pub(super) fn explain(&mut self, replay: Option<Replay<'_>>) {
-        if self.finished.results.verdict() == Verdict::Valid || self.should_skip_messages() {
+        if self.should_skip_messages() {
             return;
         }
         let FinishedRun {

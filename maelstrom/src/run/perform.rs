@@ -9,21 +9,21 @@ use eddy_harness::store::warnings_for_failed_writes;
 
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
-use super::replay::verify_stored_replay;
+use super::replay::{fails_only_by_warning, verify_stored_replay};
 use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
-use crate::results::{MachineLoad, Metrics, format_against_limits};
+use crate::results::{MachineLoad, Metrics, first_statement, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{
-    Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, is_fatal_to_all_runs,
-    own_program_name,
+    Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, denying_warnings,
+    is_fatal_to_all_runs, own_program_name,
 };
 use crate::steering::InteractiveSteering;
 use eddy_harness::evaluation;
 use eddy_harness::host::{Interrupted, Interrupts};
-use eddy_harness::phases::{self, Outcome, Plan, RecordedPrefix};
+use eddy_harness::phases::{self, Outcome, Plan, RecordedPrefix, StormPolicy};
 use eddy_supervised_host::SupervisedHost;
 
 /// Connects a run in progress to the browsers in which users watch and control it.
@@ -194,6 +194,9 @@ impl StartedRun<'_> {
             // Ignore a write failure, because the run's error is printed anyway.
             let _ = directory.write_failure(&format!("{error:#}"));
         })?;
+        let write_result = directory.write_recovery(&outcome.recovery_record);
+        self.write_errors
+            .extend(warnings_for_failed_writes([write_result]));
         if directory.omits_json_history() {
             let path = directory.path().display();
             self.write_errors.push(format!(
@@ -217,6 +220,8 @@ impl StartedRun<'_> {
         let has_crashed = !is_fatal_to_all_runs(&failure);
         let is_replayable = has_crashed && self.spec.config.is_simulated();
         if is_replayable {
+            let cause = first_statement(&format!("{failure:#}")).unwrap_or_default();
+            console.info(&format!("The run aborted. {cause}"));
             verify_stored_replay(self.spec, self.seed, directory, &mut console);
         }
         self.write_errors
@@ -248,7 +253,12 @@ impl StartedRun<'_> {
     }
 
     /// Checks the history, explains a failure, and stores the verdict.
-    fn check(self, mut outcome: Outcome, is_interrupted: bool, mut console: Console) -> CheckedRun {
+    fn check(
+        mut self,
+        mut outcome: Outcome,
+        is_interrupted: bool,
+        mut console: Console,
+    ) -> CheckedRun {
         self.install_exit_hook(is_interrupted);
         if is_interrupted {
             // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process
@@ -259,9 +269,18 @@ impl StartedRun<'_> {
         let results = check_history(self.plan, &outcome, is_interrupted);
         let is_simulated = self.spec.config.is_simulated();
         if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {
+            let reason = results.main_reason().as_deref().and_then(first_statement);
+            let (verdict, reason) = (results.verdict().name(), reason.unwrap_or_default());
+            console.info(&format!("The verdict is {verdict}. {reason}"));
             let warning = verify_stored_replay(self.spec, self.seed, &self.directory, &mut console);
             outcome.warnings.extend(warning);
         }
+        if fails_only_by_warning(results.verdict(), &outcome.warnings)
+            && let Some(command) = &mut self.record.command
+        {
+            *command = denying_warnings(command);
+        }
+        let has_stall = outcome.recovery_record.stall.is_some();
         let mut checked_run = CheckedRun {
             finished: FinishedRun {
                 workload: self.spec.workload.clone(),
@@ -287,7 +306,9 @@ impl StartedRun<'_> {
             plan.faults.borrow_mut().intervene(intervention);
             self.plan.simulate(plan).ok()?.into_checked_history()
         };
-        checked_run.explain(is_simulated.then_some(&replay));
+        if has_stall || checked_run.finished.results.verdict() != Verdict::Valid {
+            checked_run.explain(is_simulated.then_some(&replay));
+        }
         checked_run.write_verdict();
         checked_run
     }
@@ -335,6 +356,7 @@ fn run_cluster(
         session
             .live
             .attach_run(directory.path(), move || waker.wake());
+        runner_plan.storms = StormPolicy::Warn;
         runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
         runner_plan.steering = Some(Box::new(session.commands));
     }

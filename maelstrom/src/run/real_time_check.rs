@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use eddy_harness::host::TooManyMessages;
+use eddy_harness::phases::Storm;
 
 use crate::check::Verdict;
 use crate::results::{RunResult, RunTermination};
@@ -27,7 +28,9 @@ pub fn explain_simulation_only_failure(
     result: &RunResult,
 ) -> Option<String> {
     let has_stalled = result.verdict() != Some(Verdict::Valid)
-        && result.warning(WarningKind::SilentNode).is_some();
+        && result.warning(WarningKind::SilentNode).is_some()
+        // Nodes that wait for each other do so under any clock.
+        && result.warning(WarningKind::Deadlock).is_none();
     let symptom = match result.termination {
         RunTermination::Aborted => "aborts",
         RunTermination::Checked(_) if has_stalled => "stalls",
@@ -45,9 +48,9 @@ pub fn explain_simulation_only_failure(
     {
         return None;
     }
-    let run = RunPlan::new(&short_test, seed)
-        .ok()?
-        .run_in_real_time(Arc::default())
+    let plan = RunPlan::new(&short_test, seed).ok()?;
+    let run = plan
+        .run_in_real_time(plan.replay_plan(), Arc::default())
         .ok()?;
     let has_bug = run
         .warnings()
@@ -90,8 +93,8 @@ fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
 
 fn crashes_or_stalls(run: &Run) -> bool {
     match run.failure() {
-        // A run that exceeds its message limit is aborted, but that does not count as a crash.
-        Some(failure) => !failure.is::<TooManyMessages>(),
+        // A run with too many messages is aborted, but that does not count as a crash.
+        Some(failure) => !failure.is::<TooManyMessages>() && !failure.is::<Storm>(),
         None => run
             .warnings()
             .iter()

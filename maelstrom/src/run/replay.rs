@@ -3,6 +3,7 @@
 use anyhow::{Error, Result};
 
 use super::console::Console;
+use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, RunDirectory};
 use crate::seed::Seed;
 use crate::simulation::{Warning, WarningKind, first_differing_message};
@@ -62,6 +63,11 @@ pub fn verify_stored_replay(
         }
     };
     Some(replay_differs_warning(description))
+}
+
+/// Returns whether a run has a bug that `eddy test -w` reports in its exit code only with `--deny-warnings`.
+pub fn fails_only_by_warning(verdict: Verdict, warnings: &[Warning]) -> bool {
+    verdict == Verdict::Valid && warnings.iter().any(|warning| warning.kind.proves_bug())
 }
 
 /// Returns the warning that a replay differs from the original run. `difference` describes the first difference.

@@ -4,11 +4,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use eddy_harness::explanation::Explanation;
 use eddy_harness::host::Interrupted;
 use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
 
-use super::replay::{find_replay_difference, replay_differs_warning};
+use super::replay::{fails_only_by_warning, find_replay_difference, replay_differs_warning};
 use super::warnings::summarize_by_kind;
 use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
@@ -17,7 +18,7 @@ use crate::report;
 use crate::results::{Metrics, RunResult, RunTermination, count_mismatches, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
-use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line};
+use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, denying_warnings};
 
 /// Performs a run and writes it to the store.
 ///
@@ -121,26 +122,26 @@ pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
 
 /// Returns the result of an in-memory run.
 pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
-    let mut results = run.results().clone();
     let result = if let Some(failure) = run.failure() {
         RunResult {
             warnings: run.warnings().to_vec(),
             ..RunResult::aborted(format!("{failure:#}"))
         }
     } else {
-        if results.verdict() != Verdict::Valid {
-            results.explain(run.decoder(), run.history(), Some(&run.message_table()));
-        }
         result_from_checkers(
-            &results,
+            &run.explained_results(),
             run.history(),
             run.warnings(),
             spec.config.deny_warnings,
         )
     };
+    let mut command = command_line(spec, seed);
+    if fails_only_by_warning(run.verdict(), run.warnings()) {
+        command = denying_warnings(&command);
+    }
     RunResult {
         seed: Some(seed.0),
-        replay_command: Some(command_line(spec, seed)),
+        replay_command: Some(command),
         operations: run.operations(),
         virtual_time: run.virtual_time(),
         recovery: run.try_recovery().cloned(),
@@ -159,12 +160,19 @@ fn result_from_checkers(
     let fails_due_to_warnings =
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
     let edn = results.to_edn();
+    let stall = results.stall_diagnosis();
+    let stall_lines = (stall.into_iter())
+        .flat_map(|stall| stall.lines().into_iter().chain(stall.replay_summary()));
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
         mismatches: count_mismatches(history),
         explanation: results.explanation(),
         main_reason: results.main_reason(),
-        log_lines: results.log_lines(),
+        stall_headline: stall.map(Explanation::headline),
+        has_known_cause: results
+            .diagnosis()
+            .is_some_and(|it| it.cause_name.is_some()),
+        evidence: stall_lines.chain(results.log_lines()).collect(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),
         denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),

@@ -74,7 +74,7 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
     }
 }
 
-/// Writes the files of a run and prints its results. If the run is invalid and `--shrink` is set, this function first
+/// Writes the files of a run and prints its results. If the run failed and `--shrink` is set, this function first
 /// searches for a smaller run that also fails. If the search succeeds, the smaller run's results are printed instead.
 fn finish_run(
     spec: &TestSpec,
@@ -84,13 +84,21 @@ fn finish_run(
     workbench: &Workbench,
 ) -> Result<FinishedRun> {
     let output = reporting.output();
-    let is_invalid = checked_run.finished_run().results.verdict() == Verdict::Invalid;
-    if !(reporting.shrink && is_invalid) || Interrupts::watch()?.arrived() {
+    let run = checked_run.finished_run();
+    let is_invalid = run.results.verdict() == Verdict::Invalid;
+    let has_bug = run.warnings.iter().any(|warning| warning.kind.proves_bug());
+    let can_shrink = is_invalid || has_bug && spec.config.is_simulated();
+    if !(reporting.shrink && can_shrink) || Interrupts::watch()?.arrived() {
         return Ok(checked_run.print_and_write_files(output));
     }
     let finished = checked_run.write_files();
     let directory = finished.directory.display();
-    print(&format!("The run is invalid. Its files are in {directory}"));
+    let problem = if is_invalid {
+        "is invalid"
+    } else {
+        "shows a bug"
+    };
+    print(&format!("The run {problem}. Its files are in {directory}"));
     if !spec.config.is_simulated() {
         let smallest =
             shrink::shrink_real_time(spec, seed, &finished, reporting.shrink_for, workbench);

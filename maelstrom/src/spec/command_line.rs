@@ -16,6 +16,7 @@ use crate::workload::Settings;
 pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     let config = TestConfig {
         seed: Some(seed.0),
+        deny_warnings: spec.config.deny_warnings,
         ..spec.canonical_config()
     };
     // `--swarm` runs in simulation by default. The option `--bench eddy` selects Eddy's real-time harness instead.
@@ -29,6 +30,17 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
         own_program_name(),
         config.to_shell()
     )
+}
+
+/// Adds `--deny-warnings` to a command of [`command_line`].
+pub fn denying_warnings(command: &str) -> String {
+    let program = format!("{} test ", own_program_name());
+    match command.strip_prefix(&program) {
+        Some(options) if !options.contains("--deny-warnings ") => {
+            format!("{program}--deny-warnings {options}")
+        }
+        _ => command.to_owned(),
+    }
 }
 
 /// Returns the shell command that runs `spec`, with no seed option. The command always starts with plain `eddy`, so it
@@ -156,7 +168,8 @@ impl TestSpec {
             rate: non_default(defaults.rate, settings.rate),
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
-            nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval()),
+            nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval())
+                .filter(|_| !config.periodic_faults().is_empty() || config.adversary().is_none()),
             // Omit an empty list of faults, because that is the default. The exception is `--swarm`, where the default
             // is all faults.
             nemesis: config

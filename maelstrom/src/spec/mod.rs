@@ -23,7 +23,9 @@ use std::path::Path;
 use std::time::Duration;
 
 pub use args::TestArgs;
-pub use command_line::{command_line, command_line_without_seed, own_program_name, shell_quote};
+pub use command_line::{
+    command_line, command_line_without_seed, denying_warnings, own_program_name, shell_quote,
+};
 pub use config::TestConfig;
 pub use official::{Conditions, OfficialTest, applicable_options, official_tests};
 pub use record::build_record;
@@ -70,6 +72,8 @@ pub struct TestSpec {
     /// The maximum number of messages that the nodes may send in total. A simulated run aborts when it reaches this
     /// limit.
     pub message_limit: Option<u64>,
+    /// Whether a real-time run continues in a message storm, because it must end with the verdict that Maelstrom gives.
+    pub outlasts_storms: bool,
 }
 
 impl TestSpec {
@@ -117,6 +121,23 @@ impl TestSpec {
 }
 
 impl TestConfig {
+    /// Checks that the user has not set an interval for a nemesis that has none.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if `--nemesis-interval` is set, and the adversary is the only fault.
+    pub fn check_interval(&self) -> Result<(), &'static str> {
+        if self.adversary().is_some()
+            && self.periodic_faults().is_empty()
+            && self.nemesis_interval.is_some()
+        {
+            return Err(
+                "--nemesis-interval has no effect on the adversary, which chooses its own times: leave it out",
+            );
+        }
+        Ok(())
+    }
+
     /// Fills in the defaults and validates the options.
     ///
     /// # Errors
@@ -166,6 +187,7 @@ impl TestConfig {
         };
         let spec = TestSpec {
             message_limit: None,
+            outlasts_storms: false,
             workload,
             faults,
             settings,

@@ -29,7 +29,7 @@ use crate::suite::Suite;
 use crate::workload::Settings;
 use eddy_harness::generator::PinnedOperation;
 use eddy_harness::host::{Host, Interrupted, ProcessHost, scratch_directory};
-use eddy_harness::phases::Plan;
+use eddy_harness::phases::{Plan, StormPolicy};
 use eddy_harness::text::counted;
 use eddy_supervised_host::{CannotSimulate, SupervisedHost};
 
@@ -184,12 +184,14 @@ impl RunPlan<'_> {
                 .clone()
                 .map(|commands| Box::new(commands) as _),
             services: config.services(),
-            // Shrinking performs hundreds of runs and needs only their verdicts. It therefore skips the check that the
-            // cluster converges after the run.
-            checks_convergence: config.shrunk.is_none(),
             // In a swarm, a lost value is a bug but a late value is not. If a value is missing from the final reads,
             // the run must therefore wait to see whether it still arrives.
-            awaits_late_values: self.swarm_sample.is_some(),
+            is_patient: self.swarm_sample.is_some(),
+            storms: if self.test.outlasts_storms {
+                StormPolicy::Warn
+            } else {
+                StormPolicy::Abort
+            },
             outages: self.outages(),
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
         };
@@ -232,11 +234,11 @@ impl RunPlan<'_> {
         self.run_in_memory(plan, self.supervised_host(None)?)
     }
 
-    /// Performs the run in real time without storing it. Setting `is_canceled` to true has the same effect as Ctrl-C.
-    pub fn run_in_real_time(&self, is_canceled: Arc<AtomicBool>) -> Result<Run> {
+    /// Performs `plan` in real time without storing it. Setting `is_canceled` to true has the same effect as Ctrl-C.
+    pub fn run_in_real_time(&self, plan: Plan, is_canceled: Arc<AtomicBool>) -> Result<Run> {
         let scratch = scratch_directory()?;
         let host = self.process_host(&scratch.path().join("node-logs"))?;
-        self.run_in_memory(self.runner_plan(), host.cancel_on(is_canceled))
+        self.run_in_memory(plan, host.cancel_on(is_canceled))
     }
 
     fn run_in_memory(&self, mut plan: Plan, host: impl Host) -> Result<Run> {

@@ -95,7 +95,7 @@ impl ChallengeReport<'_> {
         remarks.extend(
             featured_run
                 .into_iter()
-                .flat_map(|run| run.log_lines.clone()),
+                .flat_map(|run| run.evidence.clone()),
         );
         if assessment == Assessment::Solved && !spec.config.faults().is_empty() {
             remarks.extend(
@@ -121,11 +121,12 @@ impl ChallengeReport<'_> {
         )];
         sections.extend(format_metrics(line, result));
         let mut footer_rows = Vec::new();
+        let name = result.suite.short_name();
         if let Some(command) = featured_run
-            .and_then(|run| run.replay_command.as_ref())
+            .and_then(|run| replay_command(name, self.config, result, run))
             .filter(|_| assessment != Assessment::Solved)
         {
-            footer_rows.push(vec!["replay:".to_owned(), command.clone()]);
+            footer_rows.push(vec!["replay:".to_owned(), command]);
         }
         if let Some(report) = featured_run.and_then(RunResult::report_path) {
             footer_rows.push(vec!["report:".to_owned(), report.display().to_string()]);
@@ -190,6 +191,11 @@ impl ChallengeReport<'_> {
             Assessment::Inconclusive(_) if result.runs.iter().all(|run| run.is_valid_in_eddy) => {
                 vec![Some(protocol_command)]
             }
+            Assessment::Inconclusive(_)
+                if featured_run.is_some_and(|run| run.stall_headline.is_some()) =>
+            {
+                vec![Some(format!("{eddy} test {name} --swarm {program}"))]
+            }
             Assessment::Inconclusive(_) if featured_run.and_then(RunResult::metrics).is_some() => {
                 vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
             }
@@ -206,8 +212,11 @@ impl ChallengeReport<'_> {
             Assessment::NotSolved(_) => {
                 let can_shrink = result.bench == Bench::Simulated
                     && !self.reporting.shrink
-                    && featured_run
-                        .is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
+                    && self.config.shrunk.is_none()
+                    && featured_run.is_some_and(|run| {
+                        run.stall_headline.is_some()
+                            || !run.anomalies.is_empty() && !breaks_protocol(run)
+                    });
                 let shrink_command =
                     format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");
                 let messages_command = command_for_run("messages", "every message of the run")
@@ -224,6 +233,33 @@ impl ChallengeReport<'_> {
         };
         steps.into_iter().flatten().collect()
     }
+}
+
+/// Returns the command that reproduces what a run of the test `name` has shown. `config` holds the user's options.
+///
+/// The run's own command shows more detail, but it only gives Maelstrom's verdict. If that verdict does not contain the
+/// finding, the result is the user's command for the run's seed.
+pub(super) fn replay_command(
+    name: &str,
+    config: &TestConfig,
+    result: &SuiteResult,
+    run: &RunResult,
+) -> Option<String> {
+    if !run.is_finding_beyond_verdict() || run.seed.is_none() {
+        return run.replay_command.clone();
+    }
+    let config = TestConfig {
+        seed: run.seed,
+        seeds: None,
+        test_count: None,
+        ..config.clone()
+    };
+    let bench = match result.bench {
+        Bench::Eddy => "--bench eddy ",
+        _ => "",
+    };
+    let (eddy, name) = (own_program_name(), shell_quote(name));
+    Some(format!("{eddy} test {name} {bench}{}", config.to_shell()))
 }
 
 /// Returns the table of metrics, or `None` if no run has any metrics.
@@ -282,10 +318,12 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
 /// lines directly below it, because the assessment already quotes them. Any node output in the explanation has already
 /// been truncated.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
-    let explanation = run
-        .explanation
-        .as_ref()
-        .filter(|_| run.bug_reason().is_some() && run.metrics().is_none())?;
+    let explanation = match run.warning(WarningKind::Storm) {
+        // A storm after the history aborts only the recovery check.
+        Some(storm) => &storm.first,
+        None => (run.explanation.as_ref())
+            .filter(|_| run.bug_reason().is_some() && run.metrics().is_none())?,
+    };
     let lines: Vec<&str> = explanation
         .lines()
         .skip(1)
@@ -305,7 +343,13 @@ fn format_warnings(result: &SuiteResult) -> Vec<String> {
 /// Returns the first warning of each kind. Skips a warning if the text of `assessment.reason()` already quotes it.
 pub(super) fn unreported_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
     let assessment = result.assessment();
+    let has_known_cause =
+        (result.failing_run_index()).is_some_and(|index| result.runs[index].has_known_cause);
     result.first_warnings().into_iter().filter(move |warning| {
+        // The recovery check saw only another symptom of that cause.
+        if has_known_cause && warning.kind.recovery_status().is_some() {
+            return false;
+        }
         // `warning.first` describes the warning's first occurrence. The reason may quote the same error with a
         // different prefix, so compare only the text after the last colon of the first line.
         let line = warning.first.lines().next().unwrap_or_default();

@@ -1,6 +1,6 @@
 //! Formats the output of the command `eddy messages`, which lists a run's messages, log lines and node states.
 
-use eddy_harness::trace::{LogLine, MessageRow, MessageTable, NodeState};
+use eddy_harness::trace::{LogLine, MessageRow, MessageTable, NodeState, Phase, RecoveryRecord};
 use serde_json::json;
 
 use crate::net::Fate;
@@ -14,9 +14,14 @@ pub enum Entry<'a> {
 
 impl Entry<'_> {
     /// Formats the entry as one line of text or JSON.
-    pub fn to_line(&self, table: &MessageTable, is_json: bool) -> String {
+    pub fn to_line(
+        &self,
+        table: &MessageTable,
+        recovery: &RecoveryRecord,
+        is_json: bool,
+    ) -> String {
         match self {
-            Entry::Message(row) if is_json => json_line(table, row),
+            Entry::Message(row) if is_json => json_line(table, row, recovery.phase_of(row.id)),
             Entry::Message(row) => text_line(table, row),
             Entry::Log(line) => log_line(line, is_json),
             Entry::State(state) => state_line(state, is_json),
@@ -87,9 +92,9 @@ fn state_line(state: &NodeState, is_json: bool) -> String {
     }
 }
 
-fn json_line(table: &MessageTable, row: &MessageRow) -> String {
+fn json_line(table: &MessageTable, row: &MessageRow, phase: Option<&Phase>) -> String {
     let body = table.body(row);
-    let line = json!({
+    let mut line = json!({
         "id": row.id,
         "src": table.endpoints[row.src],
         "dest": table.endpoints[row.dest],
@@ -103,6 +108,9 @@ fn json_line(table: &MessageTable, row: &MessageRow) -> String {
         // string.
         "body": serde_json::from_str(body).unwrap_or_else(|_| json!(body)),
     });
+    if let Some(phase) = phase {
+        line["phase"] = json!(phase.name);
+    }
     line.to_string()
 }
 
@@ -128,7 +136,7 @@ mod tests {
         );
         let line = text_line(&table, &table.rows[1]);
         assert!(line.contains(" partitioned  n1 → n10  "), "{line}");
-        let json = json_line(&table, &table.rows[1]);
+        let json = json_line(&table, &table.rows[1], None);
         assert!(
             json.contains("\"body\":{\"type\":\"gossip\",\"value\":7}"),
             "{json}"

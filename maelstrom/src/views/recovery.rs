@@ -37,7 +37,8 @@ impl Recoveries<'_> {
     /// Returns a summary: the number of runs with each status, and the longest recovery and failover times. Returns
     /// `None` if no run has the status `Recovered` or `Slow`.
     pub fn summary(&self) -> Option<String> {
-        let (time, seed) = self.worst_recovery_time()?;
+        self.recovery_results()
+            .find(|recovery| recovery.status <= RecoveryStatus::Slow)?;
         let counts = [
             (RecoveryStatus::Recovered, "recovered"),
             (RecoveryStatus::Slow, "slow"),
@@ -48,11 +49,11 @@ impl Recoveries<'_> {
         .into_iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, label)| format!("{} {label}", counted(count, "run")));
-        let mut text = format!(
-            "Recovery: {}. The worst recovery time was {:.1} s (seed {seed}).",
-            list(counts),
-            time.as_secs_f64()
-        );
+        let mut text = format!("Recovery: {}.", list(counts));
+        if let Some((time, seed)) = self.worst_recovery_time() {
+            let seconds = time.as_secs_f64();
+            text += &format!(" The worst measured recovery time was {seconds:.1} s (seed {seed}).");
+        }
         let outages = self.failover_attempts().count();
         if outages > 0 {
             text += &format!(
@@ -112,7 +113,7 @@ impl Recoveries<'_> {
             .count()
     }
 
-    /// Finds the run that took longest to recover, and returns its recovery time and seed. Considers only runs with the
+    /// Returns the longest measured recovery time, and its seed. Considers only runs with the
     /// status `Recovered` or `Slow`. If several runs tie, the first one is chosen.
     fn worst_recovery_time(&self) -> Option<(Duration, u64)> {
         self.0
@@ -120,7 +121,7 @@ impl Recoveries<'_> {
             .rev()
             .filter_map(|run| Some((run.recovery.as_ref()?, run.seed?)))
             .filter(|(recovery, _)| recovery.status <= RecoveryStatus::Slow)
-            .map(|(recovery, seed)| (recovery.time, seed))
+            .filter_map(|(recovery, seed)| Some((recovery.measured_time?, seed)))
             .max_by_key(|(time, _)| *time)
     }
 

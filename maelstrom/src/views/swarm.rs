@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 
 use eddy_harness::terminal::{Color, print, print_in};
 use eddy_harness::text::{counted, list};
+use eddy_harness::warning::WarningKind;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use super::challenge::crash_details;
+use super::challenge::{crash_details, replay_command};
 use super::recovery::Recoveries;
 use crate::harness::Strategies;
 use crate::results::{Assessment, Bench, Outcome, RunResult, SuiteResult};
@@ -114,7 +115,7 @@ impl SwarmReport<'_> {
                 "seed": run.seed,
                 "anomalies": run.failure_kinds(),
                 "explanation": run.explanation,
-                "replay": run.replay_command,
+                "replay": replay_command(self.name, self.config, self.result, run),
                 "directory": run.directory,
             })
         });
@@ -139,7 +140,7 @@ impl SwarmReport<'_> {
 
     fn inconclusive_count(&self) -> usize {
         let is_inconclusive = |run: &&RunResult| {
-            !run.is_discarded() && matches!(run.outcome(), Outcome::Inconclusive(_))
+            run.verdict().is_some() && matches!(run.outcome(), Outcome::Inconclusive(_))
         };
         self.result.runs.iter().filter(is_inconclusive).count()
     }
@@ -162,6 +163,9 @@ impl SwarmReport<'_> {
         if let Some(run) = self.failing_run() {
             remarks.extend(run.bug_reason().map(|reason| wrap_text(&reason, "")));
             remarks.extend(crash_details(run));
+            remarks.extend(run.evidence.clone());
+            let stack_trace = run.warning(WarningKind::StackTrace);
+            remarks.extend(stack_trace.map(|trace| wrap_text(&format!("warning: {trace}"), "")));
             let seed = Seed(run.seed.unwrap_or_default());
             if let Ok(plan) = RunPlan::new(&self.strategies.test_for_seed(seed).1, seed) {
                 remarks.push(wrap_text(&format!("Seed {seed}: {}.", plan.summary()), ""));
@@ -268,7 +272,8 @@ impl SwarmReport<'_> {
         let mut steps = Vec::new();
         let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
         if let Some(run) = self.failing_run() {
-            steps.extend(run.replay_command.clone().map(|replay| ("replay:", replay)));
+            let replay = replay_command(self.name, self.config, self.result, run);
+            steps.extend(replay.map(|replay| ("replay:", replay)));
             steps.extend(
                 run.report_path()
                     .map(|path| ("report:", path.display().to_string())),
@@ -276,7 +281,8 @@ impl SwarmReport<'_> {
             if self.is_simulated()
                 && !self.reporting.shrink
                 && run.is_swarm_run
-                && run.has_anomaly()
+                && self.config.shrunk.is_none()
+                && (run.has_anomaly() || run.stall_headline.is_some())
             {
                 let shrink_command = command("--swarm --shrink", run.seed, None);
                 steps.push((

@@ -45,6 +45,42 @@ while True:
                 send(peer, {"type": "gossip", "values": sorted(values)})
 "#;
 
+/// A broadcast node that sends its values to each peer every second until the peer confirms them. It gives up on a peer
+/// after 25 failures in a row.
+const IMPATIENT_NODE: &str = r#"
+import json, os, select, sys, time
+me, values, confirmed, failures, rest, due = "", set(), {}, {}, b"", time.monotonic() + 1
+def send(dest, body):
+    print(json.dumps({"src": me, "dest": dest, "body": body}), flush=True)
+while True:
+    if select.select([0], [], [], max(0.001, due - time.monotonic()))[0]:
+        data = os.read(0, 1 << 16)
+        if not data:
+            break
+        *lines, rest = (rest + data).split(b"\n")
+        for message in map(json.loads, lines):
+            body, src = message["body"], message["src"]
+            reply = {"type": body["type"] + "_ok"}
+            if body["type"] == "gossip_ok":
+                confirmed[src], failures[src] = body["in_reply_to"], 0
+                continue
+            if body["type"] == "init":
+                me = body["node_id"]
+                failures = {peer: 0 for peer in body["node_ids"] if peer != me}
+            elif body["type"] == "read":
+                reply["messages"] = sorted(values)
+            values.update(body.get("values", [body["message"]] if "message" in body else []))
+            send(src, {**reply, "in_reply_to": body["msg_id"]})
+    if time.monotonic() >= due:
+        due += 1
+        for peer in failures:
+            if failures[peer] < 25 and confirmed.get(peer, 0) < len(values):
+                send(peer, {"type": "gossip", "values": sorted(values), "msg_id": len(values)})
+                failures[peer] += 1
+                if failures[peer] == 25:
+                    print("giving up on", peer, file=sys.stderr, flush=True)
+"#;
+
 /// Runs `eddy test` on a small cluster of `GOSSIP_NODE`s, and asserts that it exits with `expected_exit_code`. Returns
 /// the output, with consecutive whitespace collapsed into one space.
 fn run_gossip_test(eddy_options: &str, node_arguments: &str, expected_exit_code: i32) -> String {
@@ -83,18 +119,99 @@ fn node_rejecting_all_reads_is_reported_as_stuck() {
     assert!(console_output.contains(reason), "{console_output}");
 }
 
+/// Returns the arguments of the replay command in Eddy's output.
+fn replay_arguments(output: &str) -> &str {
+    let line = output.lines().find(|line| line.starts_with("replay:"));
+    line.expect(output).split_once("eddy ").unwrap().1
+}
+
 #[test]
-fn stuck_run_is_reported_with_the_reason_why_it_cannot_be_shrunk() {
+fn failure_in_an_outage_is_recorded_explained_shrunk_and_replayed() {
     if !can_simulate() {
         return;
     }
-    let console_output = run_gossip_test("3b --seed 1 --shrink", "1 n2", 1);
+    let dir = create_test_directory();
+    fs::write(dir.path().join("node.py"), IMPATIENT_NODE).unwrap();
+    let options = "--swarm --seed 3 --shrink --node-count 3 --time-limit 1 --bin /usr/bin/env";
+    let shrunk = run_eddy(&dir, &format!("test 3c {options} -- python3 -S node.py"), 1);
+    assert!(
+        shrunk.contains("to 2 operations and 1 fault on 2 nodes"),
+        "{shrunk}"
+    );
+
+    let replayed = run_eddy(&dir, replay_arguments(&shrunk), 1);
+    let page = fs::read_to_string(dir.path().join("store/latest/index.html")).unwrap();
+    // Without operations, Maelstrom's verdict is unknown.
+    let analyzed = run_eddy(&dir, "analyze", 2);
+    for text in [shrunk, replayed, page, analyzed] {
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        for evidence in [
+            "stopped sending gossip",
+            "A partition separated",
+            "giving up on",
+        ] {
+            assert!(text.contains(evidence), "{evidence}: {text}");
+        }
+    }
+    let messages = run_eddy(&dir, "messages", 0);
+    for text in ["Eddy: outage in which", "partitioned", "giving up on"] {
+        assert!(messages.contains(text), "{text}: {messages}");
+    }
+    let history = fs::read_to_string(dir.path().join("store/latest/history.edn")).unwrap();
+    assert!(!history.contains("start-partition"), "{history}");
+}
+
+#[test]
+fn replay_of_a_valid_but_stuck_run_fails() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    fs::write(dir.path().join("gossip.py"), GOSSIP_NODE).unwrap();
+    let options =
+        "--seed 1 --node-count 3 --time-limit 1 --bin /usr/bin/env -- python3 -S gossip.py 1 n2";
+    let assessed = run_eddy(&dir, &format!("test 3b {options}"), 1);
+    assert!(run_eddy(&dir, replay_arguments(&assessed), 1).contains("n2 refused every read"));
+
+    // With `-w`, the exit code is Maelstrom's, so the printed command needs another option.
+    let summary = run_eddy(&dir, &format!("test --simulate -w broadcast {options}"), 0);
+    let (_, command) = summary
+        .lines()
+        .find_map(|line| line.strip_prefix("repeat:")?.split_once("eddy "))
+        .unwrap();
+    assert!(run_eddy(&dir, command, 1).contains("n2 refused every read"));
+}
+
+#[test]
+fn storm_is_the_nodes_bug_and_has_a_replay() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    // Every message but `init` goes to n0, even on n0.
+    let node = r#"
+import json, sys
+for line in sys.stdin:
+    message = json.loads(line)
+    reply = {"type": "init_ok", "in_reply_to": message["body"]["msg_id"]}
+    if message["body"]["type"] == "init":
+        message = {"src": message["dest"], "dest": message["src"], "body": reply}
+    print(json.dumps(message), flush=True)
+"#;
+    fs::write(dir.path().join("node.py"), node).unwrap();
+    let output = run_eddy(
+        &dir,
+        "test 1 --swarm --seed 1 --rate 5 --bin /usr/bin/env -- python3 -S node.py",
+        1,
+    );
     for text in [
-        "NOT SHRUNK: ",
-        "such as a stuck cluster",
-        "n2 refused every read",
+        "NOT SOLVED",
+        "n0 sent itself the same message",
+        "n0 → n0",
+        "replay:",
+        "report:",
     ] {
-        assert!(console_output.contains(text), "{console_output}");
+        assert!(output.contains(text), "{text}: {output}");
     }
 }
 

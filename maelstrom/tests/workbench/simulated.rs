@@ -242,7 +242,10 @@ fn crash_is_reported_with_the_last_output_and_a_replay_command() {
 fn message_storm_aborts_the_search_and_identifies_the_node() {
     let Some(eddy) = python_fixture() else { return };
     eddy.run("test -w echo --bin ./node --node-count 1 --seeds 1000 -- storm")
-        .expect(255, &["seed 1: Node n0 cannot be simulated", "real time"]);
+        .expect(
+            255,
+            &["n0 sent itself the same message", "--seed 1 -- storm"],
+        );
 }
 
 #[test]

@@ -110,8 +110,7 @@ fn unresponsive_program_fails_the_swarm() {
     let console_output = run_eddy(&dir, command, 1);
     assert!(
         console_output.contains("NOT SOLVED")
-            && console_output.contains("Stuck: n0 ignored")
-            && !console_output.contains("--shrink"),
+            && console_output.contains("Stuck: n0 ignored every send"),
         "{console_output}"
     );
 }

@@ -46,6 +46,8 @@ pub struct Results {
     /// Whether `diagnosis` was tested by replaying the run. If so, callers should reuse it, because a diagnosis that is
     /// recomputed without replays contains less information.
     pub(crate) is_explanation_tested: bool,
+    /// Whether `diagnosis` explains why the cluster made no progress, rather than an anomaly.
+    pub(crate) is_stall_diagnosis: bool,
     /// The last log lines of the nodes that were involved in the failure. Empty if the run did not fail.
     pub(crate) log_excerpt: Vec<LogLine>,
     /// The client name (such as `c7`) of each process, if the message log provides the names.
@@ -94,6 +96,7 @@ pub fn check(
         extra_sentences: Vec::new(),
         diagnosis: None,
         is_explanation_tested: false,
+        is_stall_diagnosis: false,
         log_excerpt: Vec::new(),
         clients: ClientNames::new(),
         targets: Vec::new(),
@@ -182,6 +185,12 @@ impl Results {
     #[doc(hidden)]
     pub fn diagnosis(&self) -> Option<&Explanation> {
         self.diagnosis.as_ref()
+    }
+
+    /// Returns the diagnosis, unless it explains a stall after a valid history.
+    fn diagnosis_of_verdict(&self) -> Option<&Explanation> {
+        let diagnosis = self.diagnosis.as_ref();
+        diagnosis.filter(|_| self.verdict() != Verdict::Valid)
     }
 
     /// Returns the last log lines before the run's failure, in chronological order. They come from the nodes that were
@@ -300,7 +309,7 @@ impl Results {
     /// Explains why the verdict is not `valid`. The text starts with the one-sentence diagnosis, if there is one,
     /// followed by the checkers' reports. Returns `None` for a valid run.
     pub fn explanation(&self) -> Option<String> {
-        let headline = self.diagnosis.as_ref().map(Explanation::headline);
+        let headline = self.diagnosis_of_verdict().map(Explanation::headline);
         let parts: Vec<String> = headline.into_iter().chain(self.reasons()).collect();
         (!parts.is_empty()).then(|| parts.join("\n"))
     }
@@ -348,7 +357,7 @@ impl Results {
     /// Returns the main reason for the verdict: the diagnosis, or else the first checker's report.
     #[doc(hidden)]
     pub fn main_reason(&self) -> Option<String> {
-        if let Some(diagnosis) = &self.diagnosis {
+        if let Some(diagnosis) = self.diagnosis_of_verdict() {
             return Some(diagnosis.headline());
         }
         let text = match self.reports().next()? {

@@ -22,6 +22,7 @@ mod phrases;
 mod records;
 mod results;
 mod spread;
+mod stall;
 mod states;
 
 #[cfg(test)]
@@ -37,6 +38,7 @@ pub use crate::values::{ValueFields, ValueKind, element, entry};
 pub use experiment::Replay;
 pub use phrases::value_in_words;
 pub use spread::{Receipt, Spread};
+pub use stall::MISSING_VALUE_ANOMALIES;
 
 use self::anomaly::Anomaly;
 use self::cause::Cause;
@@ -66,7 +68,7 @@ impl Explanation {
         let tested_explanation = results
             .diagnosis
             .clone()
-            .filter(|_| results.is_explanation_tested);
+            .filter(|_| results.is_explanation_tested && !results.is_stall_diagnosis);
         tested_explanation
             .or_else(|| Explanation::explain(workload, results, history, messages, None))
     }

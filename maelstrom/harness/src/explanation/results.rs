@@ -21,6 +21,7 @@ impl Results {
         // `uses_workload_findings` is false if the run was interrupted and the checker proved no anomaly.
         let explain = || Explanation::of(workload, self, history, messages);
         self.diagnosis = self.uses_workload_findings().then(explain).flatten();
+        self.is_stall_diagnosis = false;
         let clients = messages
             .map(|messages| messages.endpoints_by_process(history))
             .into_iter()

@@ -29,9 +29,10 @@ pub use adversary::Moves;
 pub(crate) use adversary::{Attack, Move, MoveId, Request};
 pub use catalog::{FaultSpec, Faults};
 pub use network::{Delays, Duplication, LatencySpike, Loss};
+pub(crate) use partition::Blocked;
 pub use partition::{Partition, PartitionKind};
 pub use process::{ClockSkew, Kill, Pause, Target};
-pub(crate) use process::{action_for_function, kill_and_restart};
+pub(crate) use process::{action_for_function, kill, kill_and_restart, restart};
 
 use manual::ManualFaults;
 

@@ -12,7 +12,7 @@ use crate::seed::ChaCha8Rng;
 
 /// The links that a partition cuts. Maps each node to the senders that it cannot hear. Nodes are identified by their
 /// indices.
-pub(super) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
+pub(crate) type Blocked = BTreeMap<usize, BTreeSet<usize>>;
 
 /// The shape of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -197,6 +197,8 @@ impl LinkGraph {
 /// A fault that cuts links between nodes. A [`PartitionKind`] determines which links are cut.
 pub struct Partition {
     kinds: Vec<PartitionKind>,
+    /// The links to cut, if they are not chosen at random.
+    links: Option<Blocked>,
     /// The ID of the network fault that cuts the links, or `None` while the partition is not active.
     fault_id: Option<FaultId>,
 }
@@ -206,7 +208,16 @@ impl Partition {
     pub fn of(kinds: impl Into<Vec<PartitionKind>>) -> Partition {
         Partition {
             kinds: kinds.into(),
+            links: None,
             fault_id: None,
+        }
+    }
+
+    /// Creates a partition that cuts exactly these links.
+    pub(crate) fn of_links(links: Blocked) -> Partition {
+        Partition {
+            links: Some(links),
+            ..Partition::halves()
         }
     }
 
@@ -241,7 +252,8 @@ impl Fault for Partition {
             let text = "a partition of a single node cuts nothing".to_owned();
             cx.warnings.push(text);
         }
-        let blocked = kind.sample(cx.nodes.len(), cx.rng);
+        let links = self.links.clone();
+        let blocked = links.unwrap_or_else(|| kind.sample(cx.nodes.len(), cx.rng));
         let (fault_id, result) = cut_links(&blocked, cx);
         if let Some(previous_id) = self.fault_id.replace(fault_id) {
             cx.faults.borrow_mut().remove(previous_id);

@@ -80,6 +80,16 @@ pub(crate) fn kill_and_restart(node: usize, cx: &mut FaultContext<'_>) -> Vec<Fa
     records.into()
 }
 
+/// Kills these nodes.
+pub(crate) fn kill(nodes: &[usize], cx: &mut FaultContext<'_>) -> FaultRecord {
+    apply_transition(cx, nodes, Value::Nil, KILL[0])
+}
+
+/// Restarts these nodes.
+pub(crate) fn restart(nodes: &[usize], cx: &mut FaultContext<'_>) -> FaultRecord {
+    apply_transition(cx, nodes, Value::Nil, KILL[1])
+}
+
 newtype_faults! { NodeOutage:
     /// Kills nodes and later restarts them. The nodes lose their in-memory state.
     Kill,

@@ -13,7 +13,7 @@ use crate::edn::{json_text, write_fields};
 
 /// The ID of a network endpoint. An endpoint is a node, a service or a client. Nodes have the lowest IDs, so node *i*
 /// is endpoint *i*.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct EndpointId(pub u32);
 
 impl EndpointId {
@@ -78,6 +78,8 @@ pub struct Message {
     pub body: Body,
     /// The client operations that may have influenced the sender before it sent this message.
     pub(super) causal_past: CausalPast,
+    /// The length of the longest chain of messages that ends in this one.
+    pub(super) hops: u64,
 }
 
 impl Message {
@@ -89,6 +91,7 @@ impl Message {
             dest,
             body,
             causal_past: CausalPast::default(),
+            hops: 1,
         }
     }
 }

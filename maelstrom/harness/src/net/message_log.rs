@@ -30,8 +30,10 @@
 #[cfg(test)]
 mod tests;
 
+use std::cell::RefCell;
 use std::fmt;
 use std::io;
+use std::rc::Rc;
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -82,6 +84,20 @@ impl Fate {
     }
 }
 
+/// An output that keeps a log in memory.
+#[derive(Clone, Default)]
+pub(crate) struct MemoryLog(pub Rc<RefCell<Vec<u8>>>);
+
+impl io::Write for MemoryLog {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.borrow_mut().write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// A buffered writer for the message log of a run.
 pub struct MessageLog {
     out: Box<dyn io::Write>,
@@ -125,6 +141,14 @@ impl MessageLog {
     pub fn at_once(mut self) -> MessageLog {
         self.flush_interval = Duration::ZERO;
         self
+    }
+
+    /// Returns a log that continues this one in `out`, with the rest of its quota.
+    pub(super) fn continuation(&self, out: MemoryLog) -> MessageLog {
+        let mut log = MessageLog::new(out);
+        log.names.clone_from(&self.names);
+        (log.quota, log.first_omitted) = (self.quota, self.first_omitted);
+        log
     }
 
     /// Flushes the remaining lines.

@@ -51,6 +51,7 @@ pub use latency::{Distribution, Latency};
 pub(crate) use message::is_reply;
 pub use message::{Body, EndpointId, Message};
 pub use message::{body_text, parse_line, with_escapes};
+pub(crate) use message_log::MemoryLog;
 pub use message_log::{Fate, MessageLog};
 
 use crate::seed::{ChaCha8Rng, Seed};
@@ -84,6 +85,7 @@ pub struct Net {
     faults: Rc<RefCell<Faults>>,
     /// Counts the messages that are sent and received, and optionally stores them.
     journal: Journal,
+    later_messages: MemoryLog,
     next_id: u64,
     /// The sequence number of the next queued message. It breaks ties between equal deadlines.
     next_sequence: u64,
@@ -113,6 +115,7 @@ impl Net {
             fault_rng: seed.stream("network faults"),
             faults: Rc::default(),
             journal: Journal::new(recording),
+            later_messages: MemoryLog::default(),
             next_id: 0,
             next_sequence: 0,
             wakeups: BinaryHeap::new(),
@@ -155,6 +158,7 @@ impl Net {
             inbox: BinaryHeap::new(),
             pump,
             causal_past: CausalPast::default(),
+            hops: 0,
         });
         id
     }
@@ -194,6 +198,11 @@ impl Net {
         &self.endpoints[id.index()].causal_past
     }
 
+    /// Returns the length of the longest chain of messages that has reached an endpoint.
+    pub(crate) fn hops(&self, id: EndpointId) -> u64 {
+        self.endpoints[id.index()].hops
+    }
+
     /// Records that `author` is about to send a message in the name of `src`. This happens when a node forwards a
     /// request without changing the sender. Every operation that may have influenced `author` then also counts as an
     /// influence on `src` and on the message.
@@ -201,6 +210,7 @@ impl Net {
         if author != src {
             let past = self.causal_past(author).clone();
             self.endpoints[src.index()].causal_past.merge(&past);
+            self.endpoints[src.index()].hops = self.hops(src).max(self.hops(author));
         }
     }
 
@@ -220,11 +230,21 @@ impl Net {
         self.take_journal(origin)
     }
 
-    /// Like `into_journal`, but leaves the network usable. From then on, the network counts messages without storing
-    /// them.
+    /// Like `into_journal`, but leaves the network usable. If the journal has a message log, the later messages go to
+    /// a log in memory, which [`take_later_messages`](Net::take_later_messages) returns.
     pub(crate) fn take_journal(&mut self, origin: Duration) -> Journal {
         self.journal.origin = origin;
-        std::mem::replace(&mut self.journal, Journal::new(Recording::First(0)))
+        let mut later_journal = Journal::new(Recording::First(0));
+        let log = self.journal.log.as_ref();
+        later_journal.log = log.map(|log| log.continuation(self.later_messages.clone()));
+        std::mem::replace(&mut self.journal, later_journal)
+    }
+
+    /// Returns the log of the messages after `take_journal`, and whether the log had to omit some.
+    pub(crate) fn take_later_messages(&mut self) -> (Vec<u8>, bool) {
+        // Dropping the log flushes it.
+        let first_omitted = self.journal.log.take().and_then(|log| log.first_omitted());
+        (self.later_messages.0.take(), first_omitted.is_some())
     }
 
     /// Returns the ID that the next message will get.
@@ -273,6 +293,7 @@ impl Net {
         }
         let message = Message {
             causal_past: past.clone(),
+            hops: self.hops(src) + 1,
             ..Message::new(id, src, dest, body)
         };
         self.next_id += 1;
@@ -516,9 +537,9 @@ impl Net {
         let traffic_kind = self.traffic_kind(&message);
         self.journal
             .record(EventKind::Receive, now, &message, traffic_kind);
-        self.endpoints[id.index()]
-            .causal_past
-            .merge(&message.causal_past);
+        let receiver = &mut self.endpoints[id.index()];
+        receiver.causal_past.merge(&message.causal_past);
+        receiver.hops = receiver.hops.max(message.hops);
         self.ready_messages.push_back((id, message));
     }
 }

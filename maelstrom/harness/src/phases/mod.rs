@@ -29,19 +29,21 @@ use anyhow::Result;
 
 use crate::audits::{Audits, Visibility};
 use crate::host::Host;
-use crate::observer::Observer;
+use crate::observer::{Event, Observer};
 use crate::runner::Runner;
 use crate::seed::ChaCha8Rng;
 
 use load::Commands;
 use recovery::{EarlierPhases, TrafficCounts};
 
+pub use crate::runner::{Storm, StormPolicy};
 pub use outcome::Outcome;
 pub use plan::Plan;
 pub use recovery::{Failover, Outage, Recovery};
 pub use resume::RecordedPrefix;
 
-/// Runs the test that `plan` describes. `observer` receives the events up to the end of the history.
+/// Runs the test that `plan` describes. `observer` receives all events up to the end of the history, and
+/// after that only the nodes' log lines and states.
 ///
 /// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts the run.
 /// [`Outcome::failure`] then holds the reason, and the outcome still contains everything recorded so far.
@@ -68,7 +70,10 @@ pub(crate) async fn run_async(
     };
 
     let mut runner = Runner::new(plan.take_runner_config(), host);
-    let caller = runner.observers.attach(observer);
+    let caller = runner.observers.attach(Caller {
+        observer,
+        is_history_over: false,
+    });
     let audits = Audits::new(&plan.workload, &plan.settings, visibility);
     let audits = runner.observers.attach(audits);
     let traffic = TrafficCounts::new(plan.settings.nodes.len());
@@ -89,17 +94,33 @@ pub(crate) async fn run_async(
     match recovery::model_to_check(&runner, &outcome) {
         Ok(model) => {
             runner.announce("Checking that the cluster recovers...");
-            drop(caller);
+            caller.borrow_mut().is_history_over = true;
             let earlier = EarlierPhases {
                 healed_at: state.healed_at,
                 audits: &audits,
                 traffic: &traffic,
             };
             recovery::run(&mut runner, &mut plan, model, earlier, &mut outcome).await;
+            outcome.add_later_records(&mut runner);
         }
         Err(reason) => outcome.recovery = Err(reason.to_string()),
     }
     outcome
+}
+
+/// The observer that was passed to [`run`].
+struct Caller<'a> {
+    observer: &'a mut dyn Observer,
+    is_history_over: bool,
+}
+
+impl Observer for Caller<'_> {
+    fn observe(&mut self, event: Event<'_>) {
+        let is_from_stderr = matches!(event, Event::Logged(_) | Event::StateRecorded { .. });
+        if is_from_stderr || !self.is_history_over {
+            self.observer.observe(event);
+        }
+    }
 }
 
 /// What a phase leaves for the later phases and for the outcome.

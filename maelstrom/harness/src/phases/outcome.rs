@@ -16,8 +16,8 @@ use crate::nemesis::Moves;
 use crate::net::{FaultCounts, Journal};
 use crate::runner::Runner;
 use crate::store::{MESSAGES_FILE, STATES_FILE};
-use crate::trace::{Log, NodeState};
-use crate::warning::{Warning, WarningKind};
+use crate::trace::{FaultEntry, Log, NodeState, RecoveryRecord};
+use crate::warning::{Warning, WarningKind, Warnings};
 use crate::workload::CompletedRun;
 
 /// Everything that was observed in a run.
@@ -52,6 +52,10 @@ pub struct Outcome {
     pub failure: Option<anyhow::Error>,
     /// How well the cluster recovered from its faults. An `Err` means that recovery was not checked, and explains why.
     pub recovery: Result<Recovery, String>,
+    /// The phases, faults and messages that followed the history.
+    pub recovery_record: RecoveryRecord,
+    /// The number of messages in all phases.
+    pub message_count: u64,
 }
 
 impl Outcome {
@@ -113,7 +117,37 @@ impl Outcome {
             recovery: Err(
                 "the run aborted, followed commands, or did not ask for the check".to_owned(),
             ),
+            recovery_record: RecoveryRecord::default(),
+            message_count: runner.net.next_id(),
         }
+    }
+
+    /// Adds what the runner has recorded since the history ended.
+    pub(super) fn add_later_records(&mut self, runner: &mut Runner<'_>) {
+        runner.collect_stderr();
+        self.states.append(&mut runner.stderr.states);
+        self.log.lines.append(&mut runner.stderr.log.lines);
+        self.message_count = runner.net.next_id();
+
+        let record = &mut self.recovery_record;
+        (record.messages, record.is_truncated) = runner.net.take_later_messages();
+        record.ended_us = runner.now().as_micros() as u64;
+        record
+            .faults
+            .extend(runner.history.iter().map(|entry| FaultEntry {
+                at_us: entry.time.as_micros() as u64,
+                f: entry.f.to_string(),
+                value: entry.value.to_plain_json(),
+            }));
+
+        // The host's totals cover the whole run, so they replace the earlier ones.
+        runner.warnings = Warnings::default();
+        warn_about_stderr(runner);
+        let is_trace = |warning: &Warning| warning.kind == WarningKind::StackTrace;
+        self.warnings.retain(|warning| !is_trace(warning));
+        let warnings = take(&mut runner.warnings).into_list(&runner.settings.nodes);
+        self.warnings.extend(warnings.into_iter().filter(is_trace));
+        self.warnings.sort_by_key(|warning| warning.kind);
     }
 
     /// Returns the number of operations that the clients invoked. This is the denominator of the "messages per

@@ -9,7 +9,7 @@ use crate::decisions::Kept;
 use crate::generator::{Generator, Invocation, PinnedOperation};
 use crate::nemesis::{Moves, Nemesis};
 use crate::net::{Faults, InFlight, Latency, MessageLog, Net, Recording};
-use crate::runner::Config;
+use crate::runner::{Config, StormPolicy};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
 use crate::steering::Steering;
@@ -75,10 +75,11 @@ pub struct Plan {
     /// Whether to perform the *recovery check*, which sends more requests after the run to see whether the cluster
     /// recovers.
     pub checks_convergence: bool,
-    /// Whether the recovery check waits for late values in a real-time run. In virtual time, the check always waits.
-    /// A *late value* is a value that the final reads missed, but that may still arrive. Waiting can double the run's
-    /// duration, and cannot change the verdict: the missing value has already made the run invalid.
-    pub awaits_late_values: bool,
+    /// Whether the recovery check waits as long in real time as in virtual time, and also waits for values that the
+    /// final reads missed. That can take minutes, and cannot change the verdict.
+    pub is_patient: bool,
+    /// What the run does if its messages circle or multiply.
+    pub storms: StormPolicy,
     /// Extra faults for the recovery check to inject, once the cluster has recovered from the run's own faults. Only
     /// a run in virtual time supports them.
     pub outages: Vec<Outage>,
@@ -112,7 +113,8 @@ impl Plan {
             keeps_states: false,
             keeps_log: false,
             checks_convergence: true,
-            awaits_late_values: false,
+            is_patient: false,
+            storms: StormPolicy::Ignore,
             outages: Vec::new(),
         }
     }
@@ -143,6 +145,7 @@ impl Plan {
             init_timeout: self.init_timeout,
             keeps_states: self.keeps_states,
             keeps_log: self.keeps_log,
+            storms: self.storms,
         }
     }
 }

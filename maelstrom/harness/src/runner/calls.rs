@@ -251,6 +251,7 @@ impl Runner<'_> {
             deadline: now + timeout,
         };
         self.calls.open(client, call);
+        self.storm_watch.requests += 1;
         let dest = EndpointId::of_node(node);
         self.send(operation, client, dest, body);
         // Enabling delivery releases any messages that were queued while the client was idle, so the call must be

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::Runner;
 use super::diagnosis::excerpt;
+use super::{Runner, StormPolicy};
 use crate::net::{
     Body, EndpointId, Message, Role, SendError, body_text, is_reply, parse_line, with_escapes,
 };
@@ -111,18 +111,23 @@ impl Runner<'_> {
     }
 
     /// Parses a line from a node's stdout. If the line is a valid message, sends the message.
-    pub(super) fn handle_line(&mut self, node: usize, line: &str) {
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the message is part of a storm that aborts the run.
+    pub(super) fn handle_line(&mut self, node: usize, line: &str) -> Result<()> {
         if line.trim().is_empty() {
-            return;
+            return Ok(());
         }
         let parsed = match parse_line(line) {
             Ok(parsed) => parsed,
             Err(problem) => {
                 // If the line has raw control characters in its strings, escape them and try again.
-                return match with_escapes(line) {
-                    Some(escaped) => self.handle_line(node, &escaped),
-                    None => self.warn_about_line(node, WarningKind::MalformedLine, &problem, line),
-                };
+                if let Some(escaped) = with_escapes(line) {
+                    return self.handle_line(node, &escaped);
+                }
+                self.warn_about_line(node, WarningKind::MalformedLine, &problem, line);
+                return Ok(());
             }
         };
         if !parsed.rest.is_empty() {
@@ -142,7 +147,7 @@ impl Runner<'_> {
             );
             // If the first `init_ok` was malformed, the client still waits for this one.
             if self.calls.init_client(node).is_none() {
-                return;
+                return Ok(());
             }
         }
         let (src, dest) = (
@@ -154,8 +159,9 @@ impl Runner<'_> {
                 self.warn_if_before_init(node, dest, line);
                 // A node that forwards a request may keep the original `src`, so record the actual sender.
                 self.net.record_author(EndpointId::of_node(node), src);
-                self.send(None, src, dest, parsed.body.into());
-                return;
+                let body: Body = parsed.body.into();
+                self.send(None, src, dest, body.clone());
+                return self.watch_for_storm([EndpointId::of_node(node), dest], &body);
             }
             (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
                 WarningKind::UnknownSource,
@@ -175,10 +181,31 @@ impl Runner<'_> {
                 let node = Some(node);
                 self.warnings
                     .add(WarningKind::ReplyToGoneClient, node, &text);
-                return;
+                return Ok(());
             }
         };
         self.warn_about_line(node, kind, &problem, line);
+        Ok(())
+    }
+
+    fn watch_for_storm(&mut self, link: [EndpointId; 2], body: &Body) -> Result<()> {
+        if self.storms == StormPolicy::Ignore {
+            return Ok(());
+        }
+        let Some(storm) = self
+            .storm_watch
+            .record(self.host.now(), link, body, &self.net)
+        else {
+            return Ok(());
+        };
+        self.warnings
+            .add(WarningKind::Storm, None, &storm.to_string());
+        if self.storms == StormPolicy::Abort {
+            return Err(storm.into());
+        }
+        self.storms = StormPolicy::Ignore;
+        self.show_warning(&storm.to_string());
+        Ok(())
     }
 
     /// Warns if a node sends a message too early. Until the node has replied to `init`, it may contact only services

@@ -18,6 +18,7 @@ mod messages;
 mod nodes;
 mod services;
 mod stderr;
+mod storm;
 mod workers;
 
 use std::future::poll_fn;
@@ -41,9 +42,11 @@ use calls::Calls;
 use nodes::Nodes;
 use services::Services;
 use stderr::StderrRecorder;
+use storm::StormWatch;
 use workers::Workers;
 
 pub(crate) use calls::CallOutcome;
+pub use storm::{Storm, StormPolicy};
 pub(crate) use workers::Task;
 
 /// The parts of a run's plan that concern the runner.
@@ -57,6 +60,7 @@ pub(crate) struct Config {
     pub init_timeout: Duration,
     pub keeps_states: bool,
     pub keeps_log: bool,
+    pub storms: StormPolicy,
 }
 
 /// A cluster and its clients.
@@ -75,6 +79,8 @@ pub(crate) struct Runner<'a> {
     pub history: History,
     pub warnings: Warnings,
     pub stderr: StderrRecorder,
+    pub storms: StormPolicy,
+    storm_watch: StormWatch,
     /// The time on the host's clock when the history began.
     origin: Duration,
 }
@@ -103,6 +109,8 @@ impl<'a> Runner<'a> {
             history: History::default(),
             warnings: Warnings::default(),
             stderr: StderrRecorder::new(&settings.nodes, config.keeps_states, config.keeps_log),
+            storms: config.storms,
+            storm_watch: StormWatch::default(),
             origin: Duration::ZERO,
             workload,
             settings,
@@ -150,7 +158,7 @@ impl<'a> Runner<'a> {
         self.collect_stderr();
         match event? {
             host::Event::Line { node, line } => {
-                self.handle_line(node, &line);
+                self.handle_line(node, &line)?;
                 self.net.check_backlog()
             }
             host::Event::Exited { node, report } => self.handle_exit(node, &report),

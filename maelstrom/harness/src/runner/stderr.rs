@@ -8,7 +8,7 @@ use glomers::state_change::LatestState;
 use crate::host::StderrLine;
 use crate::limits::{Quota, RECORDED_LOG_LINE_CHARS};
 use crate::observer::{Event, Observers};
-use crate::text::cut_off;
+use crate::text::{cut_off, is_message_echo};
 use crate::trace::{Log, LogLine, NodeState, StateReport, StateUpdate};
 
 /// The data collected from the stderr of all nodes.
@@ -26,6 +26,8 @@ pub(crate) struct StderrRecorder {
     keeps_log: bool,
     /// The log lines, if `keeps_log` is set.
     pub log: Log,
+    /// Whether to leave out the lines that only repeat a message. They would triple the size of a long wait's record.
+    pub omits_echoes: bool,
     log_quota: Quota,
     /// The lines that have not been recorded yet. Each is paired with the ID of the next network message, so that lines
     /// and messages can be ordered.
@@ -49,6 +51,7 @@ impl StderrRecorder {
             latest_states: BTreeMap::new(),
             keeps_log,
             log: Log::default(),
+            omits_echoes: false,
             log_quota: Quota::LOG,
             pending_lines: Vec::new(),
             setup_quota: Some(Quota::STATES),
@@ -133,6 +136,9 @@ impl StderrRecorder {
         next_message_id: u64,
         observers: &Observers<'_>,
     ) {
+        if self.omits_echoes && is_message_echo(&line.text) {
+            return;
+        }
         let text = cut_off(&line.text, RECORDED_LOG_LINE_CHARS.get() as usize);
         if !self.log_quota.try_charge(text.len()) {
             self.log.is_truncated = true;

@@ -97,6 +97,7 @@ use crate::host::{Host, NodeFactory, SimulatedHost};
 use crate::nemesis::{Nemesis, Schedule};
 use crate::net::{Faults, InFlight, Latency, Recording};
 use crate::observer::NoopObserver;
+use crate::phases::StormPolicy;
 use crate::phases::{self, Outcome, Plan};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
@@ -464,6 +465,11 @@ impl<L> Builder<L> {
             recording: self.recording,
             keeps_states: self.watches_states,
             checks_convergence: self.checks_convergence,
+            storms: if self.checks_convergence {
+                StormPolicy::Abort
+            } else {
+                StormPolicy::Ignore
+            },
             outages: self.outages,
             ..Plan::new(load.workload, settings, self.seed)
         };

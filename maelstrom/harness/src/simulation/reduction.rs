@@ -18,7 +18,7 @@ use crate::decisions::Kept;
 use crate::generator::PinnedOperation;
 use crate::nemesis::Moves;
 use crate::net::Intervention;
-use crate::phases::Plan;
+use crate::phases::{Outage, Plan};
 use crate::seed::Seed;
 use crate::steering::{Schedule, ScheduledCommand, Steering};
 use crate::workload::Settings;
@@ -52,6 +52,8 @@ pub struct Reduction {
     pub moves: Kept,
     /// The scheduled commands to keep. A command is a request or a fault that the user scheduled for a specific time.
     pub commands: Kept,
+    /// Whether each [`Outage::BusyPartition`] becomes an ordinary partition, with one write to each node.
+    pub has_quiet_outages: bool,
     /// A salt that varies the nodes' random choices and the adversary's choice of targets. If the salt is 0, those
     /// choices are the same as in the original run. The salt does not affect operations, faults or the adversary's
     /// rounds.
@@ -114,6 +116,11 @@ impl Reduction {
         plan.moves = Moves::new(self.moves.clone());
         plan.adversary_seed = self.seed_of_nodes(plan.seed);
         plan.faults.borrow_mut().keep(self.messages.clone());
+        for outage in plan.outages.iter_mut().filter(|_| self.has_quiet_outages) {
+            if let Outage::BusyPartition(duration) = *outage {
+                *outage = Outage::Partition(duration);
+            }
+        }
         if let Some(intervention) = self.intervention {
             plan.faults.borrow_mut().intervene(intervention);
         }
@@ -142,7 +149,7 @@ impl fmt::Display for Reduction {
     /// limit of 1.5 s, operations 3 and 7 to 9, no faults, and message fault 12.
     ///
     /// There are three more prefixes: `s` for the scheduled commands, `a` for the adversary's moves, and `v` for the
-    /// `variation` salt. Pinned operations come last, each preceded by a semicolon.
+    /// `variation` salt. A lone `q` stands for `has_quiet_outages`. Pinned operations come last, each preceded by a semicolon.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.run)?;
         let time_limit_ms = self.time_limit.map(|limit| limit.as_millis() as usize);
@@ -161,6 +168,9 @@ impl fmt::Display for Reduction {
             if let Kept::Only(indices) = selection {
                 write!(f, ",{name}{}", format_ranges(indices))?;
             }
+        }
+        if self.has_quiet_outages {
+            write!(f, ",q")?;
         }
         if self.variation != 0 {
             write!(f, ",v{}", self.variation)?;
@@ -203,6 +213,7 @@ impl FromStr for Reduction {
                 "m" => reduction.messages = parse_selection()?,
                 "s" => reduction.commands = parse_selection()?,
                 "a" => reduction.moves = parse_selection()?,
+                "q" if value.is_empty() => reduction.has_quiet_outages = true,
                 "v" => reduction.variation = parse_number()?,
                 _ => return Err(invalid_token()),
             }

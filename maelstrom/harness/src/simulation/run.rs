@@ -1,10 +1,8 @@
 //! A finished simulated run, with its assertions and metrics.
 
-use std::cell::{Ref, RefCell};
+use std::cell::Ref;
 use std::collections::BTreeSet;
-use std::io;
 use std::path::Path;
-use std::rc::Rc;
 use std::time::Duration;
 
 use crate::check::log::ErrorType;
@@ -13,7 +11,7 @@ use crate::check::{Analysis, Availability, Results, Verdict};
 use crate::evaluation::{self, DrawPages, RunTrace, RunWriter};
 use crate::history::{History, Kind};
 use crate::host::Host;
-use crate::net::{FaultCounts, Journal, MessageLog};
+use crate::net::{FaultCounts, Journal, MemoryLog, MessageLog};
 use crate::observer::NoopObserver;
 use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
@@ -39,20 +37,6 @@ pub struct Run {
     pub(super) has_scripted_clients: bool,
     /// Whether fault scripts (async functions that the test supplied) controlled the network.
     pub(super) has_fault_scripts: bool,
-}
-
-/// A log that is kept in memory.
-#[derive(Clone, Default)]
-pub(super) struct MemoryLog(Rc<RefCell<Vec<u8>>>);
-
-impl io::Write for MemoryLog {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.borrow_mut().write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
 }
 
 /// Returns the first index at which two lists differ, and their items at that index.
@@ -285,7 +269,8 @@ impl Run {
         })
     }
 
-    /// Returns the names of the problems that made the run fail, such as anomalies or `aborted`.
+    /// Returns the names of the problems that made the run fail, such as anomalies or `aborted`. If there are none,
+    /// returns the warnings that prove a bug.
     ///
     /// The Kafka anomaly `unseen` means that an acknowledged message never appeared in a poll. Even correct nodes cause
     /// this anomaly when their clients get no replies, so it is omitted if the run has other problems.
@@ -306,6 +291,15 @@ impl Run {
             && availability.verdict() == Verdict::Invalid
         {
             failures.insert("availability".to_owned());
+        }
+        if failures.is_empty() {
+            let kinds = self.warnings().iter().map(|warning| warning.kind);
+            let bugs = kinds.filter(|kind| kind.proves_bug());
+            let stall = self.outcome.recovery_record.stall.as_ref();
+            let symptom = stall.map(|stall| format!(" with {:?}", stall.symptom));
+            failures.extend(
+                bugs.map(|kind| format!("{kind}{}", symptom.as_deref().unwrap_or_default())),
+            );
         }
         failures
     }
@@ -361,11 +355,7 @@ impl Run {
         let mut directory = RunDirectory::create(root, self.workload.name())?;
         directory.begin(record)?;
         let mut problems = directory.write_history(self.history());
-        let trace = RunTrace {
-            messages: Some(self.message_table()),
-            states: StateLog::of(self.states()),
-            log: self.outcome.log.clone(),
-        };
+        let trace = self.trace();
         trace.write(&directory, self.message_log().as_deref().map(Vec::as_slice))?;
         let run = RunSummary {
             journal: Some(self.journal()),
@@ -392,6 +382,33 @@ impl Run {
                 .page()
                 .unwrap_or_else(|| directory.file("results.json"))),
         }
+    }
+
+    fn trace(&self) -> RunTrace {
+        RunTrace {
+            messages: Some(self.message_table()),
+            states: StateLog::of(self.states()),
+            log: self.outcome.log.clone(),
+            recovery: self.outcome.recovery_record.clone(),
+        }
+    }
+
+    /// Returns the results with an explanation of the anomaly or the stall, if the run has one.
+    #[doc(hidden)]
+    pub fn explained_results(&self) -> Results {
+        let mut results = self.results.clone();
+        if results.verdict() != Verdict::Valid || self.outcome.recovery_record.stall.is_some() {
+            let record = self.metadata(None);
+            let run = RunSummary::of(&*self.workload, &record, self.history());
+            self.trace().explain(&run, &mut results);
+        }
+        results
+    }
+
+    /// Returns whether the recovery check injected an outage.
+    #[doc(hidden)]
+    pub fn has_outage(&self) -> bool {
+        self.outcome.recovery_record.has_outage()
     }
 
     /// Returns how many times a node was killed.

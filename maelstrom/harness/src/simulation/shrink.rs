@@ -61,11 +61,9 @@ pub(super) fn shrink_and_report(
         shrink_replays(budget, Reduction::of_run(run_index), &replay)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay_command}");
     let mut smallest_run = replay_and_explain(reduction, &replay)?;
-    let explanation = explanation_of(&smallest_run);
-    // Select the log lines to include in the report.
-    smallest_run
-        .results
-        .quote_log(&smallest_run.outcome.history, &smallest_run.outcome.log);
+    smallest_run.results = smallest_run.explained_results();
+    let diagnosis = smallest_run.results.diagnosis().cloned();
+    let explanation = diagnosis.unwrap_or_else(|| explanation_of(&smallest_run));
     let mut lines = vec![
         format!(
             "the smallest run that was found to fail in the same way ({trials} runs tried): {}",

@@ -33,12 +33,12 @@ use jiff::ZonedDateTime;
 
 use crate::check::Results;
 use crate::history::{History, Operation};
-use crate::trace::{LogLine, StateReport};
+use crate::trace::{LogLine, RecoveryRecord, StateReport};
 
 pub use links::is_copied_link;
 pub(crate) use lookup::anomalies;
 pub use lookup::{failed_checkers, stable_latency, value_at};
-pub use pages::{LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
+pub use pages::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
 pub use stream::LineStream;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
@@ -291,6 +291,20 @@ impl RunDirectory {
             self.write("results.edn", &format!("{results:#}\n")),
             self.write("results.json", &format!("{json:#}\n")),
         ])
+    }
+
+    /// Stores the phases after the history, if the run had any.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be written.
+    pub fn write_recovery(&self, record: &RecoveryRecord) -> Result<()> {
+        if record.is_empty() {
+            return Ok(());
+        }
+        links::replace_atomically(&self.file(RECOVERY_FILE), |path| {
+            fs::write(path, record.compress()?)
+        })
     }
 
     fn write(&self, name: &str, text: &str) -> Result<()> {

@@ -15,6 +15,9 @@ pub const STATES_FILE: &str = "states.jsonl";
 /// The name of the file that stores the nodes' timestamped [log lines](crate::trace::LogLine).
 pub const LOGS_FILE: &str = "logs.jsonl";
 
+/// The name of the file that stores the [phases after the history](crate::trace::RecoveryRecord).
+pub const RECOVERY_FILE: &str = "recovery.jsonl.gz";
+
 /// The information that is needed to render the pages of a finished run.
 pub struct RunSummary<'a> {
     /// The workload.

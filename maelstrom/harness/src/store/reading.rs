@@ -14,7 +14,7 @@ use super::{
 use crate::edn::{self, Value};
 use crate::history::{self, History};
 use crate::limits::STORED_FILE_BYTES;
-use crate::trace::{Log, StateLog};
+use crate::trace::{Log, RecoveryRecord, StateLog};
 use crate::warning::{Warning, WarningKind};
 
 /// The possible names of the history file.
@@ -87,6 +87,15 @@ impl RunDirectory {
     /// Returns an error that names the file if `states.jsonl` exists but cannot be read.
     pub fn states(&self) -> Result<StateLog> {
         self.read_optional(STATES_FILE, StateLog::read)
+    }
+
+    /// Returns the phases after the history. The result is empty if the run had none.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error that names the file if it exists but cannot be read.
+    pub fn recovery(&self) -> Result<RecoveryRecord> {
+        self.read_optional(super::RECOVERY_FILE, RecoveryRecord::read)
     }
 
     fn read_optional<T: Default>(

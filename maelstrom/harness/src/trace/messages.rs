@@ -62,7 +62,7 @@ pub struct MessageRow {
 type RequestIndex = foldhash::HashMap<(usize, usize, u64), usize>;
 
 /// The messages of a run.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct MessageTable {
     /// The names of the *endpoints*: the nodes, services and clients.
     pub endpoints: Vec<String>,
@@ -100,8 +100,17 @@ impl MessageTable {
     /// # Errors
     ///
     /// Returns an error if the log cannot be read or a line is malformed.
-    pub fn read(mut log: impl BufRead) -> Result<MessageTable> {
-        let mut table = MessageTable::default();
+    pub fn read(log: impl BufRead) -> Result<MessageTable> {
+        MessageTable::default().continued(log)
+    }
+
+    /// Adds the messages of a log that continues this table's log.
+    ///
+    /// # Errors
+    ///
+    /// Returns the same errors as [`read`](MessageTable::read).
+    pub fn continued(self, mut log: impl BufRead) -> Result<MessageTable> {
+        let mut table = self;
         let mut line = String::new();
         let mut line_number = 0;
         let mut quota = Quota::MESSAGES;
@@ -115,8 +124,10 @@ impl MessageTable {
             }
         }
         table.is_truncated |= quota.is_exhausted();
-        // Free the index of requests, because no more replies can follow.
-        table.requests = RequestIndex::default();
+        // Free most of the index of requests. Only the unanswered ones matter to a continuation.
+        let rows = &table.rows;
+        table.requests.retain(|_, row| rows[*row].answer.is_none());
+        table.requests.shrink_to_fit();
         Ok(table)
     }
 

@@ -8,6 +8,7 @@ mod latencies;
 mod log;
 mod messages;
 mod moves;
+mod recovery;
 mod states;
 mod versioned;
 
@@ -18,5 +19,6 @@ pub use log::{Log, LogLine};
 pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub use moves::{AdversaryMove, adversary_moves};
+pub use recovery::{FaultEntry, Phase, RecoveryRecord, Stall, Symptom};
 pub(crate) use states::LEADER_ROLES;
 pub use states::{NodeState, StateLog, StateReport, StateUpdate};

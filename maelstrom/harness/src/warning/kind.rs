@@ -197,6 +197,10 @@ warning_kinds! {
         "run without a listing of committed offsets",
         "runs without a listing of committed offsets"
     ),
+    /// Messages that circle without a pause, or that multiply without bound.
+    Storm => ("storm", "message storm", "message storms"),
+    /// A cluster that made no progress during a real-time wait, which was too short to prove that it is stuck.
+    PossiblyStuck => ("possibly-stuck", "wait without progress", "waits without progress"),
 }
 
 impl WarningKind {
@@ -272,6 +276,7 @@ impl WarningKind {
                     | WarningKind::DeniedWrite
                     | WarningKind::UnansweredEcho
                     | WarningKind::UnlistedOffsets
+                    | WarningKind::Storm
             )
     }
 

@@ -6,6 +6,8 @@ mod layers;
 mod recovery;
 mod side_channels;
 mod simulation;
+mod stalls;
 mod steering;
+mod storms;
 mod warnings;
 mod workloads;

@@ -11,6 +11,7 @@ use std::rc::Rc;
 use eddy_harness::check::Verdict;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{
     Load, Outage, RecoveryStatus, Run, Simulation, WarningKind, ms, secs,
 };
@@ -195,6 +196,8 @@ fn late_values_are_distinguished_from_lost_values() {
     let fast_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(1)))).run(g_set_load());
     fast_run.assert_valid();
     assert_status(&fast_run, RecoveryStatus::Recovered, "");
+    // The values had arrived at some time before the final reads.
+    assert_eq!(fast_run.recovery().measured_time, None);
 
     let slow_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(25)))).run(g_set_load());
     assert_eq!(slow_run.verdict(), Verdict::Invalid);
@@ -258,6 +261,12 @@ fn crash_after_the_run_causes_a_warning_but_does_not_change_the_verdict() {
 }
 
 #[test]
+fn first_seeds_include_a_long_busy_partition() {
+    let outages = (1..=8).flat_map(|seed| Outage::sample(Seed(seed), true, false));
+    assert!(Vec::from_iter(outages).contains(&Outage::BusyPartition(secs(30))));
+}
+
+#[test]
 fn recovery_time_reflects_the_gossip_interval() {
     let outages = [Outage::Partition(secs(30)), Outage::Restart, Outage::Crash];
     let run = g_set_cluster(SetBehavior::Gossip(secs(4)))
@@ -265,7 +274,7 @@ fn recovery_time_reflects_the_gossip_interval() {
         .run(g_set_load());
     let recovery = run.recovery();
     recovery.assert_within(secs(5));
-    assert!(recovery.time > secs(1), "{recovery:?}");
+    assert!(recovery.measured_time > Some(secs(1)), "{recovery:?}");
     recovery.assert_fails_over_within(ms(10));
     assert_eq!(recovery.failovers.len(), 2);
 }
@@ -318,6 +327,8 @@ enum ServingPolicy {
     RefusesUntil(Duration),
     /// n2 refuses all requests after 8 s of uptime.
     LosesOneNode,
+    /// Like `Leader`, but the other nodes answer with the error `crash`.
+    CrashingFollowers,
     /// Each node serves one request in twenty.
     OneInTwenty,
     /// A node serves a request only if n0 and n1 each answer a ping within this timeout.
@@ -351,7 +362,7 @@ impl KvNode {
             peer == name || ping().await.is_ok()
         };
         match self.policy {
-            ServingPolicy::Leader => name == "n0",
+            ServingPolicy::Leader | ServingPolicy::CrashingFollowers => name == "n0",
             ServingPolicy::SlowLeader if name == "n0" => {
                 cx.sleep(ms(500)).await;
                 true
@@ -380,7 +391,12 @@ impl Node for KvNode {
             return Ok(json!({ "type": "ping_ok" }));
         };
         if !self.should_serve(key, cx).await {
-            return Ok(refusal());
+            return Ok(match self.policy {
+                ServingPolicy::CrashingFollowers => {
+                    json!({ "type": "error", "code": ErrorCode::Crash })
+                }
+                _ => refusal(),
+            });
         }
         let mut values = self.values.borrow_mut();
         Ok(match (request, values.get(&key).copied()) {
@@ -454,6 +470,12 @@ fn single_failed_node_is_reported_as_stuck() {
     let run = kv_cluster(1, ServingPolicy::LosesOneNode).run(kv_load(10));
     run.assert_valid();
     assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
+}
+
+#[test]
+fn crash_is_not_a_redirect() {
+    let run = kv_cluster(1, ServingPolicy::CrashingFollowers).run(kv_load(5));
+    assert_status(&run, RecoveryStatus::Stuck, "n1 and n2 refused every read");
 }
 
 #[test]

@@ -22,7 +22,7 @@ use crate::spec::{Output, SuiteTag};
 use crate::workload::Decoder;
 use eddy_harness::evaluation::{RunTrace, RunWriter};
 use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{LOGS_FILE, STATES_FILE, warnings_for_failed_writes};
+use eddy_harness::store::{LOGS_FILE, RECOVERY_FILE, STATES_FILE, warnings_for_failed_writes};
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {
@@ -164,7 +164,8 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
 /// Returns a warning for each file that could not be copied.
 fn copy_run_files(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
-        [MESSAGES_FILE, STATES_FILE, LOGS_FILE].map(|name| (run.file(name), report_dir.file(name)))
+        [MESSAGES_FILE, RECOVERY_FILE, STATES_FILE, LOGS_FILE]
+            .map(|name| (run.file(name), report_dir.file(name)))
     });
     // Never overwrite a file, because the report directory may be the run's own directory.
     let files_to_copy = files.filter(|(from, to)| from.is_file() && !to.exists());

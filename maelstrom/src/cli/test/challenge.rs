@@ -11,7 +11,7 @@ use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
 use crate::exit::{exit_code, usage_error};
 use crate::harness::{Challenge, HarnessChoice, RunPreferences};
-use crate::results::Bench;
+use crate::results::{Bench, RunResult};
 use crate::run::console::print;
 use crate::run::shrink;
 use crate::seed::Seed;
@@ -143,17 +143,46 @@ pub(super) fn run(
     let cases = junit::suite_cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
     if let Some(seed) = seed_to_shrink.map(Seed) {
-        if !shrink::shrink_simulated(
-            &harness.jobs[detail_index].test_for_seed(seed),
-            seed,
-            reporting,
-        )? {
-            // No smaller run was found, so print the details of the original run after all.
-            print("");
-            report.print(Some(detail_index));
+        let spec = harness.jobs[detail_index].test_for_seed(seed);
+        match shrink::find_smallest_run(&spec, seed, reporting)? {
+            Some(reduction) if failed_run.is_some_and(RunResult::is_finding_beyond_verdict) => {
+                let config = TestConfig {
+                    seed: Some(seed.0),
+                    seeds: None,
+                    test_count: None,
+                    shrunk: Some(reduction),
+                    ..config.clone()
+                };
+                let reporting = Reporting {
+                    shrink: false,
+                    quiet: true,
+                    junit: None,
+                    ..reporting.clone()
+                };
+                // A swarm has one job, whatever the number of suites.
+                let suites = if config.swarm {
+                    challenge.suites.clone()
+                } else {
+                    vec![challenge.suites[detail_index].clone()]
+                };
+                let name = challenge.name.clone();
+                run(
+                    &Challenge { name, suites },
+                    &config,
+                    bench,
+                    &reporting,
+                    workbench,
+                )?;
+            }
+            Some(reduction) => shrink::store_and_print(&spec.reduced(&reduction), seed, reporting),
+            None => {
+                // No smaller run was found, so print the details of the original run after all.
+                print("");
+                report.print(Some(detail_index));
+            }
         }
     } else if reporting.shrink && !results[detail_index].is_passing() {
-        print("\nNOT SHRUNK: only an invalid or aborted run can be shrunk.");
+        print("\nNOT SHRUNK: only a run that shows a bug can be shrunk.");
     }
     Ok(exit_code(&results))
 }

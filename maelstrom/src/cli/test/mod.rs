@@ -104,14 +104,7 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
     let challenge =
         challenge::take_challenge_argument(&mut command, workbench).map_err(usage_error)?;
     let (config, reporting) = command.args.into_parts();
-    if config.adversary().is_some()
-        && config.periodic_faults().is_empty()
-        && config.nemesis_interval.is_some()
-    {
-        return Err(usage_error(
-            "--nemesis-interval has no effect on the adversary, which chooses its own times: leave it out",
-        ));
-    }
+    config.check_interval().map_err(usage_error)?;
     if reporting.shrink {
         // Reject an invalid `EDDY_SHRINK` variable now, before any test runs.
         shrink_budget().map_err(usage_error)?;

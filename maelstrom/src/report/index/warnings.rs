@@ -9,13 +9,16 @@ pub(super) fn any_proves_bug(warnings: &[Warning]) -> bool {
     warnings.iter().any(|warning| warning.kind.proves_bug())
 }
 
-/// Renders the warnings that prove a bug.
-pub(super) fn render_bug_warnings(warnings: &[Warning]) -> Markup {
+/// Renders the warnings that prove a bug. If the page `explains_stall`, it already shows those of the recovery check.
+pub(super) fn render_bug_warnings(warnings: &[Warning], explains_stall: bool) -> Markup {
+    let bugs = warnings.iter().filter(|warning| {
+        warning.kind.proves_bug() && !(explains_stall && warning.kind.recovery_status().is_some())
+    });
     html! {
-        @if any_proves_bug(warnings) {
+        @if bugs.clone().next().is_some() {
             section.bugs {
                 h2 { "Warnings that prove a bug" }
-                (render_list(warnings.iter().filter(|warning| warning.kind.proves_bug())))
+                (render_list(bugs))
             }
         }
     }

@@ -13,7 +13,7 @@ mod real_time;
 mod simulated;
 
 pub use real_time::shrink_real_time;
-pub use simulated::shrink_simulated;
+pub use simulated::{find_smallest_run, shrink_simulated, store_and_print};
 
 fn print_progress(text: &str) {
     eddy_harness::stderr::eprint_line(format_args!("shrinking: {text}"));

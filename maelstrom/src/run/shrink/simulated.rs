@@ -4,7 +4,7 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 use eddy_harness::progress;
 
 use super::print_progress;
@@ -13,7 +13,7 @@ use crate::run::console::print;
 use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
-use crate::spec::{Reporting, TestSpec, Verbosity, command_line};
+use crate::spec::{Reporting, RunPlan, TestSpec, Verbosity, command_line};
 use eddy_harness::host::{Interrupted, Interrupts};
 use eddy_harness::text::counted;
 use eddy_harness::trace::fault_intervals;
@@ -23,22 +23,51 @@ use eddy_harness::trace::fault_intervals;
 ///
 /// # Errors
 ///
+/// Returns the same errors as [`find_smallest_run`].
+pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
+    let Some(reduction) = find_smallest_run(spec, seed, reporting)? else {
+        return Ok(false);
+    };
+    store_and_print(&spec.reduced(&reduction), seed, reporting);
+    Ok(true)
+}
+
+/// Performs a shrunk run, and prints its summary.
+pub fn store_and_print(smallest: &TestSpec, seed: Seed, reporting: &Reporting) {
+    match perform_run(smallest, seed, Verbosity::Quiet) {
+        Ok(finished) => finished.print(reporting.output()),
+        // An error is expected here if the original failure was a node crash.
+        Err(failure) => print(&format!("{failure:#}")),
+    }
+}
+
+/// Shrinks the failing run that `seed` produces, and prints how far that succeeded. Returns `None` if the search found
+/// no smaller run or was interrupted.
+///
+/// # Errors
+///
 /// Returns an error if the program cannot be simulated, or if the environment variable `EDDY_SHRINK` is not a number.
 /// That variable sets the search's budget.
-pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> Result<bool> {
+pub fn find_smallest_run(
+    spec: &TestSpec,
+    seed: Seed,
+    reporting: &Reporting,
+) -> Result<Option<Reduction>> {
     let interrupts = Interrupts::watch()?;
     if interrupts.arrived() {
-        return Ok(false);
+        return Ok(None);
     }
     let replay_budget = shrink_budget().map_err(usage_error)?;
     if replay_budget == 0 {
         print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
-        return Ok(false);
+        return Ok(None);
     }
     let start_time = Instant::now();
     let time_limit = reporting.shrink_for.map(Duration::from_secs);
     let has_timed_out = Cell::new(false);
     let original_size = Cell::new(None);
+    // The check takes time, so the trials skip it if the history alone shows the failure.
+    let needs_recovery_check = Cell::new(true);
     if !reporting.quiet {
         print_progress(&format!("replaying seed {seed} with parts left out"));
     }
@@ -52,7 +81,17 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
             has_timed_out.set(true);
             return Err(Interrupted.into());
         }
-        let run = spec.reduced(reduction).simulate(seed)?;
+        let reduced = spec.reduced(reduction);
+        let plan = RunPlan::new(&reduced, seed).map_err(Error::msg)?;
+        let run = plan.simulate(if needs_recovery_check.get() {
+            plan.runner_plan()
+        } else {
+            plan.replay_plan()
+        })?;
+        if original_size.get().is_none() {
+            needs_recovery_check
+                .set(run.failure().is_none() && !run.results().has_workload_anomaly());
+        }
         let size = Size::of(&run);
         original_size.set(original_size.get().or(Some(size)));
         spinner.set_message(format!("the last with {size}"));
@@ -64,7 +103,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     let (Some(Shrunk { reduction, trials }), Some(original_size)) = (shrunk, original_size.get())
     else {
         print(&format!("\nNOT SHRUNK: {}", reason_not_shrunk(&interrupts)));
-        return Ok(false);
+        return Ok(None);
     };
     let run_count = counted(trials as usize, "run");
     let smallest = spec.reduced(&reduction);
@@ -73,7 +112,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
         print(&format!(
             "\nThe search was interrupted after {run_count}. The smallest failing run so far:\nreplay: {command}"
         ));
-        return Ok(false);
+        return Ok(None);
     }
     let timeout_note = if has_timed_out.get() {
         " --shrink-for ended the search early, so another search may find a smaller run."
@@ -84,18 +123,13 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
         print(&format!(
             "\nNOT SHRUNK: no smaller run of seed {seed} failed in the same way, in {run_count}.{timeout_note}"
         ));
-        return Ok(false);
+        return Ok(None);
     }
     let size = Size::of(&smallest.simulate(seed)?);
     print(&format!(
         "\nSHRUNK in {run_count}, from {original_size} to {size}.{timeout_note}"
     ));
-    match perform_run(&smallest, seed, Verbosity::Quiet) {
-        Ok(finished) => finished.print(reporting.output()),
-        // An error is expected here if the original failure was a node crash.
-        Err(failure) => print(&format!("{failure:#}")),
-    }
-    Ok(true)
+    Ok(Some(reduction))
 }
 
 /// Returns the search's starting point. A test may have *commands*, which are requests or faults that the user
@@ -114,8 +148,8 @@ fn reason_not_shrunk(interrupts: &Interrupts) -> &'static str {
     if interrupts.arrived() {
         "the search was interrupted."
     } else {
-        "only a run with an anomaly, a crash or a violation of total availability can be shrunk. This run failed \
-         for another reason, such as a stuck cluster or a low share of successful operations."
+        "only a run with an anomaly, a crash, a warning that proves a bug or a violation of total availability can be \
+         shrunk. This run failed for another reason, such as a low share of successful operations."
     }
 }
 
@@ -124,6 +158,7 @@ fn reason_not_shrunk(interrupts: &Interrupts) -> &'static str {
 struct Size {
     nodes: usize,
     operations: usize,
+    /// The outages count as one fault.
     faults: usize,
 }
 
@@ -132,7 +167,7 @@ impl Size {
         Size {
             nodes: run.settings().nodes.len(),
             operations: run.operations(),
-            faults: fault_intervals(run.history()).len(),
+            faults: fault_intervals(run.history()).len() + usize::from(run.has_outage()),
         }
     }
 }

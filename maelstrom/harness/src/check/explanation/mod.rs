@@ -84,10 +84,12 @@ pub enum Evidence {
     /// No cause is known, and the failure does not depend on faults: the run also fails when it is replayed without
     /// them.
     NeedsNoFaults,
+    /// No cause is known, and the run was not replayed.
+    NoCause,
 }
 
 impl Evidence {
-    /// Describes in one sentence what the replays showed. Returns `None` if this evidence involves no replay.
+    /// Describes in one sentence what the replays showed, or says that no cause is known.
     fn summary(self) -> Option<String> {
         let describe_intervention = |intervention| match intervention {
             Intervention::Deliver(_) => "with the dropped message delivered",
@@ -107,6 +109,7 @@ impl Evidence {
                     describe_intervention(intervention)
                 )
             }
+            Evidence::NoCause => "No cause found.".to_owned(),
             Evidence::NeedsFaults => {
                 "No cause found. Replayed without faults, the run passes.".to_owned()
             }

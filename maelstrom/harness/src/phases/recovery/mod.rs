@@ -12,8 +12,8 @@
 //! The check then injects extra faults of its own, one for each [`Outage`] in the run's plan. After each outage, it
 //! waits for the three conditions again.
 //!
-//! The check starts only after the run has ended and its history is final. The check's requests do not appear in any
-//! history, metric or log, and the check can only add warnings.
+//! The check starts only after the run has ended and its history is final. The check's requests do not count in the
+//! history or the metrics, and the check can only add warnings. Its messages and faults go to a [`RecoveryRecord`].
 //!
 //! Many workloads end a run with *final reads*, which read the whole state from every node. Before those reads, the
 //! heal phase gives the cluster `RECOVERY_PERIOD` to recover.
@@ -39,26 +39,26 @@ use super::{Outcome, Plan};
 use crate::audits::Audits;
 use crate::history::{History, Kind, Operation, Process};
 use crate::host::Interrupted;
-use crate::runner::Runner;
-use crate::trace::fault_intervals;
+use crate::runner::{Runner, Storm, StormPolicy};
+use crate::trace::{Phase, RecoveryRecord, Stall, Symptom, fault_intervals};
 use crate::warning::{RecoveryStatus, Warning, WarningKind, Warnings};
 use crate::workload::DataModel;
 use crate::workload::read_back::{Query, probing_queries};
 use ledger::Ledger;
-use refusals::is_served;
-use wait::WaitOutcome;
+use refusals::{Refusals, is_served};
+use wait::{Failure, SuccessTiming, WaitOutcome};
 
 pub use outage::Outage;
 pub use result::{Failover, Recovery};
 pub(super) use traffic::TrafficCounts;
 
-/// In a simulated run, the cluster is considered stuck after this long without progress. The value leaves room for a
+/// The cluster is considered stuck after this long without progress. The value leaves room for a
 /// dozen elections, even with an election timeout of 5 s.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// In a real-time run, the cluster is considered stuck after this long without progress. The value is lower than
-/// `STALL_TIMEOUT`, because a person is waiting for the result.
-const REAL_TIME_STALL_TIMEOUT: Duration = Duration::from_secs(15);
+/// A real-time run gives up after this long without progress, because a person is waiting for the result. That proves
+/// nothing: a correct node may repair its peers only twice a minute.
+const IMPATIENT_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How long the check waits between adding elements to a set and first reading them back. Most solutions propagate an
 /// element within this time, so the delay avoids repeated reads. Reading large sets is the main cost of the check.
@@ -100,7 +100,10 @@ struct RecoveryCheck<'h, 'a> {
     has_lowered_latency: bool,
     /// Whether a wait reached its time limit while the cluster was still making progress.
     is_unfinished: bool,
+    /// Whether the writes that seemed unreadable during the run have become readable.
+    has_read_late_writes: bool,
     recovery: Recovery,
+    record: RecoveryRecord,
     warnings: Warnings,
 }
 
@@ -182,22 +185,45 @@ pub(super) async fn run(
         outcome.recovery = Err(error.to_string());
         return;
     }
+    runner.stderr.omits_echoes = true;
+    if runner.storms == StormPolicy::Warn {
+        // The verdict no longer depends on the run.
+        runner.storms = StormPolicy::Abort;
+    }
     let mut check = RecoveryCheck::new(runner, plan, model, earlier, outcome);
     let result = check.run_checks(outcome).await;
-    if let Err(error) = &result
-        && !is_expected_stop(error)
-    {
-        let text = format!("after the run, {error:#}");
-        check.report(WarningKind::AbortedCheck, 1, &text);
+    match &result {
+        Err(error) if error.is::<Storm>() => {
+            check.report(WarningKind::Storm, 1, &error.to_string())
+        }
+        Err(error) if !is_expected_stop(error) => {
+            let text = format!("after the run, {error:#}");
+            check.report(WarningKind::AbortedCheck, 1, &text);
+        }
+        _ => {}
     }
     let RecoveryCheck {
-        recovery, warnings, ..
+        recovery,
+        record,
+        warnings,
+        has_read_late_writes,
+        ..
     } = check;
-    let warnings = warnings.into_list(&plan.settings.nodes);
-    if warnings
-        .iter()
-        .any(|warning| warning.kind == WarningKind::LateValues)
-    {
+    let mut warnings = warnings.into_list(&plan.settings.nodes);
+    if record.stall.is_some() {
+        // A cluster that never recovered was not merely slow.
+        warnings.retain(|warning| warning.kind != WarningKind::SlowRecovery);
+    }
+    let is_unproven = |warning: &Warning| warning.kind == WarningKind::PossiblyStuck;
+    let result = result.and_then(|()| {
+        ensure!(
+            !warnings.iter().any(is_unproven),
+            "the wait was too short to prove anything"
+        );
+        Ok(())
+    });
+    outcome.recovery_record = record;
+    if has_read_late_writes {
         // The writes that seemed unreadable during the run were only late, so drop the `UnreadableWrites` warning.
         let is_refuted = |warning: &Warning| warning.kind == WarningKind::UnreadableWrites;
         outcome.warnings.retain(|warning| !is_refuted(warning));
@@ -226,10 +252,10 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
             .iter()
             .map(|fault| fault.to.saturating_sub(fault.from))
             .max();
-        let stall_timeout = if runner.host.is_real_time() {
-            REAL_TIME_STALL_TIMEOUT
-        } else {
+        let stall_timeout = if is_patient(runner, plan) {
             STALL_TIMEOUT
+        } else {
+            IMPATIENT_STALL_TIMEOUT
         };
         // Call this only for its side effect, which resets the per-node message counts.
         earlier.traffic.borrow_mut().take_busiest_node();
@@ -245,7 +271,9 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
             had_endless_retries: has_warning(outcome, WarningKind::EndlessRetry),
             has_lowered_latency: false,
             is_unfinished: false,
+            has_read_late_writes: false,
             recovery: Recovery::initial(),
+            record: RecoveryRecord::default(),
             warnings: Warnings::default(),
             runner,
             plan,
@@ -287,8 +315,9 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         let has_late_replies = [WarningKind::LateReply, WarningKind::ReplyToGoneClient]
             .into_iter()
             .any(|kind| has_warning(outcome, kind));
-        if let Some(text) = self.describe_refusals_in_history(has_late_replies) {
-            self.report(WarningKind::RefusedRequests, 1, &text);
+        self.begin_phase("recovery", self.after_the_run());
+        if let Some(refusals) = self.find_refusals_in_history(has_late_replies) {
+            self.report_refusals(refusals, RECOVERY_PERIOD);
             return Ok(());
         }
         self.recovery.time = self.recovery_time_in_history();
@@ -296,8 +325,9 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         if self.runner.host.is_real_time() || !self.is_healthy() {
             return Ok(());
         }
-        if let Some(text) = self.describe_refusals_when_idle().await? {
-            self.report(WarningKind::RefusedRequests, 1, &text);
+        let idle_since = self.runner.now();
+        if let Some(refusals) = self.find_refusals_when_idle().await? {
+            self.report_refusals(refusals, idle_since);
             return Ok(());
         }
         self.check_traffic().await?;
@@ -334,12 +364,25 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         downtime.unwrap_or_default()
     }
 
-    /// Waits for the cluster to recover from the run itself, before the check injects any outage.
-    async fn await_recovery_from_run(&mut self, outcome: &Outcome) -> Result<()> {
-        let when = match self.last_fault_end {
+    fn after_the_run(&self) -> &'static str {
+        match self.last_fault_end {
             Some(_) => "after the faults ended",
             None => "after a run without faults",
-        };
+        }
+    }
+
+    fn begin_phase(&mut self, name: &str, description: &str) {
+        self.record.phases.push(Phase {
+            at_us: self.runner.now().as_micros() as u64,
+            next_message: self.runner.net.next_id(),
+            name: name.to_owned(),
+            description: description.to_owned(),
+        });
+    }
+
+    /// Waits for the cluster to recover from the run itself, before the check injects any outage.
+    async fn await_recovery_from_run(&mut self, outcome: &Outcome) -> Result<()> {
+        let when = self.after_the_run();
         let last_success = self.history.clients().rfind(|op| op.kind == Kind::Ok);
         let last_event = last_success.map(|op| op.time).max(self.last_fault_end);
         let healed_at = self
@@ -354,8 +397,7 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
             if self.lacks_values(&queries) {
                 let redundant_check =
                     CheckNotNeeded("the final reads lack values, which the verdict shows");
-                let may_wait = !self.runner.host.is_real_time() || self.plan.awaits_late_values;
-                ensure!(may_wait, redundant_check);
+                ensure!(is_patient(self.runner, self.plan), redundant_check);
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&period, queries).await;
                 }
@@ -429,33 +471,32 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         period: &RecoveryPeriod,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<()> {
-        let wait_outcome = self.await_complete_answers(queries).await?;
-        let text = match wait_outcome {
+        let text = match self.await_complete_answers(queries).await? {
             WaitOutcome::Succeeded(timing) => {
-                let time = timing.round_started_at + timing.duration - period.started_at;
-                self.recovery.time = self.recovery.time.max(time);
-                format!(
-                    "the run's reads missed values, but every acknowledged value was readable on every node {:.1} s {}",
-                    time.as_secs_f64(),
-                    period.when
-                )
+                let time = self.record_recovery_time(period, timing);
+                // Without final reads, the run has set no deadline that the values could have missed.
+                (time > RECOVERY_PERIOD || self.model.has_final_reads()).then(|| {
+                    format!(
+                        "the run's reads missed values, but every acknowledged value was readable on every node {:.1} s {}",
+                        time.as_secs_f64(),
+                        period.when
+                    )
+                })
             }
-            WaitOutcome::Unfinished => {
-                self.is_unfinished = true;
-                let time = self.runner.now() - period.started_at;
-                self.recovery.time = self.recovery.time.max(time);
-                format!(
-                    "the run's reads missed values, which were still arriving when Eddy stopped waiting, {} s {}",
-                    time.as_secs(),
-                    period.when
-                )
-            }
-            WaitOutcome::Failed(..) => {
+            WaitOutcome::Unfinished => Some(format!(
+                "the run's reads missed values, which were still arriving when Eddy stopped waiting, {} s {}",
+                self.record_unfinished_wait(period).as_secs(),
+                period.when
+            )),
+            wait_outcome @ WaitOutcome::Failed(..) => {
                 self.record_wait_outcome(period, wait_outcome);
                 return Ok(());
             }
         };
-        self.report(WarningKind::LateValues, 1, &(text + &self.latency_remark()));
+        self.has_read_late_writes = true;
+        if let Some(text) = text {
+            self.report(WarningKind::LateValues, 1, &(text + &self.latency_remark()));
+        }
         if self.is_unfinished {
             return Ok(());
         }
@@ -483,14 +524,20 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
             _ => true,
         };
         let read_outcome = self.await_complete_answers(queries).await?;
-        if is_informative(&read_outcome) && !self.record_wait_outcome(period, read_outcome) {
+        if !matches!(read_outcome, WaitOutcome::Succeeded(_)) {
+            self.record_wait_outcome(period, read_outcome);
             return Ok(());
         }
         let first_new_key = self.ledger.next_key();
         let write_outcome = self
             .await_accepted_writes(&self.nodes.clone(), self.stall_timeout)
             .await?;
-        if is_informative(&write_outcome) && !self.record_wait_outcome(period, write_outcome) {
+        // Full service returns with the later of the two waits.
+        if let Some(last_outcome) = [write_outcome, read_outcome]
+            .into_iter()
+            .find(is_informative)
+            && !self.record_wait_outcome(period, last_outcome)
+        {
             return Ok(());
         }
 
@@ -527,9 +574,7 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
     fn record_wait_outcome(&mut self, period: &RecoveryPeriod, wait_outcome: WaitOutcome) -> bool {
         match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
-                let time =
-                    (timing.round_started_at + timing.duration).saturating_sub(period.started_at);
-                self.recovery.time = self.recovery.time.max(time);
+                let time = self.record_recovery_time(period, timing);
                 if time > RECOVERY_PERIOD {
                     let text = format!(
                         "full service returned {:.1} s {}{}",
@@ -542,9 +587,7 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
                 true
             }
             WaitOutcome::Unfinished => {
-                self.is_unfinished = true;
-                let time = self.runner.now() - period.started_at;
-                self.recovery.time = self.recovery.time.max(time);
+                let time = self.record_unfinished_wait(period);
                 let text = format!(
                     "the cluster was still making progress when Eddy stopped waiting, {} s {}",
                     time.as_secs(),
@@ -554,11 +597,62 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
                 false
             }
             WaitOutcome::Failed(stall_time, failure) => {
-                let discrepancy = failure.describe(stall_time, &period.when, self.node_names());
-                self.report(discrepancy.kind, discrepancy.count, &discrepancy.first);
+                self.report_stall(stall_time, &failure, &period.when);
                 false
             }
         }
+    }
+
+    /// Records and returns the time from the start of `period` to the end of a successful round of requests.
+    fn record_recovery_time(&mut self, period: &RecoveryPeriod, timing: SuccessTiming) -> Duration {
+        let time = (timing.round_started_at + timing.duration).saturating_sub(period.started_at);
+        self.recovery.time = self.recovery.time.max(time);
+        // If the first round succeeds, the cluster may have recovered at any time before it.
+        if !timing.is_first_round {
+            self.recovery.measured_time = self.recovery.measured_time.max(Some(time));
+        }
+        time
+    }
+
+    /// Records that the cluster is still recovering, and returns the time since the start of `period`.
+    fn record_unfinished_wait(&mut self, period: &RecoveryPeriod) -> Duration {
+        self.is_unfinished = true;
+        let time = self.runner.now() - period.started_at;
+        self.recovery.time = self.recovery.time.max(time);
+        time
+    }
+
+    fn report_stall(&mut self, stall_time: Duration, failure: &Failure, when: &str) {
+        let warning = failure.describe(stall_time, when, self.node_names());
+        let kind = if is_patient(self.runner, self.plan) {
+            warning.kind
+        } else {
+            WarningKind::PossiblyStuck
+        };
+        self.report(kind, warning.count, &warning.first);
+        let (symptom, nodes) = match failure {
+            Failure::RequestsFailed(attempts) => {
+                let nodes = attempts.iter().map(|attempt| attempt.node);
+                (Symptom::FailedRequests, nodes.collect())
+            }
+            Failure::MissingData(node, _) => (Symptom::MissingValues, vec![*node]),
+        };
+        self.record.stall = Some(Stall {
+            symptom,
+            claim: warning.first,
+            nodes: self.names_of(&nodes),
+            since_us: (self.runner.now() - stall_time).as_micros() as u64,
+        });
+    }
+
+    fn report_refusals(&mut self, Refusals { nodes, text }: Refusals, since: Duration) {
+        self.report(WarningKind::RefusedRequests, 1, &text);
+        self.record.stall = Some(Stall {
+            symptom: Symptom::FailedRequests,
+            claim: text,
+            nodes: self.names_of(&nodes),
+            since_us: since.as_micros() as u64,
+        });
     }
 
     fn latency_remark(&self) -> String {
@@ -593,6 +687,11 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         &self.plan.settings.nodes
     }
 
+    fn names_of(&self, nodes: &[usize]) -> Vec<String> {
+        let nodes = nodes.iter();
+        nodes.map(|node| self.node_names()[*node].clone()).collect()
+    }
+
     /// Returns the index of the node that received a client's operation.
     fn node_of(&self, operation: &Operation) -> Option<usize> {
         let Process::Client(process) = operation.process else {
@@ -602,6 +701,11 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         let thread = process.checked_rem(settings.concurrency as u64)? as usize;
         thread.checked_rem(settings.nodes.len())
     }
+}
+
+/// Returns whether the check waits long enough to prove that a cluster is stuck.
+fn is_patient(runner: &Runner<'_>, plan: &Plan) -> bool {
+    plan.is_patient || !runner.host.is_real_time()
 }
 
 fn has_warning(outcome: &Outcome, kind: WarningKind) -> bool {

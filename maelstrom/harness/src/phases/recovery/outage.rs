@@ -13,8 +13,7 @@ use rand::seq::IndexedRandom;
 
 use super::wait::WaitOutcome;
 use super::{Failover, RecoveryCheck, RecoveryPeriod, STALL_TIMEOUT};
-use crate::nemesis::Action;
-use crate::net::{Blocked, Cut, EndpointId};
+use crate::nemesis::{Blocked, Fault, Partition, kill, restart};
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
 use crate::warning::WarningKind;
@@ -27,11 +26,13 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(20);
 /// The latency between nodes during [`Outage::Lag`].
 const LAG: Duration = Duration::from_millis(600);
 
-/// The number of writes during [`Outage::Lag`], and the time between them. The lag provokes retries, and a check then
+/// The time between two rounds of writes during an outage.
+const WRITE_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The number of writes during [`Outage::Lag`]. The lag provokes retries, and a check then
 /// looks for retries that never stop. That check can tell retries from heartbeats if a link carries at least 16
 /// different messages, so the writes must produce at least that many.
 const LAG_WRITE_COUNT: usize = 20;
-const LAG_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How long nodes may keep retrying after the last write of [`Outage::Lag`].
 const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
@@ -40,9 +41,18 @@ const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// only every *n*th seed gets them. This constant is *n*.
 const OUTAGE_SEED_INTERVAL: u64 = 4;
 
-/// The partition durations to sample from. The 2 s duration is listed twice to make it more likely. A 30 s partition
-/// outlasts most retry limits.
-const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
+/// Every *n*th seed, starting with the first that has outages, gets an [`Outage::BusyPartition`]. This constant is *n*.
+const BUSY_PARTITION_SEED_INTERVAL: u64 = 16;
+
+/// A partition of this length outlasts most retry limits.
+const LONG_PARTITION: Duration = Duration::from_secs(30);
+
+/// The partition durations to sample from. The short one is listed twice to make it more likely.
+const PARTITION_DURATIONS: [Duration; 3] = [
+    Duration::from_secs(2),
+    Duration::from_secs(2),
+    LONG_PARTITION,
+];
 
 /// A fault that is injected into an idle cluster after the main part of a run.
 ///
@@ -67,6 +77,9 @@ pub enum Outage {
     Restart,
     /// A minority is killed permanently. No other outage can follow.
     Crash,
+    /// Like `Partition`, but clients keep writing to both sides until it ends. That fills queues and makes a leader
+    /// compact its log.
+    BusyPartition(Duration),
 }
 
 impl Outage {
@@ -79,10 +92,13 @@ impl Outage {
             return Vec::new();
         }
         let mut rng = seed.stream("outages");
-        let seconds = PARTITION_SECONDS
+        if survives_partitions && seed.0 % BUSY_PARTITION_SEED_INTERVAL == OUTAGE_SEED_INTERVAL - 1
+        {
+            return vec![Outage::BusyPartition(LONG_PARTITION), Outage::Crash];
+        }
+        let partition_duration = *PARTITION_DURATIONS
             .choose(&mut rng)
             .expect("there are partition durations");
-        let partition_duration = Duration::from_secs(*seconds);
         let mut choices = vec![Outage::Lag];
         if survives_partitions {
             choices.extend([Outage::Partition(partition_duration); 3]);
@@ -104,7 +120,7 @@ impl Outage {
         let names = list(minority.iter().cloned());
         let verb = if minority.len() == 1 { "was" } else { "were" };
         match self {
-            Outage::Partition(_) => format!("{names} {verb} cut off"),
+            Outage::Partition(_) | Outage::BusyPartition(_) => format!("{names} {verb} cut off"),
             Outage::Deaf(_) => format!("{names} could send but not receive"),
             Outage::Mute(_) => format!("{names} could receive but not send"),
             Outage::Lag => format!("round trips took {} ms", 2 * LAG.as_millis()),
@@ -116,16 +132,17 @@ impl Outage {
     /// Returns the links that this outage cuts.
     fn blocked_links(self, minority: &[usize], majority: &[usize]) -> Blocked {
         let directions = match self {
-            Outage::Partition(_) => vec![(minority, majority), (majority, minority)],
+            Outage::Partition(_) | Outage::BusyPartition(_) => {
+                vec![(minority, majority), (majority, minority)]
+            }
             Outage::Deaf(_) => vec![(minority, majority)],
             Outage::Mute(_) => vec![(majority, minority)],
             Outage::Lag | Outage::Restart | Outage::Crash => Vec::new(),
         };
-        let endpoints = |nodes: &[usize]| nodes.iter().copied().map(EndpointId::of_node).collect();
         let mut blocked = Blocked::new();
         for (receivers, senders) in directions {
             for receiver in receivers {
-                blocked.insert(EndpointId::of_node(*receiver), endpoints(senders));
+                blocked.insert(*receiver, senders.iter().copied().collect());
             }
         }
         blocked
@@ -142,8 +159,11 @@ impl RecoveryCheck<'_, '_> {
                 break;
             }
             let minority = self.choose_minority(outage, &mut rng);
+            let description = outage.describe(&self.names_of(&minority));
+            self.begin_phase("outage", &format!("in which {description}"));
             match outage {
                 Outage::Partition(partition_duration)
+                | Outage::BusyPartition(partition_duration)
                 | Outage::Deaf(partition_duration)
                 | Outage::Mute(partition_duration) => {
                     self.inject_partition(outage, &minority, partition_duration)
@@ -152,9 +172,7 @@ impl RecoveryCheck<'_, '_> {
                 Outage::Lag => self.inject_lag().await?,
                 Outage::Restart => self.inject_restart(&minority).await?,
                 Outage::Crash => {
-                    for node in &minority {
-                        self.runner.apply(Action::Kill(*node))?;
-                    }
+                    self.runner.update_faults(|cx| vec![kill(&minority, cx)])?;
                     return self.await_failover(outage, &minority).await;
                 }
             }
@@ -173,7 +191,10 @@ impl RecoveryCheck<'_, '_> {
             _ => rng.random_range(1..=max_size),
         };
         let busiest_node = self.earlier.traffic.borrow_mut().take_busiest_node();
-        let first_node = if rng.random() {
+        let first_node = if matches!(outage, Outage::BusyPartition(_)) {
+            // The leader stays with the majority, so that the minority falls far behind.
+            busiest_node + 1
+        } else if rng.random() {
             busiest_node
         } else {
             rng.random_range(0..node_count)
@@ -190,13 +211,6 @@ impl RecoveryCheck<'_, '_> {
         nodes.filter(|node| !minority.contains(node)).collect()
     }
 
-    fn names_of(&self, nodes: &[usize]) -> Vec<String> {
-        nodes
-            .iter()
-            .map(|node| self.node_names()[*node].clone())
-            .collect()
-    }
-
     async fn inject_partition(
         &mut self,
         outage: Outage,
@@ -205,11 +219,14 @@ impl RecoveryCheck<'_, '_> {
     ) -> Result<()> {
         let (started_at, first_key) = (self.runner.now(), self.ledger.next_key());
         let majority = self.other_nodes(minority);
-        let cut = Cut::new(
-            self.runner.net.faults(),
-            outage.blocked_links(minority, &majority),
-        );
+        let mut partition = Partition::of_links(outage.blocked_links(minority, &majority));
+        self.runner.update_faults(|cx| vec![partition.start(cx)])?;
         self.await_failover(outage, minority).await?;
+        while matches!(outage, Outage::BusyPartition(_))
+            && self.runner.now() < started_at + partition_duration
+        {
+            self.write_and_pause(&self.nodes.clone()).await?;
+        }
         // Write on both sides of the partition. If a side accepts the write, it then has a value that the other side
         // lacks.
         let mut wait = self.begin_wait(self.stall_timeout);
@@ -218,8 +235,7 @@ impl RecoveryCheck<'_, '_> {
         self.runner
             .idle_until(started_at + partition_duration)
             .await?;
-        // Heal the partition.
-        drop(cut);
+        self.runner.update_faults(|cx| vec![partition.stop(cx)])?;
         let now = self.runner.now();
         // Allow extra time for recovery. With exponential backoff, a node's next retry can be delayed for as long as
         // the partition lasted.
@@ -229,6 +245,7 @@ impl RecoveryCheck<'_, '_> {
             outage.describe(&self.names_of(minority)),
             (now - started_at).as_secs()
         );
+        self.begin_phase("recovery", &when_phrase);
         self.await_recovery(
             &RecoveryPeriod::new(now, when_phrase),
             self.queries(first_key)?,
@@ -267,16 +284,21 @@ impl RecoveryCheck<'_, '_> {
         Ok(())
     }
 
+    /// Sends one round of writes, and returns when the next round is due.
+    async fn write_and_pause(&mut self, nodes: &[usize]) -> Result<()> {
+        let mut wait = self
+            .begin_wait(self.stall_timeout)
+            .with_request_timeout(WRITE_INTERVAL);
+        let next_round_at = self.runner.now() + WRITE_INTERVAL;
+        self.write_to_new_key(nodes, &mut wait).await?;
+        self.runner.idle_until(next_round_at).await
+    }
+
     async fn inject_lag(&mut self) -> Result<()> {
         let (started_at, first_key) = (self.runner.now(), self.ledger.next_key());
         self.runner.net.set_extra_latency(LAG);
         for _ in 0..LAG_WRITE_COUNT {
-            let mut wait = self
-                .begin_wait(self.stall_timeout)
-                .with_request_timeout(LAG_WRITE_INTERVAL);
-            let next_write_at = self.runner.now() + LAG_WRITE_INTERVAL;
-            self.write_to_new_key(&[0], &mut wait).await?;
-            self.runner.idle_until(next_write_at).await?;
+            self.write_and_pause(&[0]).await?;
         }
         self.runner
             .idle_until(self.runner.now() + LAG_RETRY_GRACE_PERIOD)
@@ -299,6 +321,7 @@ impl RecoveryCheck<'_, '_> {
             "after {} s in which {description}",
             (now - started_at).as_secs()
         );
+        self.begin_phase("recovery", &when_phrase);
         self.await_recovery(
             &RecoveryPeriod::new(now, when_phrase),
             self.queries(first_key)?,
@@ -308,16 +331,14 @@ impl RecoveryCheck<'_, '_> {
 
     async fn inject_restart(&mut self, minority: &[usize]) -> Result<()> {
         let writes = self.prepare_dependent_writes().await?;
-        for action in [Action::Kill, Action::Restart] {
-            for node in minority {
-                self.runner.apply(action(*node))?;
-            }
-        }
+        self.runner
+            .update_faults(|cx| vec![kill(minority, cx), restart(minority, cx)])?;
         self.runner.await_calls().await?;
         let when_phrase = format!(
             "after {}",
             Outage::Restart.describe(&self.names_of(minority))
         );
+        self.begin_phase("recovery", &when_phrase);
         let period = RecoveryPeriod::new(self.runner.now(), when_phrase);
         // Make these writes right after the restarted nodes have replied to `init`. Unlike a probe, they do not prompt
         // the nodes to repair their data.

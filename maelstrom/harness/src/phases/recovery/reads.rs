@@ -155,7 +155,7 @@ impl RecoveryCheck<'_, '_> {
     /// Explains why some queries were never answered completely. Failed requests take precedence over missing values,
     /// because an unresponsive node may hold the values that the other nodes lack.
     fn diagnose_failure(&self, mut states: Vec<QueryState>) -> Result<Failure> {
-        let mut discrepancies: Vec<Warning> = Vec::new();
+        let mut discrepancies: Vec<(usize, Warning)> = Vec::new();
         for state in &mut states {
             let pending = self.pending_nodes(state);
             // A lagging node replies to the query, but lacks some of the data.
@@ -169,20 +169,22 @@ impl RecoveryCheck<'_, '_> {
                 .filter(|result| !(are_redirects_expected && result.may_be_redirect()))
                 .collect();
             if !failures.is_empty() {
-                return Ok(Failure::RequestsFailed("read", failures));
+                return Ok(Failure::RequestsFailed(failures));
             }
             discrepancies.extend(
-                lagging_node.and_then(|node| state.query.discrepancy(*node, self.node_names())),
+                lagging_node.and_then(|&node| {
+                    Some((node, state.query.discrepancy(node, self.node_names())?))
+                }),
             );
         }
         let count = discrepancies
             .iter()
-            .map(|discrepancy| discrepancy.count)
+            .map(|(_, discrepancy)| discrepancy.count)
             .sum();
         let first = discrepancies.into_iter().next();
         // If no query can name the missing data, abandon this check. The workload's checker will explain the problem
         // instead.
-        let first = first.ok_or(CheckNotNeeded("the nodes agree on a wrong value"))?;
-        Ok(Failure::MissingData(Warning { count, ..first }))
+        let (node, first) = first.ok_or(CheckNotNeeded("the nodes agree on a wrong value"))?;
+        Ok(Failure::MissingData(node, Warning { count, ..first }))
     }
 }

@@ -62,6 +62,12 @@ pub(super) fn is_served(completion: &Operation) -> bool {
     completion.kind == Kind::Ok || name.is_some_and(|name| RESULT_ERRORS.contains(&name))
 }
 
+/// Nodes that failed too many requests.
+pub(super) struct Refusals {
+    pub nodes: Vec<usize>,
+    pub text: String,
+}
+
 #[derive(Clone, Copy, Default)]
 struct RequestCounts {
     failed: u64,
@@ -86,9 +92,9 @@ impl Tally {
         request_counts.total += 1;
     }
 
-    /// Returns a description of the failures if their rate is too high. `model` is the kind of data that the
+    /// Returns the failures if their rate is too high. `model` is the kind of data that the
     /// workload stores, such as a set or a counter.
-    fn describe_excess_failures(&self, model: DataModel, node_names: &[String]) -> Option<String> {
+    fn excess_failures(&self, model: DataModel, node_names: &[String]) -> Option<Refusals> {
         if !model.allows_redirects() {
             let is_mostly_failing = |request_counts: &RequestCounts| {
                 request_counts.total >= MIN_REQUESTS
@@ -98,10 +104,12 @@ impl Tally {
                 .0
                 .iter()
                 .find(|(_, request_counts)| is_mostly_failing(request_counts))?;
-            return Some(format!(
+            let text = format!(
                 "{} refused or ignored {} of {} {function} requests",
                 node_names[*node], request_counts.failed, request_counts.total
-            ));
+            );
+            let nodes = vec![*node];
+            return Some(Refusals { nodes, text });
         }
         // Clients do not follow redirects. In a correct cluster with one leader, or with one owner per key, exactly one
         // node can serve each request. The per-node success rates therefore add up to 1. The overall success rate would
@@ -110,8 +118,12 @@ impl Tally {
             .map(|node| self.counts_for(|index| index == node).success_rate())
             .sum();
         let RequestCounts { failed, total } = self.counts_for(|_| true);
-        (total >= MIN_REQUESTS * node_names.len() as u64 && success_rate_sum < 0.5)
-            .then(|| format!("the cluster refused or ignored {failed} of {total} requests"))
+        (total >= MIN_REQUESTS * node_names.len() as u64 && success_rate_sum < 0.5).then(|| {
+            Refusals {
+                nodes: (0..node_names.len()).collect(),
+                text: format!("the cluster refused or ignored {failed} of {total} requests"),
+            }
+        })
     }
 
     /// Sums the counts of all nodes for which `includes_node` returns true.
@@ -176,10 +188,10 @@ impl<'h> RecoveryCheck<'h, '_> {
         tally
     }
 
-    /// Returns a description of the refusals if there were too many. Only runs without faults are checked. Ignores the
+    /// Returns the refusals if there were too many. Only runs without faults are checked. Ignores the
     /// first `RECOVERY_PERIOD` of the run, because an election may be in progress. If any reply arrived after its
     /// timeout (`has_late_replies`), the nodes may just be slow, so requests that timed out are ignored too.
-    pub(super) fn describe_refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
+    pub(super) fn find_refusals_in_history(&self, has_late_replies: bool) -> Option<Refusals> {
         let is_long_enough =
             self.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_EXAMINED_DURATION;
         if self.last_fault_end.is_some() || !is_long_enough {
@@ -194,19 +206,20 @@ impl<'h> RecoveryCheck<'h, '_> {
         if self.model.allows_redirects() && self.nodes.iter().any(has_too_few_requests) {
             return None;
         }
-        let description = tally.describe_excess_failures(self.model, self.node_names())?;
-        Some(format!(
-            "{description} after the first {} s of a run without faults",
+        let mut refusals = tally.excess_failures(self.model, self.node_names())?;
+        refusals.text += &format!(
+            " after the first {} s of a run without faults",
             RECOVERY_PERIOD.as_secs()
-        ))
+        );
+        Some(refusals)
     }
 
     /// If most requests failed after the run's last fault, tests whether requests also fail on an idle cluster with low
-    /// latency. Returns a description if they do.
-    pub(super) async fn describe_refusals_when_idle(&mut self) -> Result<Option<String>> {
+    /// latency. Returns the refusals if they do.
+    pub(super) async fn find_refusals_when_idle(&mut self) -> Result<Option<Refusals>> {
         let recent_tally = self.tally_since(self.last_fault_end.unwrap_or_default(), |_| true);
         if recent_tally
-            .describe_excess_failures(self.model, self.node_names())
+            .excess_failures(self.model, self.node_names())
             .is_none()
         {
             return Ok(None);
@@ -231,7 +244,8 @@ impl<'h> RecoveryCheck<'h, '_> {
             for group in nodes.chunks(group_size) {
                 let round = self.write_to_new_key(group, &mut wait).await?;
                 for node in group {
-                    tally.add(*node, "write", round.accepting_nodes.contains(node));
+                    let is_served = round.accepting_nodes.contains(node);
+                    tally.add(*node, &round.request_type, is_served);
                 }
             }
             if !self.model.has_keys() {
@@ -239,13 +253,14 @@ impl<'h> RecoveryCheck<'h, '_> {
                 let reads = nodes.iter().map(|node| (*node, reader.request(*node)));
                 for result in self.send_requests(&mut wait, reads.collect(), true).await? {
                     let is_served = result.reply.is_some() && !result.is_error();
-                    tally.add(result.node, "read", is_served);
+                    tally.add(result.node, &result.request_type, is_served);
                 }
             }
         }
-        let description = tally.describe_excess_failures(self.model, self.node_names());
-        Ok(description.map(|description| {
-            format!("{description} after the run, sent one at a time and without any fault")
+        let refusals = tally.excess_failures(self.model, self.node_names());
+        Ok(refusals.map(|mut refusals| {
+            refusals.text += " after the run, sent one at a time and without any fault";
+            refusals
         }))
     }
 }

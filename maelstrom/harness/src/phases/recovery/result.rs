@@ -20,6 +20,9 @@ pub struct Recovery {
     ///
     /// For the run's own faults, only downtime that a client noticed is counted.
     pub time: Duration,
+    /// The longest recovery that Eddy saw end: the cluster failed one round of requests, and served a later one. It is
+    /// `None` if the cluster had always recovered before Eddy first asked. Unlike `time`, it is never far too low.
+    pub measured_time: Option<Duration>,
     /// An explanation of the status, or `None` if the status is [`RecoveryStatus::Recovered`].
     pub evidence: Option<String>,
     /// One entry for each outage that affected only a minority of the nodes.
@@ -44,6 +47,7 @@ impl Recovery {
         Recovery {
             status: RecoveryStatus::Recovered,
             time: Duration::ZERO,
+            measured_time: None,
             evidence: None,
             failovers: Vec::new(),
         }

@@ -52,6 +52,8 @@ const LOW_LATENCY: Duration = Duration::from_millis(5);
 /// The result of one request to a node.
 pub(super) struct RequestResult {
     pub node: usize,
+    /// The `type` of the request.
+    pub request_type: String,
     /// The reply, which may be an error, or `None` after a timeout.
     pub reply: Option<Json>,
     /// How long the request took. If several requests were sent concurrently, this is the latency of the slowest one.
@@ -69,10 +71,11 @@ impl RequestResult {
     /// Returns whether the reply to this failed request may be a *redirect*. A redirect means that the node refused the
     /// request because another node, such as the leader, should handle it.
     ///
-    /// Returns `false` only if there was no reply, or if the node replied with the error code `timeout`.
+    /// A node that does not answer, or that answers with `timeout` or `crash`, is not redirecting.
     pub fn may_be_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
-            reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)
+            let code = reply["code"].as_i64().map(ErrorCode::from);
+            !matches!(code, Some(ErrorCode::Timeout | ErrorCode::Crash))
         })
     }
 }
@@ -99,27 +102,27 @@ pub(super) struct SuccessTiming {
 
 /// The reason why a wait failed.
 pub(super) enum Failure {
-    /// On some nodes, every read or every write failed. The fields are the kind of request (`read` or `write`), and the
-    /// last attempt on each of those nodes.
-    RequestsFailed(&'static str, Vec<RequestResult>),
-    /// The nodes replied, but their replies lacked acknowledged writes.
-    MissingData(Warning),
+    /// On some nodes, every read or every write failed. The field holds the last attempt on each of those nodes.
+    RequestsFailed(Vec<RequestResult>),
+    /// The nodes replied, but the replies of this node lacked acknowledged writes.
+    MissingData(usize, Warning),
 }
 
 impl Failure {
     /// Describes a failure that persisted for `stall_time`. `when` is a phrase such as `after the faults ended`, and
     /// `names` holds the names of all nodes.
-    pub fn describe(self, stall_time: Duration, when: &str, names: &[String]) -> Warning {
+    pub fn describe(&self, stall_time: Duration, when: &str, names: &[String]) -> Warning {
         let stall_time = stall_time.as_secs();
         match self {
-            Failure::MissingData(discrepancy) => Warning {
+            Failure::MissingData(_, discrepancy) => Warning {
                 first: format!(
                     "{}, with no progress for {stall_time} s {when}",
                     discrepancy.first
                 ),
-                ..discrepancy
+                ..discrepancy.clone()
             },
-            Failure::RequestsFailed(request_kind, attempts) => {
+            Failure::RequestsFailed(attempts) => {
+                let request_type = attempts.first().map_or("request", |it| &it.request_type);
                 let mut replies = attempts.iter().filter_map(|attempt| attempt.reply.as_ref());
                 let reply = replies.next();
                 let verb = match reply {
@@ -134,7 +137,7 @@ impl Failure {
                     kind: WarningKind::Stuck,
                     count: 1,
                     first: format!(
-                        "{nodes} {verb} every {request_kind} for {stall_time} s {when}{reason}"
+                        "{nodes} {verb} every {request_type} for {stall_time} s {when}{reason}"
                     ),
                 }
             }
@@ -229,13 +232,17 @@ impl RecoveryCheck<'_, '_> {
                         let _ = sender.send(outcome.body());
                     },
                 );
-                responses.push((*node, response));
+                let request_type = request["type"].as_str().unwrap_or("request").to_owned();
+                responses.push((*node, request_type, response));
             }
             self.runner.await_calls().await?;
-            results.extend(responses.into_iter().map(|(node, response)| RequestResult {
-                node,
-                reply: response.try_recv().ok().flatten(),
-                duration: self.runner.now() - started_at,
+            results.extend(responses.into_iter().map(|(node, request_type, response)| {
+                RequestResult {
+                    node,
+                    request_type,
+                    reply: response.try_recv().ok().flatten(),
+                    duration: self.runner.now() - started_at,
+                }
             }));
         }
         // A late reply counts as progress: the node is slow, or is working through a backlog.

@@ -17,6 +17,8 @@ use crate::workload::read_back::{DependentWrites, Query, Requests};
 
 /// The outcome of one round of writes.
 pub(super) struct WriteRound {
+    /// The `type` of the requests, such as `broadcast`.
+    pub request_type: String,
     /// The nodes that accepted the write.
     pub accepting_nodes: Vec<usize>,
     pub failed: Vec<RequestResult>,
@@ -73,7 +75,7 @@ impl RecoveryCheck<'_, '_> {
                 .stalled_for(now)
                 .filter(|_| first_redirect_timing.is_none())
             {
-                let failure = Failure::RequestsFailed("write", round.failed);
+                let failure = Failure::RequestsFailed(round.failed);
                 return Ok(WaitOutcome::Failed(stall_time, failure));
             }
             if wait.has_reached_time_limit(now) {
@@ -130,6 +132,7 @@ impl RecoveryCheck<'_, '_> {
             .send_requests(wait, requests, self.model.allows_redirects())
             .await?;
         let mut round = WriteRound {
+            request_type: String::from_iter(results.first().map(|result| &*result.request_type)),
             accepting_nodes: Vec::new(),
             failed: Vec::new(),
             duration: results

@@ -88,6 +88,7 @@ pub fn shrink_replays(
         best_reduction: initial_reduction,
         best_summary,
     };
+    search.keep_only_outages();
     search.reduce_attack();
     for _ in 0..PASSES_MAX {
         let previous_best = search.best_reduction.clone();
@@ -130,6 +131,12 @@ impl Search<'_> {
         self.reduce_time();
         self.reduce_nodes();
         self.reduce_clients();
+        if self.best_summary.has_outage {
+            self.try_candidate(Reduction {
+                has_quiet_outages: true,
+                ..self.best_reduction.clone()
+            });
+        }
         // Try excerpts again, because the reduced run may now fail at different operations.
         while self.reduce_to_excerpt() {}
         self.reduce_list(
@@ -141,6 +148,19 @@ impl Search<'_> {
             |reduction| &mut reduction.messages,
             |counts| counts.messages,
         );
+    }
+
+    /// If the run failed after an outage, tries that outage without any load or fault before it.
+    fn keep_only_outages(&mut self) {
+        if self.best_summary.has_outage {
+            let nothing = || Kept::Only(BTreeSet::new());
+            self.try_candidate(Reduction {
+                operations: nothing(),
+                faults: nothing(),
+                moves: nothing(),
+                ..self.best_reduction.clone()
+            });
+        }
     }
 
     /// Runs a pass that leaves the adversary's attack unchanged. To preserve the attack's timing, this pass tries no
@@ -346,6 +366,8 @@ impl Search<'_> {
             summary if summary.has_fault_scripts => usize::MAX,
             // After a kill, a correct node may need a peer to recover its state.
             summary if summary.has_kills => 2,
+            // A program that was written for a cluster may be stuck on one node for another reason.
+            summary if summary.has_stall => 2,
             _ => 1,
         };
         for count in min_nodes..self.best_summary.nodes {
@@ -402,8 +424,8 @@ impl Search<'_> {
 
 /// The shrinker's summary of a reduced run.
 struct TrialSummary {
-    /// The kinds of failure: the names of the anomalies that the workload's checker found, or `aborted`. Empty if the
-    /// run is valid.
+    /// The kinds of failure: the names of the anomalies that the workload's checker found, `aborted`, or the
+    /// warnings that prove a bug. Empty if the run passed.
     failures: BTreeSet<String>,
     /// The kinds of fault, such as `partition`, that appear in the explanation of the failure.
     fault_kinds: BTreeSet<String>,
@@ -422,6 +444,10 @@ struct TrialSummary {
     has_fault_scripts: bool,
     /// Whether nodes were killed.
     has_kills: bool,
+    /// Whether the recovery check found that the cluster made no progress.
+    has_stall: bool,
+    /// Whether the recovery check injected an outage.
+    has_outage: bool,
     /// The cost of the run: the number of messages plus the number of operations.
     cost: u64,
     /// A hash that identifies the run's behavior.
@@ -461,8 +487,10 @@ impl TrialSummary {
             time_limit: settings.time_limit,
             has_fault_scripts: run.has_fault_scripts,
             has_kills: run.kills() > 0,
+            has_stall: run.outcome.recovery_record.stall.is_some(),
+            has_outage: run.has_outage(),
             fingerprint: run.fingerprint(),
-            cost: run.journal().all().sent + run.operations() as u64,
+            cost: run.outcome.message_count + run.operations() as u64,
         }
     }
 }

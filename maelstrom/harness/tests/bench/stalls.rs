@@ -1,0 +1,165 @@
+//! Tests the explanation of a cluster that makes no progress. In every test, n0 stores the data, and the other nodes
+//! serve their clients only while they are in touch with n0.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use eddy_harness::explanation::Explanation;
+use eddy_harness::simulation::{Load, Outage, Run, Simulation, ms, secs, shrink};
+use eddy_harness::workload::GSet;
+use glomers::prelude::*;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Flaw {
+    /// After 5 s, n0 rejects every fetch.
+    Rejects,
+    /// A follower waits for a lost reply forever, and holds its clients' requests meanwhile.
+    WaitsForever,
+    /// A follower stops fetching after a failure, and keeps serving what it has.
+    GivesUp,
+    /// After 5 s, followers refuse their clients although the fetches succeed.
+    Invisible,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Request {
+    Add { element: i64 },
+    Read,
+    Fetch { elements: BTreeSet<i64> },
+}
+
+struct State {
+    flaw: Flaw,
+    started_at: Instant,
+    elements: RefCell<BTreeSet<i64>>,
+    fetched_at: RefCell<Instant>,
+}
+
+struct Replica(Rc<State>);
+
+async fn fetch_forever(state: Rc<State>, cx: Context) {
+    let timeout = secs(if state.flaw == Flaw::WaitsForever {
+        100_000
+    } else {
+        1
+    });
+    loop {
+        let elements = state.elements.borrow().clone();
+        match cx
+            .call_within::<Value>(timeout, "n0", &Request::Fetch { elements })
+            .await
+        {
+            Ok(reply) if reply["ok"] == true => {
+                let elements = reply["elements"].as_array().unwrap().iter();
+                state
+                    .elements
+                    .borrow_mut()
+                    .extend(elements.filter_map(Value::as_i64));
+                state.fetched_at.replace(Instant::now());
+            }
+            Err(_) if state.flaw == Flaw::GivesUp => return,
+            _ => {}
+        }
+        cx.sleep(ms(200)).await;
+    }
+}
+
+impl Node for Replica {
+    type Request = Request;
+    type Reply = Value;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Value> {
+        let state = &self.0;
+        let is_old = state.started_at.elapsed() > secs(5);
+        let is_behind = state.fetched_at.borrow().elapsed() > secs(2);
+        let refusal = json!({ "type": "error", "code": ErrorCode::TemporarilyUnavailable });
+        match state.flaw {
+            _ if cx.id() == "n0" => {}
+            Flaw::Rejects if is_behind => return Ok(refusal),
+            Flaw::Invisible if is_old => return Ok(refusal),
+            Flaw::WaitsForever if is_behind => std::future::pending().await,
+            _ => {}
+        }
+        let mut elements = state.elements.borrow_mut();
+        Ok(match request {
+            Request::Add { element } => {
+                elements.insert(element);
+                json!({ "type": "add_ok" })
+            }
+            Request::Read => json!({ "type": "read_ok", "value": *elements }),
+            Request::Fetch { .. } if state.flaw == Flaw::Rejects && is_old => {
+                json!({ "type": "fetch_ok", "ok": false })
+            }
+            Request::Fetch { elements: theirs } => {
+                elements.extend(theirs);
+                json!({ "type": "fetch_ok", "ok": true, "elements": *elements })
+            }
+        })
+    }
+}
+
+fn simulate(flaw: Flaw) -> Run {
+    let make_node = move |cx: &Context| {
+        let state = Rc::new(State {
+            flaw,
+            started_at: Instant::now(),
+            elements: RefCell::default(),
+            fetched_at: RefCell::new(Instant::now()),
+        });
+        if cx.id() != "n0" {
+            cx.spawn(fetch_forever(state.clone(), cx.clone()));
+        }
+        Replica(state)
+    };
+    Simulation::new(1)
+        .nodes(2, make_node)
+        .outages([Outage::Partition(secs(3))])
+        .record_all_messages()
+        .run(Load::of(GSet).rate(20.0).time_limit(secs(2)))
+}
+
+fn explain(run: &Run) -> Explanation {
+    let results = run.explained_results();
+    results.stall_diagnosis().expect("the run stalls").clone()
+}
+
+#[test]
+fn each_flaw_gets_its_cause() {
+    for (flaw, cause, text) in [
+        (
+            Flaw::Rejects,
+            Some("repeats-without-progress"),
+            r#"n0 kept answering {"type":"fetch_ok","ok":false}"#,
+        ),
+        (
+            Flaw::WaitsForever,
+            Some("unanswered-request"),
+            "fetch to n0, never got a reply",
+        ),
+        (
+            Flaw::GivesUp,
+            Some("silent-link"),
+            "n1 never repeated a fetch to n0",
+        ),
+        (Flaw::Invisible, None, "n1 refused every read"),
+    ] {
+        let explanation = explain(&simulate(flaw));
+        assert_eq!(explanation.cause_name, cause, "{explanation:#?}");
+        assert!(explanation.headline().contains(text), "{explanation:#?}");
+    }
+}
+
+#[test]
+fn stall_does_not_explain_a_valid_verdict() {
+    let run = simulate(Flaw::GivesUp);
+    run.assert_valid();
+    assert_eq!(run.explained_results().explanation(), None);
+}
+
+#[test]
+fn stuck_run_shrinks_to_its_outage() {
+    let smallest = shrink(60, || simulate(Flaw::GivesUp)).expect("the run has a bug");
+    assert!(smallest.operations() <= 2, "{}", smallest.operations());
+    assert_eq!(explain(&smallest).cause_name, Some("silent-link"));
+}
