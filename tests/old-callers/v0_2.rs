@@ -87,11 +87,9 @@ mod uses_eddy_judge {
     }
 
     fn check(history: &History) -> Option<Box<dyn Analysis>> {
-        let options = models::Options {
-            keys: None::<models::Keys>,
-            cas_returns: None::<models::CasReturns>,
-            ..models::Options::default()
-        };
+        let mut options = models::Options::default();
+        options.keys = None::<models::Keys>;
+        options.cas_returns = None::<models::CasReturns>;
         let _ = (models::consistency_names(), models::NOT_RULED_OUT);
         let model: &models::NamedModel = models::find(models::MODELS[0].name)?;
         Some(model.check(history, &options))
