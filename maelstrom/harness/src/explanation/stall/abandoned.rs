@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Silence, Wait};
 use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
+use crate::explanation::records::{format_duration, to_history_time};
 use crate::trace::{MessageRow, Symptom};
 
 /// The last message of its type on a link.
@@ -14,6 +15,8 @@ pub(super) struct Abandoned<'a> {
     dropped: Option<&'a MessageRow>,
     /// How many messages of this type failed in a row on the link.
     attempts: usize,
+    /// The time from the first of those failures to the last. A sender may give up after a count or after a time.
+    failing_us: i64,
     /// Whether the sender kept sending this type of message to other nodes.
     is_left_out: bool,
     /// Whether the sender stopped answering requests afterward, and sent no other request.
@@ -27,18 +30,18 @@ pub(super) struct Abandoned<'a> {
 impl<'a> Abandoned<'a> {
     /// Finds the most telling such message, and the latest among equals.
     pub fn find(wait: &Wait<'a>, silence: Option<&Silence<'_>>) -> Option<Abandoned<'a>> {
-        let mut last_of_kind: BTreeMap<[usize; 3], (&MessageRow, usize)> = BTreeMap::new();
+        let mut last_of_kind: BTreeMap<[usize; 3], (&MessageRow, Vec<i64>)> = BTreeMap::new();
         let (mut last_on_link, mut last_sent) = (BTreeMap::new(), BTreeMap::new());
         // The messages that were still being sent in the second half of the wait, by sender, receiver and type.
         let mut ongoing: BTreeSet<[usize; 3]> = BTreeSet::new();
         for row in wait.requests().filter(|row| wait.is_between_servers(row)) {
             let entry = last_of_kind.entry([row.src, row.dest, row.kind]);
-            let (last, failures) = entry.or_insert((row, 0));
-            *failures = if has_failed(wait, row) {
-                *failures + 1
+            let (last, failures) = entry.or_insert((row, Vec::new()));
+            if has_failed(wait, row) {
+                failures.push(row.sent_us);
             } else {
-                0
-            };
+                failures.clear();
+            }
             *last = row;
             last_on_link.insert([row.src, row.dest], row.id);
             last_sent.insert(row.src, row.sent_us);
@@ -67,16 +70,17 @@ impl<'a> Abandoned<'a> {
                     .any(|&[src, _, kind]| [src, kind] == [row.src, row.kind])
         };
         let failed = last_of_kind.into_values().filter(|(row, failures)| {
-            (*failures > 0 || is_left_out(row))
+            (!failures.is_empty() || is_left_out(row))
                 && row.sent_us < wait.middle_us()
                 && (wait.involves_stalled_node(row) || silent_node == Some(row.src))
         });
-        let candidates = failed.map(|(message, attempts)| Abandoned {
+        let candidates = failed.map(|(message, failures)| Abandoned {
             message,
             dropped: dropped_part(wait, message),
-            attempts,
+            attempts: failures.len(),
+            failing_us: failures.first().map_or(0, |first| message.sent_us - first),
             is_left_out: is_left_out(message),
-            is_sender_blocked: attempts > 0
+            is_sender_blocked: !failures.is_empty()
                 && silent_node == Some(message.src)
                 && wait.is_answerable[message.kind]
                 && last_sent.get(&message.src) == Some(&message.sent_us),
@@ -95,7 +99,10 @@ impl<'a> Abandoned<'a> {
         };
         candidates
             .filter(|it| {
-                it.is_sender_blocked || it.explains_silent_link() || is_dropped_job(it.message)
+                it.is_sender_blocked
+                    || it.explains_silent_link()
+                    || is_dropped_job(it.message)
+                        && (it.is_left_out || !is_multicast(wait, it.message))
             })
             .max_by_key(|it| {
                 let is_to_stalled_node = wait.stalled.first() == Some(&it.message.dest);
@@ -127,7 +134,8 @@ impl<'a> Abandoned<'a> {
             wait.quote(message)
         );
         if self.attempts > 1 {
-            text += &format!(" That was failure {} in a row.", self.attempts);
+            let time = format_duration(to_history_time(self.failing_us));
+            text += &format!(" That was failure {} in a row, over {time}.", self.attempts);
         }
         let what = if self.is_link_silent { "request" } else { kind };
         text += &format!(" {sender} sent {receiver} no {what} after this one");
@@ -171,6 +179,16 @@ fn dropped_part<'a>(wait: &Wait<'a>, row: &'a MessageRow) -> Option<&'a MessageR
     Some(row)
         .filter(is_dropped)
         .or(wait.answer(row).filter(is_dropped))
+}
+
+/// Returns whether the sender sent other nodes a message of the same type at the same time. Such a message, like a request
+/// for votes, rarely needs to reach everyone.
+fn is_multicast(wait: &Wait<'_>, message: &MessageRow) -> bool {
+    wait.requests().any(|row| {
+        [row.src, row.kind] == [message.src, message.kind]
+            && row.dest != message.dest
+            && row.sent_us.abs_diff(message.sent_us) <= 1_000
+    })
 }
 
 fn has_failed(wait: &Wait<'_>, row: &MessageRow) -> bool {
