@@ -1,7 +1,7 @@
 //! A harness for testing distributed systems from Rust. It sends requests to the nodes, injects faults, and checks the
 //! history that the clients observed.
 //!
-//! The following is a complete test of a node built on [`glomers`]. It runs with ten seeds. Each run simulates three
+//! The following is a complete test of a node built on `glomers`. It runs with ten seeds. Each run simulates three
 //! nodes for ten seconds of virtual time, and injects network partitions:
 //!
 //! ```

@@ -1,6 +1,6 @@
 //! Checks, explains and stores a run that has ended. `eddy test`, `eddy analyze` and the Rust API all take these steps:
 //!
-//! 1. [`check`] gives the verdict.
+//! 1. [`check()`] gives the verdict.
 //! 2. [`RunTrace::explain`] finds out how the first anomaly came about.
 //! 3. [`RunWriter`] writes the history, the report and the results.
 //!

@@ -87,7 +87,7 @@ impl SupervisedHost {
         eddy_supervisor::probe().map_err(|error| CannotSimulate::for_machine(&error))
     }
 
-    /// Creates a host for the nodes with the given names. See [`ProcessHost::new`](super::ProcessHost::new) for the
+    /// Creates a host for the nodes with the given names. See [`ProcessHost::new`](eddy_harness::host::ProcessHost::new) for the
     /// paths of the log files and data directories. If `log_dir` is `None`, there are no log files, and the data
     /// directories are temporary.
     ///

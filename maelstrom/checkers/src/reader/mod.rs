@@ -4,11 +4,11 @@
 //! use different field names or time units. They may also write a *single-entry operation*: one
 //! entry that holds both the start time and the end time. The reader has three stages:
 //!
-//! 1. Module [`parse`] turns text into a table of names and values.
-//! 2. Module [`infer`] completes the [`Dialect`] by inferring whatever the user has not specified.
+//! 1. Module `parse` turns text into a table of names and values.
+//! 2. Module `infer` completes the [`Dialect`] by inferring whatever the user has not specified.
 //!    A dialect assigns a meaning to each field name and to each status word (such as `"OK"` or
 //!    `"busy"`).
-//! 3. Module [`apply`] interprets the table according to that dialect.
+//! 3. Module `apply` interprets the table according to that dialect.
 //!
 //! The resulting transcript has the structure of a Jepsen history, but needs only a quarter as much
 //! memory as a [`History`].

@@ -46,7 +46,7 @@ pub(super) fn dedicated_client(position: usize) -> Cell {
 }
 
 impl Transcript {
-    /// Pairs invocations with completions; see [`pair_entries`].
+    /// Pairs invocations with completions; see the function `pair_entries`.
     pub fn pair_entries(&self) -> (Vec<u32>, bool) {
         pair_entries(&self.entries, true)
     }

@@ -7,7 +7,7 @@
 //! obeys this rule. Otherwise the field is **refuted**.
 //!
 //! An explanation of a failure must not overlook a message, so it uses all trusted fields. `eddy traffic` must not
-//! count false positives, so it applies the stricter test in module [`reads`].
+//! count false positives, so it applies the stricter test in module `reads`.
 //!
 //! To **trace** a value is to record all of its occurrences in the messages between servers (nodes). The caller chooses
 //! the values to trace, and this module traces a few more in order to test the fields.

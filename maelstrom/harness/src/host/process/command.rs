@@ -15,7 +15,7 @@ const SOURCE_EXTENSIONS: [&str; 9] = ["go", "rs", "java", "kt", "c", "cc", "cpp"
 /// If a script has no `#!` line, this shell runs it. `execvp` has the same fallback.
 pub(super) const SHELL: &str = "/bin/sh";
 
-/// If [`SHELL`] ran a node's program and the node exits, this hint is added to the message that reports the exit.
+/// If the shell ran a node's program and the node exits, this hint is added to the message that reports the exit.
 pub const SHELL_HINT: &str = "Its program has no #! line, so /bin/sh ran it: if it is written in another \
      language, begin it with a line such as #!/usr/bin/env python3.";
 
