@@ -36,7 +36,11 @@ pub fn explain_simulation_only_failure(
         RunTermination::Checked(_) if has_stalled => "stalls",
         _ => return None,
     };
-    let short_test = shortened_test(spec)?;
+    let mut short_test = shortened_test(spec)?;
+    if has_stalled {
+        // A stall that needs a fault is the node's doing.
+        (short_test.config.nemesis, short_test.commands) = (None, None);
+    }
     let fails_in_simulation = |seed| {
         short_test
             .simulate(seed)
