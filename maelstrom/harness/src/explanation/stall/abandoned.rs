@@ -90,9 +90,10 @@ impl<'a> Abandoned<'a> {
         // A sender that is still in touch with the receiver may have dropped only one job, such as sending a snapshot.
         // If the receiver now does that job, the two have only swapped roles.
         let is_dropped_job = |row: &MessageRow| {
-            ongoing
-                .iter()
-                .any(|&[src, dest, _]| [src, dest] == [row.src, row.dest])
+            !wait.is_client_kind[row.kind]
+                && ongoing
+                    .iter()
+                    .any(|&[src, dest, _]| [src, dest] == [row.src, row.dest])
                 && !ongoing
                     .iter()
                     .any(|&[src, dest, kind]| kind == row.kind && [src, dest].contains(&row.dest))

@@ -51,6 +51,8 @@ struct Wait<'a> {
     is_reply: Vec<bool>,
     /// Whether a message of each kind was ever answered.
     is_answerable: Vec<bool>,
+    /// Whether clients send each kind. Between nodes, such a message is usually a forwarded request.
+    is_client_kind: Vec<bool>,
 }
 
 impl<'a> Wait<'a> {
@@ -65,13 +67,16 @@ impl<'a> Wait<'a> {
         let faults = records.faults.iter();
         let lasting_kills = faults.filter(|fault| fault.name == "kill" && fault.repair.is_none());
         let mut is_answerable = vec![false; table.kinds.len()];
-        for row in table.rows.iter().filter(|row| row.answer.is_some()) {
-            is_answerable[row.kind] = true;
+        let mut is_client_kind = is_answerable.clone();
+        let roles = Vec::from_iter(table.endpoints.iter().map(|name| role(name)));
+        for row in &table.rows {
+            is_answerable[row.kind] |= row.answer.is_some();
+            is_client_kind[row.kind] |= roles[row.src] == EndpointRole::Client;
         }
         let is_reply = |row| crate::net::is_reply(table.body(row));
         Wait {
             table,
-            roles: table.endpoints.iter().map(|name| role(name)).collect(),
+            roles,
             symptom: stall.symptom,
             stalled: endpoints(&stall.nodes),
             down: lasting_kills
@@ -81,6 +86,7 @@ impl<'a> Wait<'a> {
             until_us: records.history.end().as_micros() as i64,
             is_reply: table.rows.iter().map(is_reply).collect(),
             is_answerable,
+            is_client_kind,
         }
     }
 

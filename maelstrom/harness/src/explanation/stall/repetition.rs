@@ -83,10 +83,8 @@ impl<'a> Repetition<'a> {
             Reverse((is_involved, it.ending, it.messages.len()))
         });
         // The check's own requests explain why nodes keep forwarding them.
-        let from_clients = wait.requests().filter(|row| !wait.is_between_servers(row));
-        let client_kinds = BTreeSet::from_iter(from_clients.map(|row| row.kind));
         repetitions
-            .retain(|it| it.ending > Ending::SameData || !client_kinds.contains(&it.example.kind));
+            .retain(|it| it.ending > Ending::SameData || !wait.is_client_kind[it.example.kind]);
         let mut kinds = BTreeSet::new();
         repetitions.retain(|it| kinds.insert(it.example.kind));
         repetitions.truncate(EXLISTED_NAMES_MAX);
