@@ -81,6 +81,10 @@ const REGULAR_RATIOS: std::ops::RangeInclusive<f64> = 0.6..=1.4;
 const REGULAR_DOUBLINGS: u32 = 3;
 const MULTIPLYING_MESSAGES: usize = 12;
 
+/// Faster growth must always be regular several times in a row. A finite flood's copies arrive in a wave, whose front looks
+/// exponential.
+const SLOW_DOUBLING: Duration = Duration::from_millis(250);
+
 /// A message is forgotten if it has not been sent for this long.
 const MEMORY: Duration = Duration::from_secs(5);
 
@@ -253,7 +257,7 @@ impl StormWatch {
         if content.is_final_reply {
             return None;
         }
-        if doubling_time.is_some() {
+        if doubling_time >= Some(SLOW_DOUBLING) {
             self.multiplying.insert(content.hash);
         }
         let is_confirmed = copies.regular_doublings >= REGULAR_DOUBLINGS
@@ -263,10 +267,10 @@ impl StormWatch {
             let how = format!(", and that number doubles every {} ms", time.as_millis());
             ("the same message", copies.count, how)
         } else if copies.streak.is(copies_circle, requests) {
-            let how = format!(" in {:.2} s, without a pause", copies.streak.seconds());
+            let how = format!(" in {:.3} s, without a pause", copies.streak.seconds());
             ("the same message", copies.streak.messages, how)
         } else if link_streak.is(link_circle, requests) {
-            let how = format!(" in {:.2} s, without a pause", link_streak.seconds());
+            let how = format!(" in {:.3} s, without a pause", link_streak.seconds());
             ("a message", link_streak.messages, how)
         } else {
             return None;
