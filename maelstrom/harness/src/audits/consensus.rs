@@ -19,11 +19,11 @@ struct CommittedEntry {
     entry: Json,
 }
 
-/// Two different entries that were both reported as committed at the same log index.
-struct EntryChange {
-    index: u64,
-    old: CommittedEntry,
-    new: CommittedEntry,
+/// The differences in one field of the entries that were reported as committed.
+struct Differences {
+    indices: BTreeSet<u64>,
+    /// The first index that differed, and its two entries.
+    first: (u64, CommittedEntry, CommittedEntry),
 }
 
 #[derive(Default)]
@@ -35,8 +35,12 @@ pub(super) struct Consensus {
     /// that report a term are assumed to share one replicated log, whose owner is `None`. A node that reports no term
     /// may have a separate log, whose owner is `Some(node)`.
     committed: BTreeMap<(Option<usize>, u64), CommittedEntry>,
-    changed_indices: BTreeSet<u64>,
-    first_change: Option<EntryChange>,
+    /// The differences by field. `None` stands for entries that differ as a whole: in their terms, or without terms.
+    differences: BTreeMap<Option<String>, Differences>,
+    /// The fields that a node has changed in its own committed entry, such as a flag `applied`.
+    local_fields: BTreeSet<String>,
+    /// The indices that more than one node has reported.
+    shared_indices: BTreeSet<u64>,
     max_log_len: usize,
     /// Whether the indices of some entries are unknown. A node is allowed to omit the start of its log from a report.
     /// It should then put the number of omitted entries in the field `before`. Without that field, the indices are
@@ -101,15 +105,31 @@ impl Consensus {
                 .committed
                 .entry((owner, index))
                 .or_insert_with(make_entry);
-            if entries_differ(&old.entry, entry) {
-                self.changed_indices.insert(index);
-                self.first_change.get_or_insert_with(|| EntryChange {
-                    index,
-                    old: old.clone(),
-                    new: make_entry(),
-                });
+            if old.node != node {
+                self.shared_indices.insert(index);
+            }
+            for field in differing_fields(&old.entry, entry) {
+                self.local_fields
+                    .extend(field.clone().filter(|_| old.node == node));
+                let differences = self
+                    .differences
+                    .entry(field)
+                    .or_insert_with(|| Differences {
+                        indices: BTreeSet::new(),
+                        first: (index, old.clone(), make_entry()),
+                    });
+                differences.indices.insert(index);
             }
         }
+    }
+
+    /// Returns whether differences in a field are a bug. They are not if the field describes the node rather than the
+    /// entry, like the time at which the node received it. Such a field differs in most entries.
+    fn is_replicated(&self, field: Option<&String>, differences: &Differences) -> bool {
+        field.is_none_or(|field| {
+            !self.local_fields.contains(field)
+                && 3 * differences.indices.len() <= self.shared_indices.len()
+        })
     }
 
     fn two_leaders_finding(&self, nodes: &[String]) -> Option<Warning> {
@@ -128,11 +148,16 @@ impl Consensus {
     }
 
     fn changed_entry_finding(&self, nodes: &[String]) -> Option<Warning> {
-        let change = self
-            .first_change
-            .as_ref()
-            .filter(|_| !self.has_unknown_indices)?;
-        let [old, new] = [&change.old, &change.new].map(|report| {
+        let differences = self.differences.iter().filter(|(field, differences)| {
+            !self.has_unknown_indices && self.is_replicated(field.as_ref(), differences)
+        });
+        let differences = Vec::from_iter(differences.map(|(_, differences)| differences));
+        let (index, old, new) = differences
+            .iter()
+            .map(|it| &it.first)
+            .min_by_key(|(.., new)| new.at)?;
+        let indices = BTreeSet::from_iter(differences.iter().flat_map(|it| &it.indices));
+        let [old, new] = [old, new].map(|report| {
             let entry = short_excerpt(&report.entry.to_string());
             format!(
                 "{entry} on {} at {}",
@@ -143,20 +168,27 @@ impl Consensus {
         Some(Warning {
             kind: WarningKind::CommittedEntryChanged,
             node: None,
-            count: self.changed_indices.len() as u64,
-            first: format!(
-                "committed log entry {} was {old}, and {new}",
-                change.index + 1
-            ),
+            count: indices.len() as u64,
+            first: format!("committed log entry {} was {old}, and {new}", index + 1),
         })
     }
 }
 
-/// Returns whether two entries at the same index differ. If both entries have a term, only the terms are compared,
-/// because other fields (such as an "applied" flag) may legitimately change. Otherwise, the whole entries are compared.
-fn entries_differ(a: &Json, b: &Json) -> bool {
-    match (a.get("term"), b.get("term")) {
-        (Some(a), Some(b)) => a != b,
-        _ => a != b,
+/// Returns how two entries at the same index differ. For entries of one term, the result names each field that both
+/// have, except flags and nulls, which usually describe the node's progress. Other differing entries give one `None`.
+fn differing_fields(a: &Json, b: &Json) -> Vec<Option<String>> {
+    if a == b {
+        return Vec::new();
     }
+    let term = a.get("term").filter(|term| Some(*term) == b.get("term"));
+    let (Some(_), Some(fields)) = (term, a.as_object()) else {
+        return vec![None];
+    };
+    let is_data = |value: &Json| !value.is_null() && !value.is_boolean();
+    let differing = fields.iter().filter(|(name, value)| {
+        is_data(value)
+            && b.get(name)
+                .is_some_and(|other| is_data(other) && other != *value)
+    });
+    differing.map(|(name, _)| Some(name.clone())).collect()
 }

@@ -153,6 +153,27 @@ fn replaced_entry_is_reported_only_if_committed() {
 }
 
 #[test]
+fn entries_of_one_term_are_compared_except_in_fields_that_describe_the_node() {
+    let state = |node: usize, third_command: &str| {
+        let commands = ["a", "b", third_command, "d"];
+        let log = commands.map(|command| {
+            serde_json::json!({"term": 1, "command": command, "received": node, "applied": node == 0})
+        });
+        serde_json::json!({"term": 1, "log": log, "committed": 4}).to_string()
+    };
+    assert_eq!(
+        state_warnings(&[(0, &state(0, "c")), (1, &state(1, "c"))]),
+        [""; 0]
+    );
+    let warnings = state_warnings(&[(0, &state(0, "c")), (1, &state(1, "x"))]);
+    let expected = "committed-entry-changed: committed log entry 3 was";
+    assert!(
+        matches!(&warnings[..], [only] if only.starts_with(expected)),
+        "{warnings:?}"
+    );
+}
+
+#[test]
 fn log_tails_are_not_compared_if_their_start_indexes_are_unknown() {
     let states = [
         (0, r#"{"log":["a","b"],"committed":2}"#),
