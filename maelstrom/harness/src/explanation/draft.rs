@@ -5,10 +5,16 @@
 use std::time::Duration;
 
 use super::phrases::{self, Subject};
-use super::records::{Records, to_history_time};
+use super::records::{Records, format_duration, to_history_time};
 use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
+use crate::text::{counted, shortened};
 use crate::trace::{FaultInterval, MessageRow};
+
+/// A message is *late* for an operation if it was sent at least this long before the operation began.
+const LATE_MESSAGE_AGE: Duration = Duration::from_millis(100);
+
+const LATE_MESSAGES_MAX: usize = 4;
 
 /// An explanation under construction. Events may be added in any order.
 #[derive(Clone)]
@@ -252,6 +258,58 @@ impl<'a> Draft<'a> {
         self.timeline.clash = Some((correct_event, wrong_event));
     }
 
+    /// Adds the last messages that crossed a partition late, and reached a node while it prepared a wrong reply. Such a
+    /// node did not answer from its own state alone. If there are any, returns a clause that says so.
+    fn add_late_messages(&mut self) -> Option<String> {
+        let records = self.records;
+        let marks = self.timeline.marks.iter();
+        let mut wrong_marks =
+            marks.filter(|mark| mark.shape == Shape::Operation && mark.tone == Tone::Wrong);
+        let index = wrong_marks.find_map(|mark| self.events[mark.event].operation())?;
+        let operation = records.operation(index);
+        let (invocation, completion) = records.invocation_and_completion(operation);
+        let (node, period) = (
+            records.node(operation),
+            invocation.time..=completion.unwrap_or(invocation).time,
+        );
+        let mut late: Vec<&MessageRow> = (records.table.rows.iter())
+            .filter(|row| {
+                let [from, to] = records.table.ends(row);
+                let (sent_at, received_at) = (
+                    to_history_time(row.sent_us),
+                    row.received_us.map(to_history_time),
+                );
+                received_at.is_some_and(|at| {
+                    let crosses =
+                        |fault: &FaultInterval| fault.separates(from, to) && fault.overlaps(at, at);
+                    to == node
+                        && period.contains(&at)
+                        && sent_at + LATE_MESSAGE_AGE < invocation.time
+                        && records.faults.iter().any(crosses)
+                })
+            })
+            .filter(|row| {
+                self.events
+                    .iter()
+                    .all(|event| event.record != Record::Message(row.id))
+            })
+            .collect();
+        late.sort_by_key(|row| row.received_us);
+        let count = LATE_MESSAGES_MAX.min(EVENTS_MAX.saturating_sub(self.events.len()));
+        for row in &late[late.len().saturating_sub(count)..] {
+            let ([from, to], kind) = (records.table.ends(row), &records.table.kinds[row.kind]);
+            let age = format_duration(to_history_time(
+                row.received_us.unwrap_or_default() - row.sent_us,
+            ));
+            let body = shortened(records.table.body(row), 120);
+            let text =
+                format!("{to} received an old message that {from} had sent {age} earlier: {body}.");
+            self.add_message(row, Tone::Wrong, kind, text);
+        }
+        let messages = counted(late.len(), "old message");
+        (!late.is_empty()).then(|| format!("{node} had just received {messages}"))
+    }
+
     /// Adds the run's server-to-server messages, but only if all of them fit within `EVENTS_MAX`. In such a small run,
     /// the order of the messages usually matters. Messages are omitted if they were sent after the explanation's last
     /// operation.
@@ -291,8 +349,11 @@ impl<'a> Draft<'a> {
 
     /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
     /// `cause` (why). Events are sorted by time, except that a cycle of transactions keeps its own order.
-    pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
+    pub fn finish(mut self, anomaly: &str, claim: &str, mut cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
+            if let Some(clause) = self.add_late_messages() {
+                cause = cause.map(|cause| format!("{cause}; {clause}"));
+            }
             self.add_messages_if_all_fit();
         }
         let records = self.records;
