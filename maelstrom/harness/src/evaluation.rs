@@ -12,22 +12,40 @@ use std::{fs, thread};
 
 use anyhow::Result;
 
-use crate::check::{self, Results};
+use crate::check::{self, Results, Verdict};
+use crate::edn::Value;
 use crate::explanation::{Replay, paths};
 use crate::net::Journal;
 use crate::phases::Outcome;
 use crate::store::{MESSAGES_FILE, RunDirectory, RunRecord, RunSummary};
 use crate::trace::{Log, MessageTable, RecoveryRecord, StateLog};
+use crate::warning::WarningKind;
 use crate::workload::{Settings, Workload};
 
-/// Checks the history of a run, and attaches the network's statistics to the results.
+/// Checks the history of a run, and attaches the network's statistics to the results. If the run found nothing but
+/// did not follow its schedule, the verdict is unknown.
 pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) -> Results {
-    check::check(
+    let mut results = check::check(
         &outcome.history,
         workload,
         settings,
         Some(outcome.net_stats()),
-    )
+    );
+    let mut warnings = outcome.warnings.iter();
+    let has_bug = warnings.clone().any(|warning| warning.kind.proves_bug());
+    if let Some(mismatch) = warnings.find(|warning| warning.kind == WarningKind::ScheduleMismatch)
+        && results.verdict() == Verdict::Valid
+        && !has_bug
+    {
+        let text = format!("the schedule no longer matches the run: {}", mismatch.first);
+        let entries = [
+            ("error", text.as_str().into()),
+            ("valid?", Verdict::Unknown.to_edn()),
+        ];
+        results.attach("schedule", Value::map(entries));
+        results.explain_further(Some(text));
+    }
+    results
 }
 
 /// What a run recorded besides its history.

@@ -214,6 +214,7 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         "seeds",
         "swarm",
         "preempt",
+        "require_failover",
         "shrunk",
     ];
     unsupported_options
@@ -254,6 +255,9 @@ fn reject_unsupported_options(
 ) -> Result<(), &'static str> {
     if config.seeds.is_some() || config.swarm || config.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
+    }
+    if config.require_failover {
+        return Err("--require-failover is an option of eddy test, not of eddy live");
     }
     if config.preempt {
         return Err("--preempt is an option of eddy test, not of eddy live");

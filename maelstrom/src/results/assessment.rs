@@ -52,7 +52,10 @@ impl Assessment {
             .iter()
             .filter(|run| !run.is_discarded())
             .find(|run| {
-                run.verdict().is_none() || run.warning(WarningKind::PossiblyStuck).is_some()
+                run.verdict().is_none()
+                    || [WarningKind::PossiblyStuck, WarningKind::ScheduleMismatch]
+                        .iter()
+                        .any(|kind| run.warning(*kind).is_some())
             })
             .map(RunResult::outcome)
         {

@@ -242,6 +242,10 @@ impl RunResult {
         }
         // A warning can occur many times. `warning.first` describes its first occurrence.
         let bug_evidence = self.bug_warning().map(|warning| &*warning.first);
+        let mismatch = self
+            .warning(WarningKind::ScheduleMismatch)
+            .filter(|_| !self.has_anomaly());
+        let mismatch = mismatch.map(|warning| &*warning.first);
         let (headline, detail) = match (verdict, bug_evidence, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,
             (Verdict::Valid, None, denied_warnings) => {
@@ -249,6 +253,10 @@ impl RunResult {
             }
             (Verdict::Valid, bug_evidence, _) => {
                 ("Valid, but a warning proves a bug", bug_evidence)
+            }
+            (Verdict::Unknown, None, _) if mismatch.is_some() => {
+                let headline = "The schedule no longer matches the run";
+                return Outcome::Inconclusive(reason(headline, mismatch));
             }
             (Verdict::Unknown, None, _) if self.is_valid_in_eddy => {
                 return Outcome::Inconclusive(reason("No verdict on Maelstrom", explanation));

@@ -78,6 +78,7 @@ fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
     };
     if config.swarm
         || config.preempt
+        || config.require_failover
         || config.shrunk.is_some()
         || spec.config.faults().iter().any(is_simulated_only)
     {

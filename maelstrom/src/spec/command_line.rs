@@ -80,6 +80,7 @@ impl TestConfig {
             ("--simulate", self.simulate),
             ("--swarm", self.swarm),
             ("--preempt", self.preempt),
+            ("--require-failover", self.require_failover),
             ("--deny-warnings", self.deny_warnings),
             ("--log-net-send", self.log_net_send),
             ("--log-net-recv", self.log_net_recv),
@@ -161,6 +162,7 @@ impl TestSpec {
             simulate: config.is_simulated(),
             swarm: config.swarm,
             preempt: config.preempt,
+            require_failover: config.require_failover,
             workload: Some(self.workload.name().to_owned()),
             concurrency: clients.map(Concurrency::total),
             time_limit: non_default(defaults.time_limit, settings.time_limit)

@@ -127,6 +127,11 @@ pub struct TestConfig {
     #[arg(long, help_heading = FAULTS_HEADING)]
     pub preempt: bool,
 
+    /// Fail if a connected majority does not serve, and cut off each minority in turn after the run. For Raft and other
+    /// programs that fail over. Implies --simulate
+    #[arg(long, help_heading = FAULTS_HEADING)]
+    pub require_failover: bool,
+
     /// Run the program in virtual time, so that the same seed replays the same run (Linux on x86-64 or aarch64)
     #[arg(long, help_heading = RUNS_HEADING)]
     pub simulate: bool,
@@ -199,6 +204,7 @@ impl TestConfig {
             nemesis_interval: self.nemesis_interval.or(base.nemesis_interval),
             schedule: self.schedule.or(base.schedule),
             preempt: self.preempt || base.preempt,
+            require_failover: self.require_failover || base.require_failover,
             simulate: self.simulate || base.simulate,
             seed: self.seed.or(base.seed),
             test_count: self.test_count.or(base.test_count),
@@ -215,7 +221,7 @@ impl TestConfig {
 
     /// Returns whether the program runs in virtual time.
     pub fn is_simulated(&self) -> bool {
-        self.simulate || self.preempt || self.shrunk.is_some()
+        self.simulate || self.preempt || self.require_failover || self.shrunk.is_some()
     }
 
     /// Returns the path of the node program. The path is empty only for `eddy live NAME`, which runs a built-in

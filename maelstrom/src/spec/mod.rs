@@ -41,7 +41,7 @@ use crate::nemesis::Faults;
 use crate::net::Latency;
 use crate::steering;
 use crate::suite::Suite;
-use crate::workload::{AnyWorkload, Settings};
+use crate::workload::{AnyWorkload, DataModel, Settings};
 use node_names::node_names;
 use values::{Concurrency, reject_typographic_dashes};
 
@@ -100,6 +100,13 @@ impl TestSpec {
             .filter(|name| workload_options.iter().all(|option| option.name != **name))
             .map(|name| format!("--{name} has no effect on this workload"))
             .collect();
+        let has_quorums = self
+            .workload
+            .data_model()
+            .is_some_and(DataModel::allows_redirects);
+        if config.require_failover && !(has_quorums && self.settings.nodes.len() >= 3) {
+            warnings.push("--require-failover needs at least three nodes, and a workload such as lin-kv that may have a leader".to_owned());
+        }
         let has_faults = !config.faults().is_empty() || config.swarm;
         if !has_faults && config.nemesis_interval() != config::DEFAULT_NEMESIS_INTERVAL {
             warnings.push("--nemesis-interval has no effect without --nemesis".to_owned());

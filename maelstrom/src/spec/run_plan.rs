@@ -192,7 +192,12 @@ impl RunPlan<'_> {
             } else {
                 StormPolicy::Abort
             },
-            outages: self.outages(),
+            outages: if config.require_failover {
+                Outage::with_each_minority(self.outages())
+            } else {
+                self.outages()
+            },
+            requires_failover: config.require_failover,
             ..Plan::new(workload.clone(), self.settings.clone(), self.seed)
         };
         if let Some(timeout) = config.init_timeout {

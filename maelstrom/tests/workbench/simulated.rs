@@ -103,6 +103,27 @@ fn clock_skew_survives_a_restart_and_requires_simulation() {
 }
 
 #[test]
+fn schedule_that_no_longer_matches_the_run_does_not_pass() {
+    let Some(eddy) = python_fixture() else { return };
+    let run = |schedule: &str| {
+        fs::write(eddy.path("bug.jsonl"), schedule).unwrap();
+        eddy.run(&format!(
+            "{G_SET_TEST} --simulate --seed 1 --schedule bug.jsonl -- retry"
+        ))
+    };
+    let drop = r#"{"at":0,"do":"drop","message":{"from":"n0","to":"n1","nth":1}}"#;
+    run(drop).expect(0, &[]);
+    // The stored schedule states the type of the dropped message.
+    let stored = read_stored_file(&eddy, "schedule.jsonl");
+    run(&stored).expect(0, &[]);
+    run(&stored.replace(r#""type":""#, r#""type":"old_"#)).expect(
+        2,
+        &["no longer matches", "message 1 from n0 to n1 had the type"],
+    );
+    run(&drop.replace(":1}", ":99999}")).expect(2, &["no longer matches", "was never sent"]);
+}
+
+#[test]
 fn restarted_node_gets_its_topology_before_any_request() {
     let Some(eddy) = python_fixture() else { return };
     let restart = "{\"at\":0.2,\"do\":\"kill\",\"node\":\"n0\"}\n{\"at\":0.3,\"do\":\"restart\",\"node\":\"n0\"}";

@@ -28,7 +28,7 @@ fn run_until_recovered(config: &Configuration) -> Run {
     let run = config
         .simulation()
         .nodes(config.nodes, |cx: &Context| Watched::new(cx))
-        .check_convergence()
+        .require_failover()
         .run(config.load().concurrency(4 * config.nodes));
     run.recovery().assert_within(RECOVERY_TIME);
     run

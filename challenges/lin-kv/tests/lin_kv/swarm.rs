@@ -41,6 +41,10 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
         .simulation(config)
         .nodes(config.nodes, make_node)
         .note(note);
+    let simulation = match strategy {
+        Strategy::Raft => simulation.require_failover(),
+        _ => simulation,
+    };
     // The workload needs an even number of clients per node, because half of each node's clients only read.
     let client_count = 2 * config.nodes * rng.random_range(1..=5);
     simulation.run(config.load().concurrency(client_count))

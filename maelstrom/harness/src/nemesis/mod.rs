@@ -29,7 +29,7 @@ pub use adversary::Moves;
 pub(crate) use adversary::{Attack, Move, MoveId, Request};
 pub use catalog::{FaultSpec, Faults};
 pub use network::{Delays, Duplication, LatencySpike, Loss};
-pub(crate) use partition::Blocked;
+pub(crate) use partition::{Blocked, end_partition};
 pub use partition::{Partition, PartitionKind};
 pub use process::{ClockSkew, Kill, Pause, Target};
 pub(crate) use process::{action_for_function, kill, kill_and_restart, restart};

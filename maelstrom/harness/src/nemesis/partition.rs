@@ -305,6 +305,12 @@ pub(super) fn cut_links(blocked: &Blocked, cx: &FaultContext<'_>) -> (FaultId, V
     )
 }
 
+/// Ends a partition, and returns the history record for that.
+pub(crate) fn end_partition(id: FaultId, cx: &FaultContext<'_>) -> FaultRecord {
+    cx.faults.borrow_mut().remove(id);
+    partition_end_record()
+}
+
 /// Returns the history record for the end of a partition.
 pub(super) fn partition_end_record() -> FaultRecord {
     FaultRecord {

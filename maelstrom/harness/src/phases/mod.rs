@@ -29,6 +29,7 @@ use anyhow::Result;
 
 use crate::audits::{Audits, Visibility};
 use crate::host::Host;
+use crate::net::FaultId;
 use crate::observer::{Event, Observer};
 use crate::runner::Runner;
 use crate::seed::ChaCha8Rng;
@@ -61,8 +62,12 @@ pub(crate) async fn run_async(
     host: &mut dyn Host,
     observer: &mut dyn Observer,
 ) -> Outcome {
-    // Commands can hold messages back and leave nodes down, so a run that accepts them might never recover.
-    let checks_recovery = plan.checks_convergence && plan.steering.is_none();
+    // A user can keep intervening, so an interactive run might never recover.
+    let is_interactive = plan
+        .steering
+        .as_ref()
+        .is_some_and(|source| source.is_interactive());
+    let checks_recovery = plan.checks_convergence && !is_interactive;
     let visibility = match (&plan.prefix, &plan.steering) {
         (Some(_), _) => Visibility::LaterMessages,
         (None, Some(_)) => Visibility::AllMessages,
@@ -83,8 +88,11 @@ pub(crate) async fn run_async(
         generator_rng: plan.seed.stream("generator"),
         operations_generated: 0,
         healed_at: None,
+        has_final_reads: false,
+        held_partition: None,
     };
-    let failure = record_history(&mut runner, &mut plan, &mut state)
+    let mut commands = Commands::attach(&mut runner, &mut plan);
+    let failure = record_history(&mut runner, &mut plan, &mut state, commands.as_mut())
         .await
         .err();
     let mut outcome = Outcome::take(&mut runner, &mut plan, &state, &audits, failure);
@@ -97,6 +105,8 @@ pub(crate) async fn run_async(
             caller.borrow_mut().is_history_over = true;
             let earlier = EarlierPhases {
                 healed_at: state.healed_at,
+                held_partition: state.held_partition,
+                commands: commands.as_ref(),
                 audits: &audits,
                 traffic: &traffic,
             };
@@ -131,6 +141,10 @@ struct SharedState {
     operations_generated: u64,
     /// The time at which the heal phase ended all faults, if the run has such a phase.
     healed_at: Option<Duration>,
+    /// Whether the heal phase and the final reads follow the load phase.
+    has_final_reads: bool,
+    /// A partition that the adversary has left in force, because the connected majority did not serve.
+    held_partition: Option<FaultId>,
 }
 
 /// Runs the phases that Maelstrom has too.
@@ -138,8 +152,8 @@ async fn record_history(
     runner: &mut Runner<'_>,
     plan: &mut Plan,
     state: &mut SharedState,
+    mut commands: Option<&mut Commands>,
 ) -> Result<()> {
-    let mut commands = Commands::attach(runner, plan);
     let is_resumed = plan.prefix.is_some();
     match plan.prefix.take() {
         Some(prefix) => resume::run(runner, &mut plan.nemesis, prefix)?,
@@ -148,22 +162,15 @@ async fn record_history(
     runner.nodes.is_setup_complete = true;
     runner.announce("Relative time begins now");
 
-    let mut generators = load::generators(plan, commands.as_mut());
+    let mut generators = load::generators(plan, commands.as_deref_mut());
+    state.has_final_reads = generators.last.is_some();
     let mut start = runner.now();
     // A resumed run continues the earlier run's load phase, which began at time zero.
     if is_resumed {
         resume::skip_prefix(runner, &mut *generators.main, &mut state.generator_rng);
         start = Duration::ZERO;
     }
-    load::run(
-        runner,
-        plan,
-        state,
-        commands.as_mut(),
-        generators.main,
-        start,
-    )
-    .await?;
+    load::run(runner, plan, state, commands, generators.main, start).await?;
 
     if let Some(final_phase) = generators.last {
         state.healed_at = Some(heal::run(runner, &mut plan.nemesis).await?);

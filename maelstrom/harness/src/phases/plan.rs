@@ -83,6 +83,8 @@ pub struct Plan {
     /// Extra faults for the recovery check to inject, once the cluster has recovered from the run's own faults. Only
     /// a run in virtual time supports them.
     pub outages: Vec<Outage>,
+    /// Whether a cluster is stuck if a connected majority does not serve. Otherwise that is only a warning.
+    pub requires_failover: bool,
 }
 
 impl Plan {
@@ -116,6 +118,7 @@ impl Plan {
             is_patient: false,
             storms: StormPolicy::Ignore,
             outages: Vec::new(),
+            requires_failover: false,
         }
     }
 

@@ -160,6 +160,7 @@ pub struct Builder<L> {
     watches_states: bool,
     checks_convergence: bool,
     outages: Vec<Outage>,
+    requires_failover: bool,
     verbose: bool,
     notes: Vec<String>,
     /// The parts of the run to keep. This field is set during *shrinking*, which cuts a failing run down to a smaller
@@ -212,6 +213,7 @@ impl<L> Builder<L> {
             watches_states: false,
             checks_convergence: false,
             outages: Vec::new(),
+            requires_failover: false,
             verbose: std::env::var_os("EDDY_VERBOSE").is_some(),
             notes: Vec::new(),
             reduction: Reduction::default(),
@@ -331,6 +333,15 @@ impl<L> Builder<L> {
     pub fn outages(self, outages: impl IntoIterator<Item = Outage>) -> Self {
         Self {
             outages: outages.into_iter().collect(),
+            ..self.check_convergence()
+        }
+    }
+
+    /// Enables the [convergence check](Self::check_convergence) with [`Outage::EachMinority`], and counts the cluster as
+    /// stuck if a connected majority does not serve, as `eddy test --require-failover` does.
+    pub fn require_failover(self) -> Self {
+        Self {
+            requires_failover: true,
             ..self.check_convergence()
         }
     }
@@ -470,7 +481,12 @@ impl<L> Builder<L> {
             } else {
                 StormPolicy::Ignore
             },
-            outages: self.outages,
+            outages: if self.requires_failover {
+                Outage::with_each_minority(self.outages)
+            } else {
+                self.outages
+            },
+            requires_failover: self.requires_failover,
             ..Plan::new(load.workload, settings, self.seed)
         };
         // Skip the operations and faults that the reduction omits.

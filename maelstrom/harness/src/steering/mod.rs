@@ -106,6 +106,15 @@ pub enum Command {
         /// The message.
         message: MessageName,
     },
+    /// States the type of a server-to-server message. If the message has another type or is never sent, the schedule no
+    /// longer matches the run.
+    Expect {
+        /// The message.
+        message: MessageName,
+        /// The `type` in its body.
+        #[serde(rename = "type")]
+        kind: String,
+    },
     /// Slows down or freezes time for the network, the clients and the workload's generator. Nodes that run as real
     /// processes keep their own clocks, which are unaffected.
     Pace {
@@ -213,6 +222,7 @@ impl Command {
             Command::Pace { pace } => require_fraction("pace", *pace),
             Command::Hold { message }
             | Command::Drop { message }
+            | Command::Expect { message, .. }
             | Command::Deliver { message } => match message {
                 MessageName::Number(_) => Ok(()),
                 MessageName::OnLink { nth: 0, .. } => {

@@ -108,6 +108,7 @@ impl Schedule {
                 Command::Hold { .. }
                     | Command::Drop { .. }
                     | Command::Deliver { .. }
+                    | Command::Expect { .. }
                     | Command::Pace { .. }
                     | Command::Step
             )

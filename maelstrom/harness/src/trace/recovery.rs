@@ -107,9 +107,12 @@ impl RecoveryRecord {
         self.phases.is_empty()
     }
 
-    /// Returns whether the check injected an outage.
+    /// Returns whether the check injected an outage of its own. A first phase only prolongs a partition of the run.
     pub fn has_outage(&self) -> bool {
-        self.phases.len() > 1
+        self.phases
+            .iter()
+            .skip(1)
+            .any(|phase| phase.name == "outage")
     }
 
     /// Returns the phase in which a message was sent, or `None` if the message belongs to the history.

@@ -201,6 +201,12 @@ warning_kinds! {
     Storm => ("storm", "message storm", "message storms"),
     /// A cluster that made no progress during a real-time wait, which was too short to prove that it is stuck.
     PossiblyStuck => ("possibly-stuck", "wait without progress", "waits without progress"),
+    /// A command of a schedule that did not fit the simulated run, for example because its message was never sent.
+    ScheduleMismatch => (
+        "schedule-mismatch",
+        "command that does not match the run",
+        "commands that do not match the run"
+    ),
 }
 
 impl WarningKind {

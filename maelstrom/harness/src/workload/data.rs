@@ -52,7 +52,8 @@ impl DataModel {
 
     /// Returns whether a node may *redirect* a request, that is, refuse it because another node should handle it. That
     /// other node could be the leader or a shard's owner, for example.
-    pub(crate) fn allows_redirects(self) -> bool {
+    #[doc(hidden)]
+    pub fn allows_redirects(self) -> bool {
         !matches!(
             self,
             DataModel::Set | DataModel::Counter | DataModel::Stateless

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 
 use crate::live::{RunParameters, RunRequest, serve_simulation};
 use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
-use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
+use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, RunPlan, TestSpec};
 use eddy_harness::host::Interrupts;
 use eddy_supervised_host::SupervisedHost;
 
@@ -41,7 +41,12 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
         &spec.settings,
         port,
         first_request,
-        |parameters| spec_with_parameters(spec, parameters).simulate(seed_of(parameters)),
+        |parameters| {
+            // The page shows only the history, so it need not wait for the recovery check.
+            let spec = spec_with_parameters(spec, parameters);
+            let run_plan = RunPlan::new(&spec, seed_of(parameters)).map_err(Error::msg)?;
+            run_plan.simulate(run_plan.replay_plan())
+        },
     )?;
     // The Ctrl-C that ended the live session must not also interrupt the final run.
     interrupts.mark_handled();

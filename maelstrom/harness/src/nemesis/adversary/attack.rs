@@ -12,16 +12,18 @@
 //! The adversary also delays messages between nodes. During a **stall**, the network holds back every such message. A
 //! **late message** is a dropped message that the adversary saves and delivers later.
 
+mod absence;
 mod clients;
 mod network;
 mod stall;
+mod trickle;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rand::RngExt;
 
-use super::round::{Crash, Cut, EndCondition, Probabilities, Round};
+use super::round::{Crash, Cut, EndCondition, Probabilities, Round, Trickle, TrickleEnding};
 use super::traffic::{Observation, TrafficAnalyzer};
 use super::{Adversary, Move, MoveId, Moves};
 use crate::edn::Value;
@@ -86,6 +88,10 @@ enum Task {
     Acknowledged(Request),
     /// Kills the given node and restarts it immediately.
     Crash(usize),
+    /// Lets the connected nodes hear a muted leader again.
+    Unmute,
+    /// Takes a step of the trickle in the round with this number.
+    Trickle(u64, trickle::Step),
 }
 
 /// The state of an adversary from the time it starts until it stops.
@@ -106,6 +112,14 @@ pub(crate) struct Attack {
     /// The failover time, once it is known. The adversary's delays scale with this time, so that the attack works
     /// equally well on slow and fast clusters.
     failover_time: Option<Duration>,
+    /// Whether the cluster has ever replaced an isolated leader.
+    has_failed_over: bool,
+    /// The time since which the round has been held, because the connected nodes acknowledged no write in time.
+    held_since: Option<Duration>,
+    trickle: Option<trickle::TrickleState>,
+    /// The number of elections that an absent follower has yet to miss.
+    elections_left: u32,
+    is_leader_muted: bool,
     round: Round,
     round_start: Duration,
     /// Whether the round is still waiting for its end condition.
@@ -150,6 +164,11 @@ impl Attack {
             next_task_id: 0,
             now,
             failover_time: None,
+            has_failed_over: false,
+            held_since: None,
+            trickle: None,
+            elections_left: 0,
+            is_leader_muted: false,
             round: Round::setup(),
             round_start: now,
             awaits_end_condition: true,
@@ -177,6 +196,7 @@ impl Attack {
         if observation == Observation::Candidacy && self.round.has_late_messages_at_candidacy {
             self.schedule(Duration::ZERO, Task::CandidacySeen(from));
         }
+        self.update_trickle(observation == Observation::Candidacy);
         if self.isolated_nodes.contains(&from) {
             return;
         }
@@ -201,6 +221,9 @@ impl Attack {
             Observation::Candidacy => {
                 self.candidate = Some(from);
                 self.update_stall_on_election();
+                if self.is_leader_muted {
+                    self.schedule(Duration::ZERO, Task::Unmute);
+                }
             }
             // Ignore a repeated takeover by the same node. It may be a false alarm, because a leader's replies to
             // several late messages can look like a new election.
@@ -247,6 +270,8 @@ impl Attack {
             Some(Task::Crash(node)) => {
                 self.crash_nodes(&[node], "right after it sent a message", cx)
             }
+            Some(Task::Unmute) => self.unmute_leader(cx),
+            Some(Task::Trickle(number, step)) if number == round => self.run_trickle_step(step, cx),
             _ => {}
         }
         std::mem::take(&mut self.records)
@@ -254,6 +279,11 @@ impl Attack {
 
     pub fn take_requests(&mut self) -> Vec<Request> {
         std::mem::take(&mut self.requests)
+    }
+
+    /// If the connected nodes have stopped serving, hands over the partition, which then outlasts the attack.
+    pub fn take_held_partition(&mut self) -> Option<FaultId> {
+        self.partition.take_if(|_| self.held_since.is_some())
     }
 
     /// Ends the attack and all its faults. Returns the records to add to the history.
@@ -288,6 +318,17 @@ impl Attack {
         self.awaits_end_condition = true;
         self.candidate = None;
         self.new_leader = None;
+        (self.held_since, self.trickle) = (None, None);
+        self.is_leader_muted = false;
+        if self.start_absence_round(cx) {
+            return;
+        }
+        let trickle = Trickle::sample(self.seed, self.probabilities, number);
+        if let Some(plan) = trickle.filter(|_| self.has_failed_over && self.try_move(Move::Trickle))
+        {
+            self.round = self.round.undisturbed();
+            return self.start_trickle(plan, cx);
+        }
         self.choose_isolated_nodes(cx);
         self.send_burst(cx);
         self.round_start = self.now;
@@ -301,7 +342,7 @@ impl Attack {
         self.schedule_timeout_and_probes();
     }
 
-    fn schedule_timeout_and_probes(&mut self) {
+    fn schedule_timeout(&mut self) {
         let timeout = match (self.round.end_condition, self.failover_time) {
             (EndCondition::Time(factor), _) => self.failover_multiple(factor),
             (EndCondition::Acknowledgement, None) => INITIAL_TIMEOUT,
@@ -311,6 +352,10 @@ impl Attack {
             _ => self.failover_multiple(ROUND_TIMEOUT_FACTOR),
         };
         self.schedule(timeout, Task::TimeOut(self.round.number));
+    }
+
+    fn schedule_timeout_and_probes(&mut self) {
+        self.schedule_timeout();
         if matches!(
             self.round.end_condition,
             EndCondition::Takeover | EndCondition::VoteReply
@@ -325,12 +370,37 @@ impl Attack {
     }
 
     fn on_timeout(&mut self, cx: &mut FaultContext<'_>) {
+        // The next round would hide a deadlock of the connected majority.
+        let is_majority_connected = matches!(self.round.cut, Cut::Victim { .. });
+        let is_late = !matches!(self.round.end_condition, EndCondition::Time(_));
+        if self.has_failed_over && is_majority_connected && is_late && self.try_move(Move::Hold) {
+            return self.hold(cx);
+        }
         // If no write was acknowledged and the failover time is still unknown, assume that the cluster never fails
         // over. Set the default failover time, so that later rounds do not wait for the long `INITIAL_TIMEOUT`.
         if self.round.number > 0 && self.round.end_condition == EndCondition::Acknowledgement {
             self.failover_time.get_or_insert(DEFAULT_FAILOVER_TIME);
         }
         self.start_next_round(cx);
+    }
+
+    /// Keeps the round's partition, and no other fault, until the connected nodes acknowledge a write.
+    fn hold(&mut self, cx: &mut FaultContext<'_>) {
+        self.end_stall(cx);
+        self.stall = stall::StallState::Inactive;
+        self.set_loss(false, cx);
+        self.unmute_leader(cx);
+        self.round = Round {
+            number: self.round.number,
+            cut: self.round.cut,
+            ..Round::setup()
+        };
+        self.held_since = Some(self.now);
+        let connected_nodes = format_node_names(&self.connected_nodes(cx), cx);
+        let text =
+            format!("Held the partition, because {connected_nodes} had acknowledged no write.");
+        self.record_description("hold", text);
+        self.start_probing();
     }
 
     /// Called when `node` takes over as leader. `first_id` is the ID of the first message that the node sent as leader.
@@ -340,6 +410,7 @@ impl Attack {
             self.deliver_messages_involving(node, cx);
         }
         self.measure_failover();
+        self.end_trickle_if(TrickleEnding::WriteAfterNewest);
         if self.round.delivers_messages_sent_before_takeover {
             // Keep the next round's partition from dropping the messages that were sent before the takeover.
             cx.faults.borrow_mut().protect_messages_before(first_id);
@@ -359,6 +430,7 @@ impl Attack {
     /// round isolates no victim.
     fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
+            self.has_failed_over = true;
             let elapsed = self.now - self.round_start;
             self.failover_time
                 .get_or_insert(elapsed.max(MIN_FAILOVER_TIME));

@@ -12,7 +12,8 @@
 //! - When a connected node acknowledges a write, the adversary reads the same key from the victim.
 //! - It delivers old messages that it had withheld.
 //!
-//! A round typically ends when a connected node acknowledges a write or takes over as leader.
+//! A round typically ends when a connected node acknowledges a write or takes over as leader. If neither happens, the
+//! adversary holds the partition.
 //!
 //! The adversary does not depend on the nodes' protocol. The [`traffic`] module infers the leader from the structure of
 //! the messages. The adversary's reads and writes are abstract, and each workload translates them into its own

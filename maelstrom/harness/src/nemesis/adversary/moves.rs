@@ -46,6 +46,14 @@ pub(crate) enum Move {
     /// Sends one request of the *burst*. The burst is a series of requests to the victim at the start of the round. The
     /// field is the request's position in the burst.
     Burst(u64),
+    /// Makes an isolated follower miss elections, instead of playing an ordinary round.
+    Absence,
+    /// Lets old messages trickle in to the victim, instead of playing an ordinary round.
+    Trickle,
+    /// Sends a follower a read just before the victim of a trickle stops hearing it.
+    TrickleRead,
+    /// Keeps the partition until the connected nodes acknowledge a write, instead of timing out.
+    Hold,
 }
 
 /// The ID of a move.
@@ -68,6 +76,10 @@ impl MoveId {
             Move::EndDelay => 10,
             Move::Kill => 11,
             Move::Burst(position) => 12 + position,
+            Move::Absence => 28,
+            Move::Trickle => 29,
+            Move::TrickleRead => 30,
+            Move::Hold => 31,
         };
         debug_assert!(offset < IDS_PER_ROUND);
         MoveId(round * IDS_PER_ROUND + offset)

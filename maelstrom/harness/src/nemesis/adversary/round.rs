@@ -36,6 +36,8 @@ pub(super) struct Probabilities {
     loss: f64,
     late_delivery: f64,
     kill: f64,
+    trickle: f64,
+    absence: f64,
 }
 
 impl Probabilities {
@@ -50,6 +52,8 @@ impl Probabilities {
             loss: choose_from(&[0.0, 0.0, 0.0, 0.5]),
             late_delivery: choose_from(&[0.0, 0.5]),
             kill: choose_from(&[0.15, 0.5]) * f64::from(kills_nodes),
+            trickle: choose_from(&[0.0, 0.0, 0.6]),
+            absence: choose_from(&[0.0, 0.0, 0.2]),
         }
     }
 }
@@ -102,6 +106,56 @@ pub(super) enum Stall {
     AtCandidacy,
 }
 
+/// The plan for a round in which old messages trickle in to the isolated leader. Times are multiples of the failover
+/// time.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Trickle {
+    /// If set, a follower gets a read first, and the leader is deafened after this many more messages between nodes.
+    pub messages_after_read: Option<u64>,
+    /// How long the leader is deaf before it is isolated.
+    pub deafness: f64,
+    /// The time between two old messages. A lease lasts about as long as an election timeout.
+    pub interval: f64,
+    /// The maximum number of old messages before the ending.
+    pub deliveries_max: usize,
+    pub ending: TrickleEnding,
+}
+
+/// What the old leader gets once another node has taken over.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum TrickleEnding {
+    /// It gets only the new leader's newest message, and then a write.
+    WriteAfterNewest,
+    /// It gets a read of a key that the others have just written, and then the remaining old messages.
+    OldAfterRead,
+}
+
+impl Trickle {
+    /// Returns `None` if the round with this number has no trickle.
+    pub fn sample(seed: Seed, probabilities: Probabilities, number: u64) -> Option<Trickle> {
+        let rng = &mut seed.stream(&format!("adversary trickle {number}"));
+        maybe_sample(rng, probabilities.trickle, |rng| {
+            let keeps_lease = Trickle {
+                messages_after_read: None,
+                deafness: rng.random_range(0.08..0.2),
+                interval: rng.random_range(0.2..0.45),
+                deliveries_max: usize::MAX,
+                ending: TrickleEnding::WriteAfterNewest,
+            };
+            if rng.random() {
+                return keeps_lease;
+            }
+            Trickle {
+                messages_after_read: Some(rng.random_range(2..=5)),
+                // Some old messages must be left for the ending.
+                deliveries_max: rng.random_range(1..=4),
+                ending: TrickleEnding::OldAfterRead,
+                ..keeps_lease
+            }
+        })
+    }
+}
+
 /// The nodes that a round kills and restarts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Crash {
@@ -138,6 +192,8 @@ pub(super) struct Round {
     /// Whether messages that are in flight at a takeover still arrive, even if the next round cuts their link.
     pub delivers_messages_sent_before_takeover: bool,
     pub crash: Option<Crash>,
+    /// Whether a follower is isolated instead of the leader, and stays so for several elections.
+    pub starts_absence: bool,
 }
 
 impl Round {
@@ -161,6 +217,22 @@ impl Round {
             has_late_messages_at_candidacy: false,
             delivers_messages_sent_before_takeover: false,
             crash: None,
+            starts_absence: false,
+        }
+    }
+
+    /// Removes every fault that would disturb a [`Trickle`] or an absence. Such a round ends a while after a write is
+    /// acknowledged.
+    pub fn undisturbed(self) -> Round {
+        Round {
+            number: self.number,
+            cut: Cut::Victim {
+                minority_fraction: 0.0,
+            },
+            burst: self.burst,
+            read_key: self.read_key,
+            end_delay: Some(0.3),
+            ..Round::setup()
         }
     }
 
@@ -241,6 +313,7 @@ impl Round {
                     _ => Crash::Sender(rng.random_range(1..=8)),
                 }
             }),
+            starts_absence: rng.random_bool(probabilities.absence),
             ..base_round
         }
     }

@@ -15,8 +15,8 @@ use anyhow::{Result, ensure};
 use crate::check::evidence::TO_ISOLATED_NODE;
 use crate::generator::{Access, Invocation};
 use crate::history::{Kind, Operation};
-use crate::nemesis::{Adversary, Attack, Moves, Request};
-use crate::net::Message;
+use crate::nemesis::{Adversary, Attack, Moves, Request, end_partition};
+use crate::net::{FaultId, Message};
 use crate::observer::{Event, Observer};
 use crate::phases::Plan;
 use crate::runner::{Runner, Task};
@@ -39,6 +39,9 @@ pub(super) struct Attacks {
     /// The keys and values of probes start here, so that they differ from those of the workload.
     first_unused_number: u64,
     probe_write_count: u64,
+    /// Whether a partition whose majority does not serve may outlast its attack, for the recovery check to examine.
+    may_hold_partition: bool,
+    pub held_partition: Option<FaultId>,
 }
 
 struct CurrentAttack(Option<Attack>);
@@ -65,7 +68,12 @@ impl CurrentAttack {
 
 impl Attacks {
     /// `has_traffic` says whether anything besides the adversary sends requests.
-    pub fn attach(runner: &mut Runner<'_>, plan: &mut Plan, has_traffic: bool) -> Attacks {
+    pub fn attach(
+        runner: &mut Runner<'_>,
+        plan: &mut Plan,
+        has_traffic: bool,
+        may_hold_partition: bool,
+    ) -> Attacks {
         Attacks {
             current: runner.observers.attach(CurrentAttack(None)),
             moves: std::mem::take(&mut plan.moves),
@@ -77,6 +85,8 @@ impl Attacks {
                 0
             },
             probe_write_count: 0,
+            may_hold_partition,
+            held_partition: None,
         }
     }
 
@@ -87,6 +97,9 @@ impl Attacks {
 
     pub fn start(&mut self, runner: &mut Runner<'_>, adversary: Adversary) -> Result<()> {
         self.stop(runner)?;
+        if let Some(partition) = self.held_partition.take() {
+            runner.update_faults(|cx| vec![end_partition(partition, cx)])?;
+        }
         let settings = &runner.settings;
         ensure!(
             settings.concurrency >= settings.nodes.len(),
@@ -109,6 +122,9 @@ impl Attacks {
         let Some(mut attack) = self.current.borrow_mut().0.take() else {
             return Ok(());
         };
+        if self.may_hold_partition {
+            self.held_partition = attack.take_held_partition();
+        }
         runner.update_faults(|cx| attack.end(cx))?;
         self.moves = attack.moves;
         runner.net.intercept(false);

@@ -2,6 +2,7 @@
 //! send a request. The commands come from an interactive user or from a prerecorded schedule.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -36,6 +37,11 @@ pub(in crate::phases) struct Commands {
     speed: Rc<Cell<f64>>,
     /// The workload's request rate when `speed` is 1.
     base_rate: f64,
+    /// The types that `Expect` commands have stated.
+    expected_types: BTreeMap<LinkPosition, String>,
+    /// Whether the run must match its schedule. A real-time run never does exactly, and a page that recomputes a run
+    /// after each edit is not a test.
+    must_match: bool,
     /// Whether a `Stop` command has ended the load phase.
     pub(super) is_stopped: bool,
 }
@@ -51,6 +57,8 @@ impl Commands {
             messages: messages.map(|messages| runner.observers.attach(messages)),
             speed: Rc::new(Cell::new(1.0)),
             base_rate: 0.0,
+            expected_types: BTreeMap::new(),
+            must_match: plan.checks_convergence && !runner.host.is_real_time(),
             is_stopped: false,
         })
     }
@@ -88,6 +96,7 @@ impl Commands {
         let Some(mut source) = self.source.take() else {
             return;
         };
+        self.check_named_messages(runner);
         let Some(first_due_at) = source.next_at().filter(|_| !self.is_stopped) else {
             return;
         };
@@ -107,6 +116,44 @@ impl Commands {
         let kind = WarningKind::IneffectiveFault;
         runner.warnings.add_many(kind, None, count as u64, &text);
         runner.show_warning(&text);
+    }
+
+    /// Compares each message that a command has named with its expected type. If the schedule states none, records the
+    /// actual type, so that the stored schedule notices when another message takes this position.
+    fn check_named_messages(&self, runner: &mut Runner<'_>) {
+        let messages = self.messages.as_ref();
+        let named = messages.map(|messages| messages.borrow().named().clone());
+        for (position, actual) in named.unwrap_or_default() {
+            let (src, dest, nth) = position;
+            let [from, to] = [src, dest].map(|endpoint| runner.net.name(endpoint).to_string());
+            let name = format!("message {nth} from {from} to {to}");
+            match (actual, self.expected_types.get(&position)) {
+                (None, _) => self.report_mismatch(runner, &format!("{name} was never sent")),
+                (Some(actual), Some(expected)) if actual != *expected => {
+                    self.report_mismatch(
+                        runner,
+                        &format!("{name} had the type {actual}, not {expected}"),
+                    );
+                }
+                (Some(_), Some(_)) => {}
+                (Some(kind), None) => {
+                    let message = MessageName::OnLink { from, to, nth };
+                    runner.observers.notify(Event::Command {
+                        at: Duration::ZERO,
+                        command: &Command::Expect { message, kind },
+                    });
+                }
+            }
+        }
+    }
+
+    fn report_mismatch(&self, runner: &mut Runner<'_>, text: &str) {
+        if self.must_match {
+            runner
+                .warnings
+                .add(WarningKind::ScheduleMismatch, None, text);
+        }
+        runner.show_warning(text);
     }
 
     /// Executes the commands that are due. Returns the time of the next command, if it is known.
@@ -139,7 +186,7 @@ impl Commands {
                     }
                 }
                 Err(reason) if answer_to.is_none() => {
-                    runner.show_warning(&format!("a command was skipped: {reason}"));
+                    self.report_mismatch(runner, &format!("a command was skipped: {reason}"));
                 }
                 Err(reason) => manual_request::respond(answer_to, Response::Refused(reason)),
             }
@@ -168,8 +215,10 @@ impl Commands {
             let message = to_message_name(oldest.ok_or("no message is in flight")?);
             return Ok(Command::Deliver { message });
         }
-        if let Command::Hold { message } | Command::Drop { message } | Command::Deliver { message } =
-            &mut command
+        if let Command::Hold { message }
+        | Command::Drop { message }
+        | Command::Deliver { message }
+        | Command::Expect { message, .. } = &mut command
             && let MessageName::Number(id) = *message
         {
             let link_position = message_control.and_then(|control| control.link_position_of(id));
@@ -191,6 +240,14 @@ impl Commands {
             Command::Hold { message } => self.act_on(runner, message, MessageAction::Hold),
             Command::Drop { message } => self.act_on(runner, message, MessageAction::Drop),
             Command::Deliver { message } => self.act_on(runner, message, MessageAction::Deliver),
+            Command::Expect { message, kind } => {
+                if let (Some(position), Some(messages)) =
+                    (link_position(runner, message), &self.messages)
+                {
+                    messages.borrow_mut().name(position);
+                    self.expected_types.insert(position, kind.clone());
+                }
+            }
             Command::Stop => self.stop(runner),
             _ => return faults.update(runner, |nemesis, cx| nemesis.execute(command, cx)),
         }
@@ -213,6 +270,11 @@ impl Commands {
 
     fn stop(&mut self, runner: &mut Runner<'_>) {
         self.is_stopped = true;
+        self.release_messages(runner);
+    }
+
+    /// Delivers all held messages, and lets time run at full speed.
+    pub fn release_messages(&self, runner: &mut Runner<'_>) {
         self.set_pace(runner, 1.0);
         if let Some(messages) = &self.messages {
             messages.borrow_mut().release_all();
@@ -234,21 +296,27 @@ impl Commands {
         }
     }
 
-    fn act_on(&self, runner: &Runner<'_>, message: &MessageName, action: MessageAction) {
-        let MessageName::OnLink { from, to, nth } = message else {
-            unreachable!("`make_replayable` has replaced message IDs with link positions");
-        };
-        if let (Ok(src), Ok(dest)) = (runner.net.resolve(from), runner.net.resolve(to))
+    fn act_on(&self, runner: &mut Runner<'_>, message: &MessageName, action: MessageAction) {
+        if let Some(position @ (src, dest, nth)) = link_position(runner, message)
             && let Some(messages) = &self.messages
-            && !messages
-                .borrow_mut()
-                .apply_action_at((src, dest, *nth), action)
+            && !messages.borrow_mut().apply_action_at(position, action)
         {
-            runner.show_warning(&format!(
-                "message {nth} from {from} to {to} had already arrived"
-            ));
+            let [from, to] = [src, dest].map(|endpoint| runner.net.name(endpoint));
+            let text = format!("message {nth} from {from} to {to} had already arrived");
+            self.report_mismatch(runner, &text);
         }
     }
+}
+
+fn link_position(runner: &Runner<'_>, message: &MessageName) -> Option<LinkPosition> {
+    let MessageName::OnLink { from, to, nth } = message else {
+        unreachable!("`make_replayable` has replaced message IDs with link positions");
+    };
+    Some((
+        runner.net.resolve(from).ok()?,
+        runner.net.resolve(to).ok()?,
+        *nth,
+    ))
 }
 
 /// Returns the reason why a command cannot be executed now, if there is one.

@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::net::{EndpointId, InFlight, Role};
+use serde_json::Value as Json;
+
+use crate::net::{Body, EndpointId, InFlight, Role};
 use crate::observer::{Event, Observer};
 
 /// The maximum number of entries in `MessageControl::link_positions`. It is large enough to cover all messages in
@@ -30,6 +32,10 @@ pub(super) struct MessageControl {
     sent_counts: BTreeMap<(EndpointId, EndpointId), u64>,
     /// The link positions of recent messages, by message ID.
     link_positions: BTreeMap<u64, LinkPosition>,
+    /// The bodies of the same messages.
+    bodies: BTreeMap<LinkPosition, Body>,
+    /// The messages that commands have named, with their types once they have been sent.
+    named: BTreeMap<LinkPosition, Option<String>>,
     /// The actions requested for messages that have not been sent yet.
     pending_actions: BTreeMap<LinkPosition, MessageAction>,
     /// The IDs of the messages that are held by a `Hold` command.
@@ -44,7 +50,7 @@ impl Observer for MessageControl {
             && sent.src.role != Role::Client
             && sent.dest.role != Role::Client
         {
-            self.record_sent(sent.src.id, sent.dest.id, sent.id);
+            self.record_sent(sent.src.id, sent.dest.id, sent.id, sent.body);
         }
     }
 }
@@ -59,17 +65,34 @@ impl MessageControl {
 
     /// Assigns a link position to a message that was just sent, and applies any action that was requested for that
     /// position.
-    fn record_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64) {
+    fn record_sent(&mut self, src: EndpointId, dest: EndpointId, id: u64, body: &Body) {
         let count = self.sent_counts.entry((src, dest)).or_default();
         *count += 1;
         let link_position = (src, dest, *count);
         self.link_positions.insert(id, link_position);
-        if self.link_positions.len() > MAX_LINK_POSITIONS {
-            self.link_positions.pop_first();
+        self.bodies.insert(link_position, body.clone());
+        if self.link_positions.len() > MAX_LINK_POSITIONS
+            && let Some((_, oldest)) = self.link_positions.pop_first()
+        {
+            self.bodies.remove(&oldest);
+        }
+        if let Some(kind) = self.named.get_mut(&link_position) {
+            *kind = Some(type_of(body));
         }
         if let Some(action) = self.pending_actions.remove(&link_position) {
             self.apply_action(id, action);
         }
+    }
+
+    /// Notes that a command names this message.
+    pub(super) fn name(&mut self, link_position: LinkPosition) {
+        let kind = self.bodies.get(&link_position).map(type_of);
+        self.named.entry(link_position).or_insert(kind);
+    }
+
+    /// Returns the messages that commands have named, each with its type if it was sent.
+    pub(super) fn named(&self) -> &BTreeMap<LinkPosition, Option<String>> {
+        &self.named
     }
 
     /// Returns the link position of a message, or `None` if the message is not in flight.
@@ -95,6 +118,7 @@ impl MessageControl {
         link_position: LinkPosition,
         action: MessageAction,
     ) -> bool {
+        self.name(link_position);
         let (src, dest, nth) = link_position;
         if self
             .sent_counts
@@ -156,4 +180,9 @@ impl MessageControl {
         }
         self.set_hold_all(false);
     }
+}
+
+fn type_of(body: &Body) -> String {
+    let body: Json = body.parse().unwrap_or_default();
+    body["type"].as_str().unwrap_or_default().to_owned()
 }

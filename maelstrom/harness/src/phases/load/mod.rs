@@ -62,10 +62,12 @@ pub(super) async fn run(
     let is_interactive = commands
         .as_ref()
         .is_some_and(|commands| commands.is_interactive());
+    // The history must not depend on whether the recovery check follows.
+    let may_hold_partition = !state.has_final_reads && plan.fault_free_tail.is_zero();
     let mut load = Load {
         operations: Operations::attach(runner, generator),
         faults: FaultInjector {
-            attacks: Attacks::attach(runner, plan, has_traffic),
+            attacks: Attacks::attach(runner, plan, has_traffic, may_hold_partition),
             nemesis: &mut plan.nemesis,
             end: start
                 + plan
@@ -83,6 +85,7 @@ pub(super) async fn run(
     runner.nodes.may_fail = is_interactive;
     let result = load.run(runner, start).await;
     runner.nodes.may_fail = false;
+    load.state.held_partition = load.faults.attacks.held_partition;
     plan.moves = load.faults.attacks.into_moves();
     result
 }

@@ -70,7 +70,7 @@ impl RecoveryCheck<'_, '_> {
         time
     }
 
-    fn report_stall(&mut self, stall_time: Duration, failure: &Failure, when: &str) {
+    pub(super) fn report_stall(&mut self, stall_time: Duration, failure: &Failure, when: &str) {
         let warning = failure.describe(stall_time, when, self.node_names());
         let kind = if is_patient(self.runner, self.plan) {
             warning.kind

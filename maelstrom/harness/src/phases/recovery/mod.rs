@@ -36,10 +36,13 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 
 use super::heal::RECOVERY_PERIOD;
+use super::load::Commands;
 use super::{Outcome, Plan};
 use crate::audits::Audits;
 use crate::history::{History, Kind, Operation, Process};
 use crate::host::Interrupted;
+use crate::nemesis::{Nemesis, end_partition};
+use crate::net::FaultId;
 use crate::runner::{Runner, Storm, StormPolicy};
 use crate::trace::{Phase, RecoveryRecord, fault_intervals};
 use crate::warning::{Warning, WarningKind, Warnings};
@@ -72,6 +75,10 @@ const IDLE_SECONDS: u64 = 8;
 pub(super) struct EarlierPhases<'h> {
     /// The time at which the heal phase ended all faults, if the run had such a phase.
     pub healed_at: Option<Duration>,
+    /// A partition that the adversary has left in force.
+    pub held_partition: Option<FaultId>,
+    /// The commands of the run's schedule, if it had one.
+    pub commands: Option<&'h Commands>,
     pub audits: &'h RefCell<Audits>,
     pub traffic: &'h RefCell<TrafficCounts>,
 }
@@ -182,17 +189,14 @@ pub(super) async fn run(
     earlier: EarlierPhases<'_>,
     outcome: &mut Outcome,
 ) {
-    if let Err(error) = runner.update_faults(|cx| plan.nemesis.heal(cx)) {
-        outcome.recovery = Err(error.to_string());
-        return;
-    }
+    let mut nemesis = std::mem::take(&mut plan.nemesis);
     runner.stderr.omits_echoes = true;
     if runner.storms == StormPolicy::Warn {
         // The verdict no longer depends on the run.
         runner.storms = StormPolicy::Abort;
     }
     let mut check = RecoveryCheck::new(runner, plan, model, earlier, outcome);
-    let result = check.run_checks(outcome).await;
+    let result = check.run_checks(outcome, &mut nemesis).await;
     match &result {
         Err(error) if error.is::<Storm>() => {
             check.report(WarningKind::Storm, 1, &error.to_string())
@@ -312,7 +316,25 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         }
     }
 
-    async fn run_checks(&mut self, outcome: &Outcome) -> Result<()> {
+    /// Ends the faults of the run, and releases the messages that its schedule holds.
+    fn heal(&mut self, nemesis: &mut Nemesis) -> Result<()> {
+        if let Some(commands) = self.earlier.commands {
+            commands.release_messages(self.runner);
+        }
+        let held_partition = self.earlier.held_partition;
+        self.runner.update_faults(|cx| {
+            let mut records = Vec::from_iter(held_partition.map(|id| end_partition(id, cx)));
+            records.extend(nemesis.heal(cx));
+            records
+        })
+    }
+
+    async fn run_checks(&mut self, outcome: &Outcome, nemesis: &mut Nemesis) -> Result<()> {
+        self.hold_last_partition().await?;
+        if self.record.stall.is_some() {
+            return Ok(());
+        }
+        self.heal(nemesis)?;
         let has_late_replies = [WarningKind::LateReply, WarningKind::ReplyToGoneClient]
             .into_iter()
             .any(|kind| has_warning(outcome, kind));

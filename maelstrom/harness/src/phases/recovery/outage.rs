@@ -13,9 +13,10 @@ use rand::seq::IndexedRandom;
 
 use super::wait::WaitOutcome;
 use super::{Failover, RecoveryCheck, RecoveryPeriod, STALL_TIMEOUT};
-use crate::nemesis::{Blocked, Fault, Partition, kill, restart};
+use crate::nemesis::{Adversary, Blocked, Fault, Partition, kill, restart};
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
+use crate::trace::fault_intervals;
 use crate::warning::WarningKind;
 use crate::workload::CompletedRun;
 
@@ -80,6 +81,9 @@ pub enum Outage {
     /// Like `Partition`, but clients keep writing to both sides until it ends. That fills queues and makes a leader
     /// compact its log.
     BusyPartition(Duration),
+    /// The largest minority of consecutive nodes is cut off, starting at each node in turn. Every node is then needed for
+    /// a quorum, including a follower that has never caught up. Workloads without quorums skip this outage.
+    EachMinority,
 }
 
 impl Outage {
@@ -94,7 +98,11 @@ impl Outage {
         let mut rng = seed.stream("outages");
         if survives_partitions && seed.0 % BUSY_PARTITION_SEED_INTERVAL == OUTAGE_SEED_INTERVAL - 1
         {
-            return vec![Outage::BusyPartition(LONG_PARTITION), Outage::Crash];
+            return vec![
+                Outage::BusyPartition(LONG_PARTITION),
+                Outage::EachMinority,
+                Outage::Crash,
+            ];
         }
         let partition_duration = *PARTITION_DURATIONS
             .choose(&mut rng)
@@ -112,7 +120,21 @@ impl Outage {
         }
         let first_outage = *choices.choose(&mut rng).expect("a lag is always possible");
         let crash = (survives_partitions || survives_kills).then_some(Outage::Crash);
-        [first_outage].into_iter().chain(crash).collect()
+        let each_minority = survives_partitions.then_some(Outage::EachMinority);
+        [first_outage]
+            .into_iter()
+            .chain(each_minority)
+            .chain(crash)
+            .collect()
+    }
+
+    /// Puts [`Outage::EachMinority`] first, unless the list already has it.
+    #[doc(hidden)]
+    pub fn with_each_minority(mut outages: Vec<Outage>) -> Vec<Outage> {
+        if !outages.contains(&Outage::EachMinority) {
+            outages.insert(0, Outage::EachMinority);
+        }
+        outages
     }
 
     /// Describes the effect of this outage on the nodes in `minority`.
@@ -120,7 +142,9 @@ impl Outage {
         let names = list(minority.iter().cloned());
         let verb = if minority.len() == 1 { "was" } else { "were" };
         match self {
-            Outage::Partition(_) | Outage::BusyPartition(_) => format!("{names} {verb} cut off"),
+            Outage::Partition(_) | Outage::BusyPartition(_) | Outage::EachMinority => {
+                format!("{names} {verb} cut off")
+            }
             Outage::Deaf(_) => format!("{names} could send but not receive"),
             Outage::Mute(_) => format!("{names} could receive but not send"),
             Outage::Lag => format!("round trips took {} ms", 2 * LAG.as_millis()),
@@ -132,7 +156,7 @@ impl Outage {
     /// Returns the links that this outage cuts.
     fn blocked_links(self, minority: &[usize], majority: &[usize]) -> Blocked {
         let directions = match self {
-            Outage::Partition(_) | Outage::BusyPartition(_) => {
+            Outage::Partition(_) | Outage::BusyPartition(_) | Outage::EachMinority => {
                 vec![(minority, majority), (majority, minority)]
             }
             Outage::Deaf(_) => vec![(minority, majority)],
@@ -158,26 +182,106 @@ impl RecoveryCheck<'_, '_> {
             if self.nodes.len() < 2 || !self.is_healthy() {
                 break;
             }
+            if outage == Outage::EachMinority {
+                self.cut_off_each_minority().await?;
+                continue;
+            }
             let minority = self.choose_minority(outage, &mut rng);
-            let description = outage.describe(&self.names_of(&minority));
-            self.begin_phase("outage", &format!("in which {description}"));
-            match outage {
-                Outage::Partition(partition_duration)
-                | Outage::BusyPartition(partition_duration)
-                | Outage::Deaf(partition_duration)
-                | Outage::Mute(partition_duration) => {
-                    self.inject_partition(outage, &minority, partition_duration)
-                        .await?;
-                }
-                Outage::Lag => self.inject_lag().await?,
-                Outage::Restart => self.inject_restart(&minority).await?,
-                Outage::Crash => {
-                    self.runner.update_faults(|cx| vec![kill(&minority, cx)])?;
-                    return self.await_failover(outage, &minority).await;
-                }
+            self.inject(outage, &minority).await?;
+            if outage == Outage::Crash {
+                break;
             }
         }
         Ok(())
+    }
+
+    async fn inject(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
+        let description = outage.describe(&self.names_of(minority));
+        self.begin_phase("outage", &format!("in which {description}"));
+        match outage {
+            Outage::Partition(duration)
+            | Outage::BusyPartition(duration)
+            | Outage::Deaf(duration)
+            | Outage::Mute(duration) => self.inject_partition(outage, minority, duration).await,
+            Outage::EachMinority => {
+                self.inject_partition(outage, minority, Duration::ZERO)
+                    .await
+            }
+            Outage::Lag => self.inject_lag().await,
+            Outage::Restart => self.inject_restart(minority).await,
+            Outage::Crash => {
+                self.runner.update_faults(|cx| vec![kill(minority, cx)])?;
+                self.await_failover(outage, minority).await
+            }
+        }
+    }
+
+    async fn cut_off_each_minority(&mut self) -> Result<()> {
+        let node_count = self.nodes.len();
+        if !self.model.allows_redirects() || node_count < 3 {
+            return Ok(());
+        }
+        // The leader comes last, because a new leader may repair the follower that the old one could not.
+        let busiest_node = self.earlier.traffic.borrow_mut().take_busiest_node();
+        for first_node in (1..=node_count).map(|offset| busiest_node + offset) {
+            let minority = self.consecutive_nodes(first_node, (node_count - 1) / 2);
+            self.inject(Outage::EachMinority, &minority).await?;
+            let last_failover = self.recovery.failovers.last();
+            if !self.is_healthy() || last_failover.is_some_and(|it| it.time.is_none()) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// If the adversary or a schedule has left a majority connected and the other nodes cut off, waits for that majority
+    /// to serve. Healing first would hide its deadlock.
+    pub(super) async fn hold_last_partition(&mut self) -> Result<()> {
+        let is_deliberate =
+            self.earlier.held_partition.is_some() || self.earlier.commands.is_some();
+        if !(is_deliberate || self.plan.requires_failover)
+            || !self.model.allows_redirects()
+            || self.runner.host.is_real_time()
+        {
+            return Ok(());
+        }
+        let Some(minority) = self.cut_off_minority() else {
+            return Ok(());
+        };
+        let outage = Outage::Partition(Duration::ZERO);
+        let description = outage.describe(&self.names_of(&minority));
+        self.begin_phase("outage", &format!("in which {description}"));
+        self.await_failover(outage, &minority).await?;
+        self.last_fault_end = Some(self.runner.now());
+        Ok(())
+    }
+
+    /// Returns the nodes that are cut off from all others in both directions at the end of the history. Returns `None`
+    /// unless those others are a fully connected majority, without any other fault.
+    fn cut_off_minority(&self) -> Option<Vec<usize>> {
+        let mut faults = fault_intervals(self.history);
+        faults.retain(|fault| fault.repair.is_none() && fault.name != Adversary::NAME);
+        if faults.is_empty() || faults.iter().any(|fault| fault.blocked.is_empty()) {
+            return None;
+        }
+        let names = self.node_names();
+        let is_blocked = |to: usize, from: usize| {
+            let mut senders = faults
+                .iter()
+                .filter_map(|fault| fault.blocked.get(&names[to]));
+            senders.any(|senders| senders.contains(&names[from]))
+        };
+        self.nodes.iter().find_map(|&member| {
+            let (minority, majority): (Vec<usize>, Vec<usize>) = self
+                .nodes
+                .iter()
+                .partition(|node| is_blocked(member, **node));
+            let is_cleanly_split = majority.iter().all(|&a| {
+                (self.nodes.iter())
+                    .all(|&b| [is_blocked(a, b), is_blocked(b, a)] == [minority.contains(&b); 2])
+            });
+            (is_cleanly_split && (1..majority.len()).contains(&minority.len())).then_some(minority)
+        })
     }
 
     /// Chooses the nodes that an outage affects. Most programs use nodes *i* + 1, *i* + 2, and so on as the backups of
@@ -199,8 +303,12 @@ impl RecoveryCheck<'_, '_> {
         } else {
             rng.random_range(0..node_count)
         };
+        self.consecutive_nodes(first_node, size)
+    }
+
+    fn consecutive_nodes(&self, first_node: usize, size: usize) -> Vec<usize> {
         let mut minority: Vec<usize> = (first_node..first_node + size)
-            .map(|node| node % node_count)
+            .map(|node| node % self.nodes.len())
             .collect();
         minority.sort_unstable();
         minority
@@ -222,6 +330,9 @@ impl RecoveryCheck<'_, '_> {
         let mut partition = Partition::of_links(outage.blocked_links(minority, &majority));
         self.runner.update_faults(|cx| vec![partition.start(cx)])?;
         self.await_failover(outage, minority).await?;
+        if self.record.stall.is_some() {
+            return Ok(());
+        }
         while matches!(outage, Outage::BusyPartition(_))
             && self.runner.now() < started_at + partition_duration
         {
@@ -271,8 +382,14 @@ impl RecoveryCheck<'_, '_> {
             WaitOutcome::Unfinished => None,
             WaitOutcome::Failed(stall_time, failure) => {
                 let when_phrase = format!("while {}", outage.describe(&minority));
-                let discrepancy = failure.describe(stall_time, &when_phrase, self.node_names());
-                self.report(WarningKind::UnavailableMajority, 1, &discrepancy.first);
+                // Even a correct Raft stops if its leader can send but not receive, unless it has CheckQuorum.
+                let is_one_way = matches!(outage, Outage::Deaf(_) | Outage::Mute(_));
+                if self.plan.requires_failover && !is_one_way {
+                    self.report_stall(stall_time, &failure, &when_phrase);
+                } else {
+                    let warning = failure.describe(stall_time, &when_phrase, self.node_names());
+                    self.report(WarningKind::UnavailableMajority, 1, &warning.first);
+                }
                 None
             }
         };

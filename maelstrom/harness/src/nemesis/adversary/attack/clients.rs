@@ -15,7 +15,9 @@ use rand::seq::IndexedRandom;
 use super::{Attack, DEFAULT_FAILOVER_TIME, Request, Task, format_node_names};
 use crate::nemesis::FaultContext;
 use crate::nemesis::adversary::Move;
-use crate::nemesis::adversary::round::{Burst, EndCondition, KEY_COUNT, SHARED_KEY_COUNT};
+use crate::nemesis::adversary::round::{
+    Burst, EndCondition, KEY_COUNT, SHARED_KEY_COUNT, TrickleEnding,
+};
 use crate::text::counted;
 
 /// The time between consecutive requests of a burst. The gap makes the node handle each request separately.
@@ -27,7 +29,7 @@ const FALLBACK_PROBE_DELAY_FACTOR: f64 = 2.0;
 
 /// A read or a write of a key.
 #[derive(Clone, Copy)]
-enum Access {
+pub(super) enum Access {
     Read(u64),
     Write(u64),
 }
@@ -91,7 +93,11 @@ impl Attack {
         // Do not overwrite `acknowledged_key`, because reading that key should reveal whether its write was lost.
         let key = acknowledged_key.map_or(0, |key| (key + 1) % SHARED_KEY_COUNT);
         self.schedule_request(Duration::ZERO, Move::Round, node, Access::Write(key));
-        let delay = self.random_failover_multiple(0.15, 0.45);
+        // Many pending operations would make the history slow to check.
+        let backoff = self.held_since.map(|since| (self.now - since) / 2);
+        let delay = self
+            .random_failover_multiple(0.15, 0.45)
+            .max(backoff.unwrap_or_default());
         self.schedule(delay, Task::Probe(generation));
     }
 
@@ -155,6 +161,8 @@ impl Attack {
             );
         }
         self.record_description("acknowledgement", text);
+        self.held_since = None;
+        self.end_trickle_if(TrickleEnding::OldAfterRead);
         if self.round.end_condition == EndCondition::Acknowledgement && self.awaits_end_condition {
             // If the very first probe was acknowledged, the adversary saw no outage that it could measure.
             if self.probes.count > 1 {
@@ -187,7 +195,7 @@ impl Attack {
 
     /// Schedules a request as part of a move, and returns true. If minimization has removed that move, does nothing and
     /// returns false.
-    fn schedule_request(
+    pub(super) fn schedule_request(
         &mut self,
         delay: Duration,
         kind: Move,
