@@ -25,6 +25,14 @@ const RAFT_FLAWS: [&str; 10] = [
     "vote-twice",
 ];
 
+/// The flaws of `nodes/flawed/extended_raft.py`, which are patterns of bugs in Raft libraries.
+const EXTENSION_FLAWS: [&str; 4] = [
+    "heartbeat-race",
+    "retried-read",
+    "snapshot-tail",
+    "stale-pre-vote",
+];
+
 /// The argument that makes `raft.py` run without a flaw.
 const NO_FLAW: &str = "none";
 
@@ -81,6 +89,15 @@ pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<(
     let found_flaws = find_flaws(table, "Raft flaws", &raft_nodes)?;
     shrink_raft_failures(table, &found_flaws)?;
 
+    let extension_flaws =
+        Vec::from_iter(EXTENSION_FLAWS.into_iter().filter(|flaw| is_selected(flaw)));
+    let extended_nodes = extension_flaws.iter().map(|flaw| extended_raft(&[flaw]));
+    let extended_nodes: Vec<ProgramUnderTest> = extended_nodes.collect::<Result<_>>()?;
+    find_flaws(table, "flaws of Raft's extensions", &extended_nodes)?;
+    for flaw in extension_flaws {
+        count_false_alarms(table, &extended_raft(&[flaw, "fixed"])?, seed_count)?;
+    }
+
     if is_selected(STALE_READ_COMMIT) {
         find_stale_read(table)?;
     }
@@ -100,6 +117,7 @@ pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<(
             let solution = ProgramUnderTest {
                 name: name.to_owned(),
                 challenge,
+                options: &[],
                 program: program_path(name)?,
                 arguments: Vec::new(),
             };
@@ -112,6 +130,7 @@ pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<(
 fn check_names(names: &[String]) -> Result<()> {
     let known_names: Vec<&str> = RAFT_FLAWS
         .into_iter()
+        .chain(EXTENSION_FLAWS)
         .chain([STALE_READ_COMMIT])
         .chain(GO_FLAWS.map(|(flaw, _)| flaw))
         .chain([NO_FLAW])
@@ -131,6 +150,7 @@ fn python_raft(flaw: &str) -> Result<ProgramUnderTest> {
     Ok(ProgramUnderTest {
         name: format!("raft.py {flaw}"),
         challenge: "lin-kv",
+        options: &[],
         program: nodes::find_python()?,
         // `-S` skips Python's `site` module, so that each node starts faster.
         arguments: vec![
@@ -141,10 +161,25 @@ fn python_raft(flaw: &str) -> Result<ProgramUnderTest> {
     })
 }
 
+fn extended_raft(arguments: &[&str]) -> Result<ProgramUnderTest> {
+    let script = nodes::source_path("flawed/extended_raft.py");
+    Ok(ProgramUnderTest {
+        name: format!("extended_raft.py {}", arguments.join(" ")),
+        challenge: "lin-kv",
+        options: &["--require-failover"],
+        program: nodes::find_python()?,
+        arguments: ["-SB".into(), script.into()]
+            .into_iter()
+            .chain(arguments.iter().map(Into::into))
+            .collect(),
+    })
+}
+
 fn go_node(flaw: &str, challenge: &'static str) -> Result<ProgramUnderTest> {
     Ok(ProgramUnderTest {
         name: format!("node.go {flaw}"),
         challenge,
+        options: &[],
         program: nodes::build_go("flawed/node.go")?,
         arguments: vec![flaw.into()],
     })
@@ -226,6 +261,7 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
     let node = ProgramUnderTest {
         name,
         challenge: "lin-kv",
+        options: &[],
         program,
         arguments: Vec::new(),
     };

@@ -28,6 +28,8 @@ pub struct ProgramUnderTest {
     pub name: String,
     /// The name of the challenge or workload, which is passed to `eddy test`.
     pub challenge: &'static str,
+    /// Further options of `eddy test`.
+    pub options: &'static [&'static str],
     pub program: PathBuf,
     pub arguments: Vec<OsString>,
 }
@@ -135,6 +137,7 @@ impl ProgramUnderTest {
             .args(["test", self.challenge, "--bin"])
             .arg(&self.program)
             .args(["--swarm", "-q"])
+            .args(self.options)
             .args(options)
             .arg("--")
             .args(&self.arguments)

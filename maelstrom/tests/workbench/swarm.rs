@@ -40,12 +40,49 @@ for line in sys.stdin:
 /// bug.
 fn directory_with_raft_node() -> TempDir {
     let dir = create_test_directory();
-    let raft = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../benchmarks/nodes/flawed/raft.py"
-    );
-    fs::copy(raft, dir.path().join("raft.py")).unwrap();
+    let flawed_nodes = concat!(env!("CARGO_MANIFEST_DIR"), "/../benchmarks/nodes/flawed");
+    for file in ["raft.py", "extended_raft.py"] {
+        fs::copy(format!("{flawed_nodes}/{file}"), dir.path().join(file)).unwrap();
+    }
     dir
+}
+
+/// Asserts that a swarm finds a flaw of `extended_raft.py`, and that the same seed passes without the flaw.
+fn assert_swarm_finds(flaw: &str, finding: &str) {
+    if !can_simulate() {
+        return;
+    }
+    let dir = directory_with_raft_node();
+    let test = "test lin-kv --bin /usr/bin/env --swarm --require-failover --node-count 3";
+    let node = format!("python3 -S extended_raft.py {flaw}");
+    let output = run_eddy(&dir, &format!("{test} --seeds 100 --json -- {node}"), 1);
+    let results: Json = output.parse().unwrap();
+    assert!(
+        results["reason"].as_str().unwrap().contains(finding),
+        "{output}"
+    );
+    let seed = &results["failure"]["seed"];
+    run_eddy(&dir, &format!("{test} --seed {seed} -- {node} fixed"), 0);
+}
+
+#[test]
+fn swarm_finds_a_race_with_heartbeats() {
+    assert_swarm_finds("heartbeat-race", "committed log entry");
+}
+
+#[test]
+fn swarm_finds_an_old_acknowledgement_of_a_retried_read() {
+    assert_swarm_finds("retried-read", "Invalid");
+}
+
+#[test]
+fn swarm_finds_a_follower_that_a_snapshot_does_not_repair() {
+    assert_swarm_finds("snapshot-tail", "cut off");
+}
+
+#[test]
+fn swarm_finds_a_deadlock_of_pre_votes() {
+    assert_swarm_finds("stale-pre-vote", "cut off");
 }
 
 #[test]
