@@ -56,7 +56,7 @@ impl<T: Item> Direct<T> {
 }
 
 impl<T: Item> Protocol<T> for Direct<T> {
-    fn on_publish(&mut self, _logs: &Logs<T>, now: Instant) {
+    fn on_new_items(&mut self, _logs: &Logs<T>, now: Instant) {
         self.send_at.get_or_insert(now + self.window);
     }
 
@@ -74,11 +74,7 @@ impl<T: Item> Protocol<T> for Direct<T> {
         if gossip.head.is_some() {
             return self.star.on_gossip(from, gossip, logs, now);
         }
-        let mut items = Vec::new();
-        for run in gossip.news {
-            logs.merge_run(run, &mut items);
-        }
-        items
+        logs.merge_runs(gossip.news)
     }
 
     fn poll_gossip(&mut self, logs: &Logs<T>, now: Instant) -> Vec<(usize, Gossip<T>)> {

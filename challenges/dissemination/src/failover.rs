@@ -1,4 +1,4 @@
-//! Layer 4a: which node to follow. There is no election, because two hubs do no harm: both deliver the same items.
+//! Layer 4: which node to follow. There is no election, because two hubs do no harm: both deliver the same items.
 //!
 //! A node follows the first node before it in the list that it does not suspect. A node that suspects all of them is a
 //! *root*: it is its own hub, and it sends rounds to all nodes after it. Each side of a partition thus has one root.
@@ -36,8 +36,8 @@ impl Failover {
         self.hub == self.me
     }
 
-    /// Returns whether this node is responsible for sending rounds to `peer`. A root does not wait to be named, because
-    /// an idle peer cannot know that its hub has failed.
+    /// Returns whether `peer` has named this node as its hub. A root counts all later nodes without waiting to be named,
+    /// because an idle peer cannot know that its hub has failed.
     pub(crate) fn is_follower(&self, peer: usize) -> bool {
         if self.is_root() && peer > self.me {
             return true;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::delta::MAX_ITEMS;
-use crate::logs::{Item, Logs, Origin, Run};
+use crate::logs::{Item, Logs, Origin, Run, Vector};
 use crate::message::{Header, Message};
 
 /// A message from one node to another. To receive it, add the variant `Gossip(Gossip<T>)` to the node's request enum.
@@ -21,6 +21,21 @@ pub struct Gossip<T> {
     /// Set only on messages between the groups of a large cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) between: Option<BetweenGroups>,
+    /// Set only on the messages with which two nodes compare their logs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) anti_entropy: Option<Step>,
+}
+
+/// The three messages of [`crate::anti_entropy`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Step {
+    /// The sender holds these items.
+    Offer(Vector),
+    /// The sender holds these items, and asks for all others.
+    Request(Vector),
+    /// The message carries requested items.
+    Repair,
 }
 
 /// The kinds of message between groups. See [`crate::groups`].
@@ -31,16 +46,34 @@ pub(crate) enum BetweenGroups {
     Hubs(Vec<usize>),
     /// The sender is not a hub. The incarnation is the one that the receiver has addressed.
     NotAHub(Option<u32>),
-    /// The root cannot reach the receiver's hub.
-    CheckHub,
+}
+
+impl<T> Gossip<T> {
+    /// Returns a message that has only items.
+    pub(crate) fn of(news: Vec<Run<T>>) -> Self {
+        Self {
+            news,
+            head: None,
+            between: None,
+            anti_entropy: None,
+        }
+    }
 }
 
 impl<T> From<Message<T>> for Gossip<T> {
     fn from(message: Message<T>) -> Self {
         Self {
-            news: message.news,
             head: Some(message.head),
-            between: None,
+            ..Self::of(message.news)
+        }
+    }
+}
+
+impl<T> From<Step> for Gossip<T> {
+    fn from(step: Step) -> Self {
+        Self {
+            anti_entropy: Some(step),
+            ..Self::of(Vec::new())
         }
     }
 }
@@ -59,13 +92,21 @@ impl<T: Item> Gossip<T> {
         version: u64,
         is_selected: impl Fn(Origin) -> bool,
     ) -> Vec<Self> {
-        let mut messages: Vec<Self> = Vec::new();
-        let mut capacity = 0;
-        for origin in logs
+        let starts = logs
             .changed_since(version)
             .filter(|&origin| is_selected(origin))
-        {
-            let mut after = logs.highest_item_number_at(origin, version);
+            .map(|origin| (origin, logs.highest_item_number_at(origin, version)));
+        Self::carrying(logs, starts)
+    }
+
+    /// Returns messages without a header, which carry the items of each origin in `starts` after the given number.
+    pub(crate) fn carrying(
+        logs: &Logs<T>,
+        starts: impl Iterator<Item = (Origin, u64)>,
+    ) -> Vec<Self> {
+        let mut messages: Vec<Self> = Vec::new();
+        let mut capacity = 0;
+        for (origin, mut after) in starts {
             while let Some(run) = logs.read_run(origin, after, MAX_ITEMS) {
                 after = run.upto;
                 match messages.last_mut().filter(|_| run.items.len() <= capacity) {
@@ -75,11 +116,7 @@ impl<T: Item> Gossip<T> {
                     }
                     None => {
                         capacity = MAX_ITEMS - run.items.len();
-                        messages.push(Self {
-                            news: vec![run],
-                            head: None,
-                            between: None,
-                        });
+                        messages.push(Self::of(vec![run]));
                     }
                 }
             }

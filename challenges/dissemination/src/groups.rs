@@ -106,15 +106,15 @@ impl<T: Item> Grouped<T> {
     ) -> Vec<(Origin, T)> {
         if self.hub.is_some() && message.head.wants != Wants::Answer {
             // A leaf's wait ends at the exchange, not at the round, so it is no reason for an extra round.
-            message.head.waited = 0;
+            message.head.due_in = None;
         }
         let position = self.layout.position(from);
         let arrival = self.group.receive(position, message, logs, now);
         self.update_role(logs, now);
         if !arrival.items.is_empty() {
-            self.group.star.forward(arrival.waited, logs, now);
+            self.group.star.forward(arrival.due_in, logs, now);
             if let Some(hub) = &mut self.hub {
-                hub.forward(None, arrival.waited, logs, now);
+                hub.forward(None, arrival.due_in, logs, now);
             }
         }
         arrival.items
@@ -129,15 +129,18 @@ impl<T: Item> Grouped<T> {
         now: Instant,
     ) -> Vec<(Origin, T)> {
         let Some(hub) = &mut self.hub else {
-            self.outbox
-                .push((from, notice(BetweenGroups::NotAHub(message.head.peer))));
+            let refusal = Gossip {
+                between: Some(BetweenGroups::NotAHub(message.head.peer)),
+                ..Gossip::of(Vec::new())
+            };
+            self.outbox.push((from, refusal));
             return Vec::new();
         };
         let rank = self.layout.rank(from);
         let arrival = hub.receive(rank, message, failover_hubs, logs, now);
         if !arrival.items.is_empty() {
-            hub.forward(Some(rank), arrival.waited, logs, now);
-            self.group.star.forward(arrival.waited, logs, now);
+            hub.forward(Some(rank), arrival.due_in, logs, now);
+            self.group.star.forward(arrival.due_in, logs, now);
         }
         arrival.items
     }
@@ -149,14 +152,11 @@ impl<T: Item> Grouped<T> {
         news: Vec<Run<T>>,
         logs: &mut Logs<T>,
     ) -> Vec<(Origin, T)> {
-        let mut items = Vec::new();
-        if let Some(hub) = &mut self.hub {
-            hub.record_exchanged(self.layout.group_of(from), &news);
-            for run in news {
-                logs.merge_run(run, &mut items);
-            }
-        }
-        items
+        let Some(hub) = &mut self.hub else {
+            return Vec::new();
+        };
+        hub.record_exchanged(self.layout.group_of(from), &news);
+        logs.merge_runs(news)
     }
 
     /// Polls the star of the group. If the hubs have a common beat, its rounds follow the exchanges, and its leaves aim for
@@ -185,10 +185,10 @@ impl<T: Item> Grouped<T> {
 }
 
 impl<T: Item> Protocol<T> for Grouped<T> {
-    fn on_publish(&mut self, logs: &Logs<T>, now: Instant) {
-        self.group.star.on_publish(logs, now);
+    fn on_new_items(&mut self, logs: &Logs<T>, now: Instant) {
+        self.group.star.on_new_items(logs, now);
         if let Some(hub) = &mut self.hub {
-            hub.forward(None, Duration::ZERO, logs, now);
+            hub.forward(None, None, logs, now);
         }
     }
 
@@ -203,6 +203,7 @@ impl<T: Item> Protocol<T> for Grouped<T> {
             news,
             head,
             between,
+            ..
         } = gossip;
         match (head, between) {
             (Some(head), None) => self.receive_from_group(from, Message { news, head }, logs, now),
@@ -213,10 +214,6 @@ impl<T: Item> Protocol<T> for Grouped<T> {
                 if let Some(hub) = &mut self.hub {
                     hub.remove(self.layout.rank(from), incarnation);
                 }
-                Vec::new()
-            }
-            (_, Some(BetweenGroups::CheckHub)) => {
-                self.group.star.probe_hub(logs, now);
                 Vec::new()
             }
             (None, _) => self.receive_exchange(from, news, logs),
@@ -246,13 +243,4 @@ impl<T: Item> Protocol<T> for Grouped<T> {
 /// quick succession.
 fn min_gap(interval: Duration) -> Duration {
     interval / 8
-}
-
-/// Returns a message without items or a header.
-fn notice<T>(between: BetweenGroups) -> Gossip<T> {
-    Gossip {
-        news: Vec::new(),
-        head: None,
-        between: Some(between),
-    }
 }

@@ -45,24 +45,27 @@
 //!
 //! # How it works
 //!
-//! The nodes form a star. Each node sends its items to the *hub*, which forwards them to all nodes in batches called
-//! *rounds*. The code has five layers, and each adds one idea:
+//! One rule guarantees delivery: every few seconds, each node compares its logs with those of another node
+//! (`anti_entropy`). That alone would be slow, so the rest of the crate is a fast path.
+//!
+//! For that path, the nodes form a star. Each node sends its items to the *hub*, which forwards them to all nodes in
+//! batches called *rounds*. The code has five layers, and each adds one idea:
 //!
 //! 1. `logs` and `delta`: each origin numbers its items, so a receiver can tell what it has missed.
 //! 2. `link`: acknowledgements and probes repair every loss between two nodes.
 //! 3. `rounds` and `uplink`: the hub announces its next round, and the other nodes send just in time for it.
-//! 4. `failover` and `indirect`: a node that cannot reach the hub follows the next node in the list.
+//! 4. `failover`: a node that cannot reach the hub follows the next node in the list.
 //! 5. `restart`: every start of a node has a new identity, so its peers send it everything again.
 //!
 //! `star` joins the layers. `direct` (delivery in one hop) and `groups` (more than 64 nodes) are built on `star`. The
 //! crate's `README.md` explains the design.
 
+mod anti_entropy;
 mod delta;
 mod direct;
 mod failover;
 mod gossip;
 mod groups;
-mod indirect;
 mod link;
 mod logs;
 mod message;

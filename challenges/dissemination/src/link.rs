@@ -104,7 +104,7 @@ pub(crate) struct Policy<'a> {
     /// How long this node delays an acknowledgement, or `None` if a message is certain to carry it in time.
     pub(crate) own_ack: Option<AckDelay>,
     pub(crate) peer_ack: AckDelay,
-    /// Whether to keep probing the peer while it is suspected. A peer with missing items is probed in any case.
+    /// Whether to keep probing the peer while it is suspected.
     pub(crate) retries_suspect: bool,
 }
 
@@ -125,6 +125,8 @@ pub(crate) struct Receipt {
     pub(crate) is_latest: bool,
     pub(crate) answers_probe: bool,
     pub(crate) rtt_sample: Option<Duration>,
+    /// The shortest recent round trip before this message.
+    pub(crate) usual_rtt: Option<Duration>,
 }
 
 impl Link {
@@ -146,24 +148,33 @@ impl Link {
         }
     }
 
-    /// Returns a message with the items that the peer lacks. It wants at least the reply `wants`, and more if needed.
+    /// Returns a message with the items that the peer lacks. It wants the reply that the caller or the link needs,
+    /// whichever is more.
     pub(crate) fn send<T: Item>(
         &mut self,
-        mut wants: Wants,
+        caller_wants: Wants,
         logs: &Logs<T>,
         now: Instant,
     ) -> Message<T> {
+        let link_wants = self.needed_reply(logs);
         let may_carry_items = self.incoming.has_full_report()
             || self.outgoing.unsent_count(logs) <= MAX_UNSOLICITED_ITEMS;
         let limit = if may_carry_items { MAX_ITEMS } else { 0 };
         let delta = self.outgoing.next_delta(logs, limit);
-        if self.is_suspected() || self.incoming.has_gaps() && !self.is_probing() {
-            wants = Wants::Answer;
-        } else if !delta.news.is_empty() || !may_carry_items {
-            wants = wants.max(Wants::Ack);
-        }
         self.owed_answer = None;
-        self.finish(delta, wants, logs, now)
+        self.finish(delta, caller_wants.max(link_wants), logs, now)
+    }
+
+    /// Returns the reply that this link needs to its next message.
+    fn needed_reply<T: Item>(&self, logs: &Logs<T>) -> Wants {
+        let must_ask_for_items = self.incoming.has_gaps() && !self.is_probing();
+        if self.is_suspected() || must_ask_for_items {
+            Wants::Answer
+        } else if self.has_unsent_items(logs) {
+            Wants::Ack
+        } else {
+            Wants::Nothing
+        }
     }
 
     /// Returns a probe without items. It lists whatever the peer may have missed, so that the peer can ask for it.
@@ -187,7 +198,7 @@ impl Link {
         self.announced_version = logs.version();
         self.owed_ack = None;
         let head = &mut message.head;
-        head.seen = self.incoming.base();
+        head.seen = self.incoming.seen();
         head.at = timestamp;
         head.echo = self
             .last_received
@@ -251,6 +262,7 @@ impl Link {
             }
         }
         let was_probing = self.is_probing();
+        let usual_rtt = self.rtt.shortest();
         let rtt_sample = head
             .echo
             .and_then(|(timestamp, held_ms)| self.record_echo(timestamp, held_ms, now));
@@ -258,6 +270,7 @@ impl Link {
             is_latest,
             answers_probe: was_probing && !self.is_probing(),
             rtt_sample,
+            usual_rtt,
         }
     }
 
@@ -315,7 +328,7 @@ impl Link {
         if let Some(since) = self.suspected_since {
             let last_try = unacked.last_probe_at.max(since);
             let retry = (last_try + backoff(last_try - since), Action::Probe);
-            return (policy.retries_suspect || self.incoming.has_gaps()).then_some(retry);
+            return policy.retries_suspect.then_some(retry);
         }
         let (reply_due_at, action) = match unacked.probe_count {
             0 => (unacked.sent.ack_due_at(policy.peer_ack), Action::Probe),
@@ -365,12 +378,6 @@ impl Link {
         !self.incoming.has_full_report() && self.unacked.is_none()
     }
 
-    /// Returns whether no message has arrived for `duration`.
-    pub(crate) fn is_quiet_for(&self, duration: Duration, now: Instant) -> bool {
-        self.last_received
-            .is_none_or(|(_, arrival)| arrival + duration <= now)
-    }
-
     /// Returns whether a probe is unanswered. That is always the case if the peer is suspected.
     pub(crate) fn is_probing(&self) -> bool {
         self.unacked.is_some_and(|unacked| unacked.probe_count > 0)
@@ -383,10 +390,6 @@ impl Link {
 
     pub(crate) fn is_suspected(&self) -> bool {
         self.suspected_since.is_some()
-    }
-
-    pub(crate) fn suspected_since(&self) -> Option<Instant> {
-        self.suspected_since
     }
 
     pub(crate) fn rtt(&self) -> &Rtt {

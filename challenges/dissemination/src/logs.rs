@@ -72,6 +72,13 @@ impl<T: Item> Logs<T> {
         vector
     }
 
+    /// Returns whether the logs contain every item that `items` lists.
+    pub(crate) fn holds(&self, items: &Vector) -> bool {
+        items
+            .entries()
+            .all(|(origin, upto)| self.highest_item_number(origin) >= upto)
+    }
+
     /// Returns the highest item number in an origin's log, or 0 if the origin has no log.
     pub(crate) fn highest_item_number(&self, origin: Origin) -> u64 {
         self.logs.get(&origin).map_or(0, |log| log.upto)
@@ -138,6 +145,15 @@ impl<T: Item> Logs<T> {
             items: vec![(after + 1, item)],
         };
         self.append_run(run, &mut Vec::new());
+    }
+
+    /// Adds runs as [`Logs::merge_run`] does, and returns the new items.
+    pub(crate) fn merge_runs(&mut self, runs: Vec<Run<T>>) -> Vec<(Origin, T)> {
+        let mut new_items = Vec::new();
+        for run in runs {
+            self.merge_run(run, &mut new_items);
+        }
+        new_items
     }
 
     /// Adds a run to its origin's log, followed by any buffered runs that continue it. If the run would leave a gap in

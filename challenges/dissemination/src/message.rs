@@ -38,16 +38,13 @@ pub(crate) struct Header {
     /// The sender's schedule, if it has a reliable one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) schedule: Option<Schedule>,
-    /// How long the oldest item has waited at earlier nodes.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) waited: u64,
+    /// How soon the receiver should pass the items on, or `None` if its next scheduled round is soon enough.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) due_in: Option<u64>,
 
     // Failover
     /// The sender's hub, which may be the sender itself.
     pub(crate) hub: usize,
-    /// A node that the sender cannot reach, and that the receiver should probe in its place.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) check: Option<usize>,
 
     // Restarts
     /// The sender's incarnation.

@@ -1,7 +1,5 @@
 //! The interface between a node and its topology, and the simplest topology: a single star.
 
-use std::time::Duration;
-
 use tokio::time::Instant;
 
 use crate::gossip::Gossip;
@@ -10,8 +8,8 @@ use crate::star::Star;
 
 /// A state machine that replicates a node's logs. Nodes are identified by their index in the cluster's node list.
 pub(crate) trait Protocol<T: Item> {
-    /// Reports that this node has appended an item to its own log.
-    fn on_publish(&mut self, logs: &Logs<T>, now: Instant);
+    /// Reports that the logs have items that this protocol has not brought, such as one that this node has published.
+    fn on_new_items(&mut self, logs: &Logs<T>, now: Instant);
 
     /// Handles a message, adds its items to `logs`, and returns those that are new.
     fn on_gossip(
@@ -30,8 +28,8 @@ pub(crate) trait Protocol<T: Item> {
 }
 
 impl<T: Item> Protocol<T> for Star<T> {
-    fn on_publish(&mut self, logs: &Logs<T>, now: Instant) {
-        self.forward(Duration::ZERO, logs, now);
+    fn on_new_items(&mut self, logs: &Logs<T>, now: Instant) {
+        self.forward(None, logs, now);
     }
 
     fn on_gossip(
@@ -46,7 +44,7 @@ impl<T: Item> Protocol<T> for Star<T> {
         };
         let arrival = self.receive(from, message, logs, now);
         if !arrival.items.is_empty() {
-            self.forward(arrival.waited, logs, now);
+            self.forward(arrival.due_in, logs, now);
         }
         arrival.items
     }

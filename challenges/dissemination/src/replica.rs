@@ -1,7 +1,8 @@
-//! One node's logs, and the protocol that replicates them.
+//! One node's logs, and the two ways in which they are replicated: a fast protocol, and anti-entropy behind it.
 
 use tokio::time::Instant;
 
+use crate::anti_entropy::AntiEntropy;
 use crate::direct::Direct;
 use crate::gossip::Gossip;
 use crate::groups::{Grouped, MAX_STAR_SIZE};
@@ -16,6 +17,7 @@ pub(crate) struct Replica<T: Item> {
     pub(crate) logs: Logs<T>,
     node_count: usize,
     protocol: Box<dyn Protocol<T>>,
+    anti_entropy: AntiEntropy,
 }
 
 impl<T: Item> Replica<T> {
@@ -39,12 +41,13 @@ impl<T: Item> Replica<T> {
             logs: Logs::new(),
             node_count,
             protocol,
+            anti_entropy: AntiEntropy::new(origin.node, node_count, windows.round, now),
         }
     }
 
     pub(crate) fn publish(&mut self, item: T, now: Instant) {
         self.logs.push(self.origin, item);
-        self.protocol.on_publish(&self.logs, now);
+        self.protocol.on_new_items(&self.logs, now);
     }
 
     /// Handles a message, and returns the items that are new to this node. Ignores items from outside the cluster.
@@ -55,19 +58,34 @@ impl<T: Item> Replica<T> {
         now: Instant,
     ) -> Vec<(Origin, T)> {
         gossip.news.retain(|run| run.origin.node < self.node_count);
-        self.protocol.on_gossip(from, gossip, &mut self.logs, now)
+        let Some(step) = gossip.anti_entropy.take() else {
+            return self.protocol.on_gossip(from, gossip, &mut self.logs, now);
+        };
+        let items = self
+            .anti_entropy
+            .receive(from, step, gossip.news, &mut self.logs, now);
+        if !items.is_empty() {
+            // Other nodes probably lack them too.
+            self.protocol.on_new_items(&self.logs, now);
+        }
+        items
     }
 
     /// Does everything that is due, and returns the outgoing messages with their receivers.
     pub(crate) fn poll(&mut self, now: Instant) -> Vec<(usize, Gossip<T>)> {
         let mut outgoing = self.protocol.poll_gossip(&self.logs, now);
+        outgoing.extend(self.anti_entropy.poll(&self.logs, now));
         // A malformed message can name a node that does not exist.
         outgoing.retain(|&(peer, _)| peer < self.node_count);
         outgoing
     }
 
-    /// Returns when to poll next if no event occurs, or `None` if the node is idle.
+    /// Returns when to poll next if no event occurs, or `None` if the cluster has no other node.
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
-        self.protocol.next_poll_at(&self.logs)
+        self.protocol
+            .next_poll_at(&self.logs)
+            .into_iter()
+            .chain(self.anti_entropy.next_deadline())
+            .min()
     }
 }

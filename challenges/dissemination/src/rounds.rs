@@ -21,7 +21,7 @@ pub(crate) struct Rounds {
     last_at: Option<Instant>,
     /// The earliest time of the next scheduled round.
     next_at: Instant,
-    /// When the most urgent item will have waited for a whole interval.
+    /// When the most urgent item is due.
     overdue_at: Option<Instant>,
     /// The largest recent deviation of any follower's round trip. One late follower is enough to cause an extra round,
     /// so an average would be too low, and so would the few samples that a follower has of its own link.
@@ -69,13 +69,13 @@ impl Rounds {
         self.next_at = self.last_at.map_or(self.next_at, next_at);
     }
 
-    /// Records new items that have already waited at other nodes, so that their total wait stays within one interval.
-    pub(crate) fn hurry(&mut self, waited: Duration, now: Instant) {
-        if waited.is_zero() || self.interval <= SHORT_ROUND {
+    /// Records new items that must depart within `due_in`, in an extra round if necessary.
+    pub(crate) fn hurry(&mut self, due_in: Option<Duration>, now: Instant) {
+        let Some(due_in) = due_in.filter(|_| self.interval > SHORT_ROUND) else {
             return;
-        }
+        };
         // Late items tend to arrive together. The margin lets them share one round.
-        let overdue_at = now + self.interval.saturating_sub(waited).max(MARGIN);
+        let overdue_at = now + due_in.max(MARGIN);
         self.overdue_at = Some(self.overdue_at.map_or(overdue_at, |at| at.min(overdue_at)));
     }
 

@@ -10,9 +10,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::failover::Failover;
-use crate::indirect::IndirectProbes;
-use crate::link::{AckDelay, Action, Link, Policy};
-use crate::logs::{Item, Logs, Origin};
+use crate::link::{AckDelay, Action, Link, Policy, Receipt};
+use crate::logs::{Item, Logs, Origin, Vector};
 use crate::message::{Header, Message, Wants};
 use crate::restart::{Incarnations, hello_at};
 use crate::rounds::Rounds;
@@ -34,7 +33,6 @@ pub(crate) struct Star<T> {
     rounds: Rounds,
     uplink: Uplink,
     failover: Failover,
-    indirect_probes: IndirectProbes,
     incarnations: Incarnations,
     outbox: Vec<(usize, Message<T>)>,
 }
@@ -43,8 +41,8 @@ pub(crate) struct Star<T> {
 pub(crate) struct Arrival<T> {
     /// The items that are new to this node, in the order of their logs.
     pub(crate) items: Vec<(Origin, T)>,
-    /// How long the items have waited at other nodes.
-    pub(crate) waited: Duration,
+    /// How soon the items should be passed on, or `None` if the next scheduled round is soon enough.
+    pub(crate) due_in: Option<Duration>,
 }
 
 impl<T: Item> Star<T> {
@@ -65,7 +63,6 @@ impl<T: Item> Star<T> {
             rounds: Rounds::new(interval, now),
             uplink: Uplink::default(),
             failover: Failover::new(me),
-            indirect_probes: IndirectProbes::new(now),
             incarnations: Incarnations::new(incarnation),
             outbox: Vec::new(),
         };
@@ -84,60 +81,31 @@ impl<T: Item> Star<T> {
         now: Instant,
     ) -> Arrival<T> {
         let Message { news, mut head } = message;
-        let mut items = Vec::new();
         let mut held_by_sender = std::mem::take(&mut head.have);
-        for run in news {
+        for run in &news {
             held_by_sender.raise(run.origin, run.upto);
-            logs.merge_run(run, &mut items);
         }
+        let items = logs.merge_runs(news);
 
-        if self.incarnations.record_sender(from, &head) {
-            self.link(from).reset();
-        }
-        let has_missed_restart = self.incarnations.strip_if_outdated(&mut head);
-
-        let usual_rtt = self.link(from).rtt().shortest();
-        let receipt = self.link(from).receive(&head, held_by_sender, logs, now);
-        if let Some(sample) = receipt.rtt_sample {
-            self.rtt.add(sample);
-            if self.failover.is_follower(from) {
-                self.rounds.record_rtt(sample, usual_rtt.unwrap_or(sample));
-            }
-        }
-        if has_missed_restart {
-            self.probe_once(from, logs, now);
-        }
-
-        let is_stranger = from != self.hub() && !self.failover.is_follower(from);
+        let receipt = self.receive_on_link(from, &mut head, held_by_sender, logs, now);
+        self.record_rtt(from, &receipt);
         if receipt.is_latest {
             self.failover.record_report(from, head.hub);
         }
         self.update_hub(logs, now);
-        // Only a fault makes a stranger write to this node, so a quiet hub may be down.
-        let is_hub_quiet = self
-            .links
-            .get(&self.hub())
-            .is_some_and(|link| link.is_quiet_for(self.interval, now));
-        if is_stranger && is_hub_quiet {
-            self.probe_hub(logs, now);
-        }
-        if let Some(suspect) = head.check {
-            self.probe_for(from, suspect, logs, now);
-        }
-        if from == self.hub() && receipt.is_latest {
+        if receipt.is_latest && from == self.hub() {
             self.update_timetable(&head, now);
         }
 
-        let mut waited = Duration::from_millis(head.waited);
-        if receipt.answers_probe {
-            waited = waited.max(self.wait_of_repaired_items());
-        }
-        Arrival { items, waited }
+        let requested = head.due_in.map(Duration::from_millis);
+        let repaired = receipt.answers_probe.then_some(REPAIR_DELAY);
+        let due_in = requested.into_iter().chain(repaired).min();
+        Arrival { items, due_in }
     }
 
-    /// Schedules the messages that pass new items on. `waited` is how long the items have waited at other nodes.
-    pub(crate) fn forward(&mut self, waited: Duration, logs: &Logs<T>, now: Instant) {
-        self.rounds.hurry(waited, now);
+    /// Schedules the messages that pass new items on, within `due_in` if that is set.
+    pub(crate) fn forward(&mut self, due_in: Option<Duration>, logs: &Logs<T>, now: Instant) {
+        self.rounds.hurry(due_in, now);
         if self.has_items_for_hub(logs) {
             self.uplink.hold(now);
         }
@@ -156,27 +124,52 @@ impl<T: Item> Star<T> {
         if is_due(self.next_round_at(logs)) {
             self.send_round(logs, now);
         }
-        if is_due(self.next_indirect_probe_at()) {
-            self.request_indirect_probe(logs, now);
-        }
         std::mem::take(&mut self.outbox)
     }
 
     /// Returns when to poll next if no event occurs, or `None` if this node is idle.
     pub(crate) fn next_deadline(&self, logs: &Logs<T>) -> Option<Instant> {
         let link_deadlines = self.link_actions().map(|(at, ..)| at);
-        [
-            self.next_send_to_hub_at(),
-            self.next_round_at(logs),
-            self.next_indirect_probe_at(),
-        ]
-        .into_iter()
-        .flatten()
-        .chain(link_deadlines)
-        .min()
+        [self.next_send_to_hub_at(), self.next_round_at(logs)]
+            .into_iter()
+            .flatten()
+            .chain(link_deadlines)
+            .min()
     }
 
     // Links
+
+    /// Passes a header to the sender's link. If either node has restarted, the link starts over.
+    fn receive_on_link(
+        &mut self,
+        from: usize,
+        head: &mut Header,
+        held_by_sender: Vector,
+        logs: &Logs<T>,
+        now: Instant,
+    ) -> Receipt {
+        let has_sender_restarted = self.incarnations.record_sender(from, head);
+        if has_sender_restarted {
+            self.link(from).reset();
+        }
+        let has_sender_missed_restart = self.incarnations.strip_if_outdated(head);
+        let receipt = self.link(from).receive(head, held_by_sender, logs, now);
+        if has_sender_missed_restart {
+            self.probe_once(from, logs, now);
+        }
+        receipt
+    }
+
+    /// Records the round trip that a message has completed, if any. Those of followers decide the announced jitter.
+    fn record_rtt(&mut self, from: usize, receipt: &Receipt) {
+        if let Some(sample) = receipt.rtt_sample {
+            self.rtt.add(sample);
+            if self.failover.is_follower(from) {
+                self.rounds
+                    .record_rtt(sample, receipt.usual_rtt.unwrap_or(sample));
+            }
+        }
+    }
 
     /// Performs the actions that are due on any link. A change of hub can make more actions due.
     fn run_links(&mut self, logs: &Logs<T>, now: Instant) {
@@ -188,7 +181,7 @@ impl<T: Item> Star<T> {
             for (_, peer, action) in due {
                 match action {
                     Action::Send => _ = self.send(peer, Wants::Nothing, logs, now),
-                    Action::Probe => _ = self.probe(peer, logs, now),
+                    Action::Probe => self.probe(peer, logs, now),
                     Action::Suspect => {
                         self.link(peer).suspect(now);
                         self.failover.record_suspicion(peer);
@@ -223,7 +216,7 @@ impl<T: Item> Star<T> {
         };
         let (own_ack, peer_ack) = if peer == self.hub() {
             (Some(by_follower), AckDelay::fixed(self.interval))
-        } else if self.serves(peer) {
+        } else if self.is_live_follower(peer) {
             (None, by_follower)
         } else {
             (Some(AckDelay::fixed(Duration::ZERO)), by_follower)
@@ -261,14 +254,17 @@ impl<T: Item> Star<T> {
     fn send(&mut self, peer: usize, wants: Wants, logs: &Logs<T>, now: Instant) -> &mut Header {
         let mut message = self.link(peer).send(wants, logs, now);
         if peer == self.hub() {
-            message.head.waited = to_ms(self.uplink.release(now));
+            // An item may wait for one interval in total.
+            let waited = self.uplink.release(now);
+            message.head.due_in =
+                (to_ms(waited) > 0).then(|| to_ms(self.interval.saturating_sub(waited)));
         }
         self.enqueue(peer, message, now)
     }
 
-    fn probe(&mut self, peer: usize, logs: &Logs<T>, now: Instant) -> &mut Header {
+    fn probe(&mut self, peer: usize, logs: &Logs<T>, now: Instant) {
         let message = self.link(peer).probe(logs, now);
-        self.enqueue(peer, message, now)
+        self.enqueue(peer, message, now);
     }
 
     /// Probes `peer`, unless a probe is already unanswered.
@@ -302,19 +298,15 @@ impl<T: Item> Star<T> {
     }
 
     fn round_recipients(&self, logs: &Logs<T>) -> impl Iterator<Item = usize> {
-        self.followers()
+        self.live_followers()
             .filter(|peer| self.links[peer].has_news(logs))
     }
 
     fn send_round(&mut self, logs: &Logs<T>, now: Instant) {
         // The items of an extra round are overdue, so a follower that has followers of its own must not hold them.
-        let waited = if self.rounds.depart(now) {
-            self.interval
-        } else {
-            Duration::ZERO
-        };
+        let is_extra = self.rounds.depart(now);
         for peer in Vec::from_iter(self.round_recipients(logs)) {
-            self.send(peer, Wants::Ack, logs, now).waited = to_ms(waited);
+            self.send(peer, Wants::Ack, logs, now).due_in = is_extra.then_some(0);
         }
     }
 
@@ -350,12 +342,6 @@ impl<T: Item> Star<T> {
         self.uplink.set_timetable(timetable, now);
     }
 
-    /// Returns how long items count as having waited if a fault has delayed them. At most [`REPAIR_DELAY`] of their
-    /// interval is then left.
-    fn wait_of_repaired_items(&self) -> Duration {
-        self.interval.saturating_sub(REPAIR_DELAY)
-    }
-
     // Failover
 
     pub(crate) fn hub(&self) -> usize {
@@ -370,14 +356,17 @@ impl<T: Item> Star<T> {
         self.links.get(&peer).is_some_and(Link::is_suspected)
     }
 
-    /// Returns whether `peer` gets this node's rounds.
-    fn serves(&self, peer: usize) -> bool {
+    /// Returns whether `peer` is a follower that is not suspected. Only those get this node's rounds.
+    fn is_live_follower(&self, peer: usize) -> bool {
         self.failover.is_follower(peer) && !self.is_suspected(peer)
     }
 
     /// Returns the peers that get this node's rounds.
-    pub(crate) fn followers(&self) -> impl Iterator<Item = usize> {
-        self.links.keys().copied().filter(|&peer| self.serves(peer))
+    pub(crate) fn live_followers(&self) -> impl Iterator<Item = usize> {
+        self.links
+            .keys()
+            .copied()
+            .filter(|&peer| self.is_live_follower(peer))
     }
 
     /// Chooses the hub again. A new hub is asked for an answer. If it may lack many items, the message only lists them.
@@ -391,8 +380,7 @@ impl<T: Item> Star<T> {
         if self.is_root() {
             return;
         }
-        self.send(self.hub(), Wants::Answer, logs, now).waited =
-            to_ms(self.wait_of_repaired_items());
+        self.send(self.hub(), Wants::Answer, logs, now).due_in = Some(to_ms(REPAIR_DELAY));
         for fallback in self.failover.fallbacks() {
             self.probe_once(fallback, logs, now);
         }
@@ -414,41 +402,6 @@ impl<T: Item> Star<T> {
     pub(crate) fn probe_hub(&mut self, logs: &Logs<T>, now: Instant) {
         if !self.is_root() {
             self.probe_once(self.hub(), logs, now);
-        }
-    }
-
-    fn next_indirect_probe_at(&self) -> Option<Instant> {
-        let newest_suspicion_at = self
-            .links
-            .values()
-            .filter_map(Link::suspected_since)
-            .max()?;
-        self.is_root()
-            .then(|| self.indirect_probes.due_at(newest_suspicion_at))
-    }
-
-    /// Asks a helper to probe a suspect. The helper's acknowledgement also brings any items that it has for this node.
-    fn request_indirect_probe(&mut self, logs: &Logs<T>, now: Instant) {
-        let (suspects, helpers): (Vec<_>, Vec<_>) = self
-            .links
-            .keys()
-            .partition(|&&peer| self.is_suspected(peer));
-        if let Some(request) = self.indirect_probes.next_request(&suspects, &helpers, now) {
-            self.send(request.helper, Wants::Ack, logs, now).check = Some(request.suspect);
-        }
-    }
-
-    /// Probes `suspect` because `asker` cannot reach it. A request from the hub also goes on to this node's followers,
-    /// which the root may be unable to ask.
-    fn probe_for(&mut self, asker: usize, suspect: usize, logs: &Logs<T>, now: Instant) {
-        if suspect == self.me {
-            return;
-        }
-        self.probe(suspect, logs, now);
-        if asker == self.hub() {
-            for follower in Vec::from_iter(self.followers()) {
-                self.send(follower, Wants::Ack, logs, now).check = Some(suspect);
-            }
         }
     }
 }

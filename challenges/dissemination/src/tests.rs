@@ -2,6 +2,7 @@
 
 mod groups;
 mod restarts;
+mod silence;
 mod star;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +13,7 @@ use rand_chacha::ChaCha8Rng;
 use tokio::time::Instant;
 
 use crate::Windows;
-use crate::gossip::Gossip;
+use crate::gossip::{Gossip, Step};
 use crate::logs::{Item, Origin};
 use crate::replica::Replica;
 
@@ -36,8 +37,12 @@ struct Cluster<T: Item> {
     published_at: Vec<Instant>,
     /// The messages in flight, as a map from (arrival time, sequence number) to (sender, receiver, message).
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
-    /// The total number of messages that all nodes have sent.
+    /// The total number of messages that all nodes have sent, apart from offers.
     total_sent: u64,
+    /// The number of offers, which nodes send even in an idle cluster.
+    offer_count: u64,
+    /// If false, the network drops every offer, which leaves only the fast path.
+    has_anti_entropy: bool,
     /// The number of messages that each node has sent or received.
     message_counts_by_node: Vec<u64>,
     named_hubs: BTreeMap<(usize, bool), usize>,
@@ -73,6 +78,8 @@ impl<T: Item> Cluster<T> {
             published_at: Vec::new(),
             in_flight: BTreeMap::new(),
             total_sent: 0,
+            offer_count: 0,
+            has_anti_entropy: true,
             message_counts_by_node: vec![0; node_count],
             named_hubs: BTreeMap::new(),
             start: now,
@@ -111,7 +118,14 @@ impl<T: Item> Cluster<T> {
     fn send_pending_messages(&mut self) {
         for node in 0..self.nodes.len() {
             for (peer, gossip) in self.nodes[node].poll(self.now) {
-                self.total_sent += 1;
+                if matches!(gossip.anti_entropy, Some(Step::Offer(_))) {
+                    self.offer_count += 1;
+                    if !self.has_anti_entropy {
+                        continue;
+                    }
+                } else {
+                    self.total_sent += 1;
+                }
                 self.message_counts_by_node[node] += 1;
                 if let Some(head) = &gossip.head {
                     self.named_hubs
@@ -122,14 +136,15 @@ impl<T: Item> Cluster<T> {
                     continue;
                 }
                 let jitter = self.jitter.mul_f64(self.rng.random());
-                let key = (self.now + HOP + self.extra_delay + jitter, self.total_sent);
+                let number = self.total_sent + self.offer_count;
+                let key = (self.now + HOP + self.extra_delay + jitter, number);
                 self.in_flight.insert(key, (node, peer, gossip));
             }
         }
     }
 
-    /// Runs the cluster until time `end`, which is relative to the start of the test. Returns whether any message was
-    /// sent.
+    /// Runs the cluster until time `end`, which is relative to the start of the test. Returns whether any message other
+    /// than an offer was sent.
     fn run_until(&mut self, end: Duration) -> bool {
         let end = self.start + end;
         let sent_before = self.total_sent;

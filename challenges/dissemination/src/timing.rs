@@ -41,6 +41,22 @@ pub(crate) const SHORT_ROUND: Duration = Duration::from_millis(100);
 /// should share a round even on a busy machine.
 pub(crate) const REPAIR_DELAY: Duration = SLACK.saturating_mul(2);
 
+/// The mean time between two offers in a small cluster, counting those of all nodes.
+///
+/// With less, offers are a large part of a small cluster's messages. With more, an item that the fast path has missed stays
+/// missing for longer.
+pub(crate) const OFFER_SPACING: Duration = Duration::from_secs(1);
+
+/// The longest time between the offers of one node.
+///
+/// With less, offers cost more than 2% of the messages of challenge 3d. With more, a large cluster is repaired more slowly.
+pub(crate) const MAX_OFFER_INTERVAL: Duration = Duration::from_secs(16);
+
+/// How long an item may spend on the network on the fast path, which allows for three hops of about 300 ms.
+///
+/// With less, a slow network causes needless repairs. With more, every repair takes longer.
+pub(crate) const TRANSIT: Duration = Duration::from_secs(1);
+
 /// Returns how long to wait before retrying a peer that has been silent for `silence`. A short outage is thus noticed
 /// soon after it ends, and a dead peer costs few messages.
 pub(crate) fn backoff(silence: Duration) -> Duration {

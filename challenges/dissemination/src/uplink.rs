@@ -71,32 +71,45 @@ pub(crate) struct Timetable {
 }
 
 impl Timetable {
-    /// Returns when to send an item that is published now.
-    ///
-    /// A message catches a round if it is sent one round trip before that round arrives here. The item aims for the
-    /// first round that it might still catch, and leaves early enough to be safe. If that time has passed, it
-    /// leaves at once. If rounds are short, it aims for the following round instead, to save a message.
+    /// Returns when to send an item that is published now: in good time for the first round that it can catch, or at once
+    /// if that time has passed. The item is never held after the hub must be idle, because an idle hub sends it on at once.
     fn send_at(&self, now: Instant) -> Instant {
-        let jitter = Duration::from_millis(self.schedule.jitter);
-        // The next stall may be longer than the last one, and it may also delay this node's timer.
-        let safe_lead = self.rtt + MARGIN + 2 * jitter;
-        let min_lead = if self.interval <= SHORT_ROUND {
-            safe_lead
-        } else {
-            (self.rtt + TICK).saturating_sub(jitter)
-        };
-        // All of these times count from `received_at`.
-        let elapsed = now - self.received_at;
-        // If no round has arrived by this time, the hub is idle, and will send the item on at once.
-        let expiry = self.interval + MARGIN + jitter;
-        if elapsed >= expiry {
+        let idle_at = self.received_at + self.interval + MARGIN + self.jitter();
+        if now >= idle_at {
             return now;
         }
-        let mut arrival = Duration::from_millis(self.schedule.next);
-        while arrival < elapsed + min_lead {
+        let round = self.first_round_to_arrive_from(now + self.least_lead());
+        let spare_time = (round - now).saturating_sub(self.safe_lead());
+        (now + spare_time).min(idle_at)
+    }
+
+    /// Returns when the first round arrives here, at or after `earliest`.
+    fn first_round_to_arrive_from(&self, earliest: Instant) -> Instant {
+        let mut arrival = self.received_at + Duration::from_millis(self.schedule.next);
+        while arrival < earliest {
             arrival += self.interval.max(TICK);
         }
-        self.received_at + arrival.saturating_sub(safe_lead).clamp(elapsed, expiry)
+        arrival
+    }
+
+    /// Returns how long before a round's arrival here a message must leave to be sure of catching that round.
+    fn safe_lead(&self) -> Duration {
+        // The next stall may be longer than the last one, and it may also delay this node's timer.
+        self.rtt + MARGIN + 2 * self.jitter()
+    }
+
+    /// Returns the least lead with which a message still tries to catch a round. A short round is not worth the risk of a
+    /// wasted message.
+    fn least_lead(&self) -> Duration {
+        if self.interval <= SHORT_ROUND {
+            self.safe_lead()
+        } else {
+            (self.rtt + TICK).saturating_sub(self.jitter())
+        }
+    }
+
+    fn jitter(&self) -> Duration {
+        Duration::from_millis(self.schedule.jitter)
     }
 }
 

@@ -77,11 +77,11 @@ fn each_link_carries_two_messages_per_round_at_any_cluster_size() {
             //
             // For about a second at the start of the run, the leaves do not yet know when the hub's rounds begin, so
             // they send one message per value. That adds at most 50 messages to a run of 2,000 operations, or 0.025
-            // messages per operation.
+            // messages per operation. In a small cluster, anti-entropy adds one message per second, or 0.015.
             let link_count = (node_count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
             let messages_per_op = run.messages_per_op();
-            let message_limit = 1.15 * 2.0 * link_count * rounds_per_op + 0.025;
+            let message_limit = 1.15 * 2.0 * link_count * rounds_per_op + 0.025 + 0.015;
             assert!(
                 messages_per_op <= message_limit,
                 "{node_count} nodes: {messages_per_op} > {message_limit}"
@@ -94,7 +94,7 @@ fn each_link_carries_two_messages_per_round_at_any_cluster_size() {
     }
 }
 
-/// Returns the send time and the body of each `gossip` message.
+/// Returns the send time and the body of each `gossip` message, apart from the periodic offers of anti-entropy.
 fn gossip_messages(run: &Run) -> Vec<(Duration, serde_json::Value)> {
     let send_events = run.journal().events().iter();
     let send_events = send_events.filter(|event| event.kind == EventKind::Send);
@@ -107,11 +107,12 @@ fn gossip_messages(run: &Run) -> Vec<(Duration, serde_json::Value)> {
             )
         })
         .filter(|(_, body): &(_, serde_json::Value)| body["type"] == "gossip")
+        .filter(|(_, body)| body["anti_entropy"]["offer"].is_null())
         .collect()
 }
 
 #[test]
-fn idle_cluster_is_silent() {
+fn idle_cluster_sends_only_offers() {
     for_each_seed(|seed| {
         let run = cluster(seed, 25, Windows::balanced())
             .record_all_messages()

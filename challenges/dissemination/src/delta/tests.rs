@@ -24,21 +24,21 @@ fn carried_count(delta: &Message<i64>) -> usize {
 }
 
 #[test]
-fn base_advances_once_earlier_deltas_arrive() {
+fn seen_version_advances_once_earlier_deltas_arrive() {
     let mut incoming = Incoming::default();
     incoming.record_delta((10, 20), Vector::default(), &logs_with_items(0));
-    assert_eq!((incoming.base(), incoming.has_gaps()), (0, true));
+    assert_eq!((incoming.seen(), incoming.has_gaps()), (0, true));
     incoming.record_delta((0, 12), Vector::default(), &logs_with_items(0));
-    assert_eq!((incoming.base(), incoming.has_gaps()), (20, false));
+    assert_eq!((incoming.seen(), incoming.has_gaps()), (20, false));
 }
 
 #[test]
-fn base_advances_once_listed_items_arrive() {
+fn seen_version_advances_once_listed_items_arrive() {
     let mut incoming = Incoming::default();
     incoming.record_delta((0, 5), items_upto(2), &logs_with_items(1));
-    assert_eq!((incoming.base(), incoming.has_gaps()), (0, true));
+    assert_eq!((incoming.seen(), incoming.has_gaps()), (0, true));
     incoming.close_gaps(&logs_with_items(2));
-    assert_eq!((incoming.base(), incoming.has_gaps()), (5, false));
+    assert_eq!((incoming.seen(), incoming.has_gaps()), (5, false));
 }
 
 #[test]
@@ -70,5 +70,8 @@ fn reported_items_are_neither_carried_nor_listed() {
     let delta = outgoing.next_delta(&logs, MAX_ITEMS);
     assert!(delta.news.is_empty() && delta.head.have.is_empty());
     outgoing.record_report(3, &Vector::default(), &logs);
-    assert!(outgoing.reported.is_empty(), "the base covers them now");
+    assert!(
+        outgoing.confirmed.later_items.is_empty(),
+        "the seen version covers them now"
+    );
 }

@@ -4,7 +4,7 @@
 //! the root is reliable. The root's rounds list those items without carrying them, so a hub that has missed one asks the
 //! root for it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -32,8 +32,6 @@ pub(super) struct Hub<T> {
     pending_since: Option<Instant>,
     last_exchange_at: Option<Instant>,
     exchanged_version: u64,
-    /// How many members of each group this node, as the root, has asked to check their hub.
-    check_counts: BTreeMap<usize, usize>,
 }
 
 impl<T: Item> Hub<T> {
@@ -55,7 +53,6 @@ impl<T: Item> Hub<T> {
             pending_since: None,
             last_exchange_at: None,
             exchanged_version: logs.version(),
-            check_counts: BTreeMap::new(),
         }
     }
 
@@ -63,12 +60,12 @@ impl<T: Item> Hub<T> {
         self.beat
     }
 
-    /// Schedules the messages that pass new items on to other groups. Only items that a fault has delayed count as having
-    /// waited, and those do not wait for an exchange.
+    /// Schedules the messages that pass new items on to other groups. Only items that a fault has delayed have a
+    /// due time, and those do not wait for an exchange.
     pub(super) fn forward(
         &mut self,
         source_rank: Option<usize>,
-        waited: Duration,
+        due_in: Option<Duration>,
         logs: &Logs<T>,
         now: Instant,
     ) {
@@ -76,8 +73,8 @@ impl<T: Item> Hub<T> {
         if source_rank == Some(star.hub()) {
             return;
         }
-        if !waited.is_zero() {
-            star.forward_at_once(waited, logs, now);
+        if let Some(due_in) = due_in {
+            star.forward_at_once(due_in, logs, now);
         }
         self.pending_since.get_or_insert(now);
     }
@@ -93,7 +90,7 @@ impl<T: Item> Hub<T> {
     ) -> Arrival<T> {
         // The beat replaces the star's own timetable.
         let schedule = message.head.schedule.take();
-        if message.head.waited == 0 && message.head.hub != rank {
+        if message.head.due_in.is_none() && message.head.hub != rank {
             self.record_exchanged(self.layout.group_of_rank(rank), &message.news);
         }
         let arrival = self.hubs.receive(rank, message, logs, now);
@@ -138,12 +135,8 @@ impl<T: Item> Hub<T> {
             self.failover_hubs = self.find_failover_hubs();
         }
         for (rank, message) in messages {
-            if self.hubs.star.is_root() {
-                if self.hubs.star.is_suspected(rank) {
-                    outgoing.extend(self.ask_to_check_hub(self.layout.group_of_rank(rank)));
-                } else if message.head.schedule.is_some() {
-                    self.update_beat(rank, message.head.schedule, now);
-                }
+            if self.hubs.star.is_root() && !self.hubs.star.is_suspected(rank) {
+                self.update_beat(rank, message.head.schedule, now);
             }
             let between = Some(BetweenGroups::Hubs(self.failover_hubs.clone()));
             let gossip = Gossip {
@@ -217,30 +210,11 @@ impl<T: Item> Hub<T> {
     /// Returns the ranks of this root's followers in the groups that have a hub other than their first node.
     fn find_failover_hubs(&self) -> Vec<usize> {
         let layout = self.layout;
-        let followers = || self.hubs.star.followers();
+        let followers = || self.hubs.star.live_followers();
         let replacements = followers().filter(|&rank| rank >= layout.group_count());
         let groups = BTreeSet::from_iter(replacements.map(|rank| layout.group_of_rank(rank)));
         followers()
             .filter(|&rank| groups.contains(&layout.group_of_rank(rank)))
             .collect()
-    }
-
-    /// Asks the next member of a group to check its hub, unless the group already has a reachable one. An idle group
-    /// would otherwise never replace a dead hub.
-    fn ask_to_check_hub(&mut self, group: usize) -> Option<(usize, Gossip<T>)> {
-        let layout = self.layout;
-        let has_hub = self
-            .hubs
-            .star
-            .followers()
-            .any(|rank| layout.group_of_rank(rank) == group);
-        if has_hub || group == self.group {
-            return None;
-        }
-        let count = self.check_counts.entry(group).or_default();
-        *count += 1;
-        let members = layout.members(group);
-        let member = members.start + *count % members.len();
-        Some((member, super::notice(BetweenGroups::CheckHub)))
     }
 }

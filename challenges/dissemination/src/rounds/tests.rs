@@ -29,7 +29,7 @@ fn unsteady_hub_sends_unannounced_rounds_at_half_the_interval_at_first() {
 fn late_item_gets_an_extra_round_that_does_not_shift_the_schedule() {
     let now = Instant::now();
     let mut rounds = warm_hub(now);
-    rounds.hurry(ms(300), now + ms(10));
+    rounds.hurry(Some(ms(100)), now + ms(10));
     assert_eq!(rounds.due_at(), now + ms(110));
     assert!(rounds.depart(now + ms(110)));
     assert_eq!(rounds.due_at(), now + ms(400));
@@ -39,7 +39,7 @@ fn late_item_gets_an_extra_round_that_does_not_shift_the_schedule() {
 fn punctual_item_gets_no_extra_round() {
     let now = Instant::now();
     let mut rounds = warm_hub(now);
-    rounds.hurry(ms(392), now + ms(392));
+    rounds.hurry(Some(ms(8)), now + ms(392));
     assert_eq!(rounds.due_at(), now + ms(400));
 }
 

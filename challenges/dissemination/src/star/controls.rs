@@ -28,11 +28,11 @@ impl<T: Item> Star<T> {
         }
     }
 
-    /// Like [`Star::forward`], but sends the items to the hub now, and tells it how long they have waited.
-    pub(crate) fn forward_at_once(&mut self, waited: Duration, logs: &Logs<T>, now: Instant) {
-        self.rounds.hurry(waited, now);
+    /// Like [`Star::forward`], but sends the items to the hub now, and tells it when they are due.
+    pub(crate) fn forward_at_once(&mut self, due_in: Duration, logs: &Logs<T>, now: Instant) {
+        self.rounds.hurry(Some(due_in), now);
         if self.has_items_for_hub(logs) {
-            self.send(self.hub(), Wants::Ack, logs, now).waited = to_ms(waited);
+            self.send(self.hub(), Wants::Ack, logs, now).due_in = Some(to_ms(due_in));
         }
     }
 

@@ -43,10 +43,7 @@ fn latency_is_at_most_three_hops_plus_one_round() {
             "{max_latency:?}"
         );
         // `run_until` returns whether any message was sent.
-        assert!(
-            !cluster.run_until(secs(1000)),
-            "the cluster is silent afterwards"
-        );
+        assert!(!cluster.run_until(secs(120)), "only offers follow");
     }
 }
 
@@ -140,10 +137,7 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
                 .step_by(10)
                 .all(|node| cluster.hub_of(node, true) == 0)
         );
-        assert!(
-            !cluster.run_until(secs(1000)),
-            "the cluster is silent afterwards"
-        );
+        assert!(!cluster.run_until(secs(120)), "only offers follow");
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests restarts and dead links in an idle cluster, where no traffic reveals them.
 
 use super::*;
+use crate::anti_entropy;
 
 /// A point in time that is late enough for the cluster to have gone idle.
 const IDLE_AT: Duration = Duration::from_secs(10);
@@ -60,9 +61,28 @@ fn any_survivor_restores_all_restarted_nodes() {
             assert_eq!(cluster.nodes_without_items(&down_nodes), NO_NODES, "{case}");
             if down_nodes.is_empty() {
                 cluster.run_until(secs(30));
-                let has_sent_messages = cluster.run_until(secs(1000));
-                assert!(!has_sent_messages, "not silent: {case}");
+                let has_sent_messages = cluster.run_until(secs(120));
+                assert!(!has_sent_messages, "more than offers: {case}");
             }
+        }
+    }
+}
+
+/// One node restarts, while one link is down for good. Any two of the nodes may share that link.
+#[test]
+fn broken_link_delays_a_restart_no_more_than_a_dead_node() {
+    for node_count in [3, 5] {
+        let nodes = || 0..node_count;
+        let links = nodes().flat_map(|a| (0..a).map(move |b| [a, b]));
+        for (link, restarted) in links.flat_map(|link| nodes().map(move |node| (link, node))) {
+            let mut cluster = idle_cluster(node_count, WINDOWS);
+            cluster.has_anti_entropy = false;
+            cluster.restart(restarted);
+            cluster.is_lost =
+                Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
+            cluster.run_until(IDLE_AT + secs(8));
+            let case = format!("n{restarted} of {node_count} restarts, {link:?} is down");
+            assert_eq!(cluster.nodes_without_items(&[]), NO_NODES, "{case}");
         }
     }
 }
@@ -79,7 +99,8 @@ fn survivor_restores_restarted_nodes_while_one_link_is_down() {
             cluster.restart_and_disconnect(&restarted_nodes, &[]);
             cluster.is_lost =
                 Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
-            cluster.run_until(IDLE_AT + secs(8));
+            // One of the survivor's offers may take the broken link.
+            cluster.run_until(IDLE_AT + 2 * anti_entropy::interval(node_count) + secs(3));
             let case = format!("n{survivor} of {node_count} survives, {link:?} is down");
             assert_eq!(cluster.nodes_without_items(&[]), NO_NODES, "{case}");
         }
@@ -95,7 +116,8 @@ fn idle_node_without_a_link_to_the_hub_receives_new_items() {
         cluster.is_lost =
             Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
         cluster.publish(1, 2);
-        cluster.run_until(IDLE_AT + secs(4));
+        // One offer may come from the hub, over the broken link.
+        cluster.run_until(IDLE_AT + 2 * anti_entropy::interval(node_count) + secs(2));
         assert!(cluster.has_converged(), "{node_count} nodes");
     }
 }
@@ -106,7 +128,7 @@ fn idle_group_with_a_dead_hub_receives_new_items() {
     let mut cluster = idle_cluster(100, WINDOWS);
     cluster.restart_and_disconnect(&[], &[50]);
     cluster.publish(1, 2);
-    cluster.run_until(IDLE_AT + secs(8));
+    cluster.run_until(IDLE_AT + anti_entropy::interval(100) + secs(2));
     for node in 51..60 {
         assert_eq!(cluster.nodes[node].logs.item_count(), 2, "n{node}");
     }

@@ -52,10 +52,7 @@ fn single_item_takes_two_hops_and_one_confirmation_per_link() {
         1 + 4 + 4,
         "one message to the hub, four from the hub, and four confirmations"
     );
-    assert!(
-        !cluster.run_until(secs(1000)),
-        "the cluster is silent afterwards"
-    );
+    assert!(!cluster.run_until(secs(120)), "only offers follow");
 }
 
 #[test]
@@ -157,10 +154,7 @@ fn restarted_node_receives_the_full_state() {
         cluster.publish(restarted_node, 100);
         cluster.run_until(secs(15));
         assert!(cluster.has_converged());
-        assert!(
-            !cluster.run_until(secs(1000)),
-            "the cluster is silent afterwards"
-        );
+        assert!(!cluster.run_until(secs(120)), "only offers follow");
     }
 }
 
@@ -211,10 +205,7 @@ fn delayed_pre_restart_message_does_not_block_delivery() {
     cluster.publish(2, 5);
     cluster.run_until(secs(20));
     assert!(cluster.has_converged());
-    assert!(
-        !cluster.run_until(secs(1000)),
-        "the cluster is silent afterwards"
-    );
+    assert!(!cluster.run_until(secs(120)), "only offers follow");
 }
 
 /// Every node keeps 50 logs of items, one per publisher. In this test, only one log changes. A message that listed all
@@ -232,6 +223,7 @@ fn message_lists_only_changed_logs() {
     for step in 0..100 {
         cluster.send_pending_messages();
         let messages = cluster.in_flight.values();
+        let messages = messages.filter(|(_, _, gossip)| gossip.anti_entropy.is_none());
         sizes.extend(messages.map(|(_, _, gossip)| serde_json::to_string(gossip).unwrap().len()));
         cluster.run_until(secs(10) + Duration::from_millis(50) * step);
     }
@@ -320,7 +312,7 @@ fn items_reach_every_node_over_any_connected_network() {
 
 /// Messages are lost, reordered and cut off at random, and nodes restart, with every kind of topology.
 #[test]
-fn cluster_converges_and_falls_silent_after_random_faults() {
+fn cluster_converges_and_sends_only_offers_after_random_faults() {
     let topologies = [
         (5, WINDOWS, 60),
         (5, Windows::swift(), 30),
@@ -349,7 +341,7 @@ fn cluster_converges_and_falls_silent_after_random_faults() {
             cluster.run_until(secs(60));
             let case = format!("{node_count} nodes, {windows:?}, seed {seed}");
             assert!(cluster.has_converged(), "{case}");
-            assert!(!cluster.run_until(secs(1000)), "not silent: {case}");
+            assert!(!cluster.run_until(secs(120)), "more than offers: {case}");
         }
     }
 }

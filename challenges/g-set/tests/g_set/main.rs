@@ -125,7 +125,7 @@ fn elements_survive_an_unreliable_network() {
         run.assert_valid();
         let net = run.net();
         assert!(net.lost > 0 && net.duplicated > 0 && net.delayed > 0);
-        assert!(run.messages_per_op() < 0.7, "{}", run.messages_per_op());
+        assert!(run.messages_per_op() < 0.8, "{}", run.messages_per_op());
     });
 }
 
@@ -205,13 +205,13 @@ fn kill_loses_only_elements_from_the_last_round() {
 }
 
 #[test]
-fn idle_cluster_sends_no_periodic_messages() {
+fn idle_cluster_sends_one_message_per_second() {
     for_each_seed(|seed| {
         let message_count = |duration| {
             let run = cluster(seed).run(load().rate(0.0).time_limit(duration));
             assert!(run.failure().is_none(), "{:?}", run.failure());
             run.journal().servers.sent
         };
-        assert_eq!(message_count(secs(10)), message_count(secs(100)));
+        assert_eq!(message_count(secs(112)) - message_count(secs(12)), 100);
     });
 }

@@ -118,13 +118,13 @@ fn only_unreplicated_adds_are_lost_when_a_node_is_killed() {
 }
 
 #[test]
-fn idle_cluster_sends_no_periodic_messages() {
+fn idle_cluster_sends_one_message_per_second() {
     for_each_seed(|seed| {
         let message_count = |duration| {
             let run = cluster(seed).run(load().rate(0.0).time_limit(duration));
             assert!(run.failure().is_none(), "{:?}", run.failure());
             run.journal().servers.sent
         };
-        assert_eq!(message_count(secs(10)), message_count(secs(100)));
+        assert_eq!(message_count(secs(112)) - message_count(secs(12)), 100);
     });
 }

@@ -1,0 +1,185 @@
+//! Searches all schedules of three nodes with one write and a few faults of different kinds.
+//!
+//! A schedule has any two of the four kinds. With `ALL_FAULTS=1`, another search combines all four, which takes minutes.
+
+use super::*;
+
+const NODE_COUNT: usize = 3;
+
+/// The times between two events: none, enough for a message and its reply, and enough for a failover.
+const GAPS: [Duration; 3] = [Duration::ZERO, ms(300), ms(7000)];
+
+/// The time before the first event, in which the nodes start.
+const START: Duration = ms(1500);
+
+#[derive(Clone, Copy, Debug)]
+enum Kind {
+    Write,
+    Loss,
+    Partition,
+    Heal,
+    Restart,
+    Death,
+}
+
+const FAULTS: [Kind; 4] = [Kind::Loss, Kind::Partition, Kind::Restart, Kind::Death];
+
+impl Kind {
+    /// Returns every event of this kind that involves only running nodes.
+    fn events(self, schedule: &Schedule) -> Vec<Event> {
+        let is_running = |node: &usize| {
+            !schedule
+                .iter()
+                .any(|(_, event)| *event == Event::Die(*node))
+        };
+        let nodes = (0..NODE_COUNT).filter(is_running);
+        match self {
+            Self::Write => nodes.map(Event::Write).collect(),
+            Self::Loss => nodes
+                .clone()
+                .flat_map(|from| {
+                    nodes
+                        .clone()
+                        .filter(move |&to| to != from)
+                        .map(move |to| Event::Lose(from, to))
+                })
+                .collect(),
+            Self::Partition => nodes.map(|node| Event::Partition(vec![node])).collect(),
+            Self::Heal => vec![Event::Heal],
+            Self::Restart => nodes.map(Event::Restart).collect(),
+            Self::Death => nodes.map(Event::Die).collect(),
+        }
+    }
+}
+
+struct Search<'a> {
+    windows: Windows,
+    gaps: &'a [Duration],
+    has_anti_entropy: bool,
+    schedule_count: usize,
+    failures: Vec<Schedule>,
+}
+
+impl Search<'_> {
+    fn new(windows: Windows) -> Self {
+        Self {
+            windows,
+            gaps: &GAPS,
+            has_anti_entropy: true,
+            schedule_count: 0,
+            failures: Vec::new(),
+        }
+    }
+
+    /// Runs every schedule that has a write and one fault of each given kind.
+    fn run(&mut self, faults: &[Kind]) {
+        self.extend(&mut Vec::new(), &[&[Kind::Write], faults].concat());
+    }
+
+    /// Runs every schedule that continues `schedule` with one event of each remaining kind, in any order.
+    fn extend(&mut self, schedule: &mut Schedule, remaining: &[Kind]) {
+        match remaining {
+            [] => return self.check(schedule),
+            // No write follows the last fault.
+            [Kind::Write] => return,
+            _ => {}
+        }
+        let gaps = if schedule.is_empty() {
+            &[START]
+        } else {
+            self.gaps
+        };
+        for (index, kind) in remaining.iter().enumerate() {
+            let mut later = remaining.to_vec();
+            later.remove(index);
+            if matches!(kind, Kind::Partition) {
+                later.push(Kind::Heal);
+            }
+            for event in kind.events(schedule) {
+                for &gap in gaps {
+                    schedule.push((gap, event.clone()));
+                    self.extend(schedule, &later);
+                    schedule.pop();
+                }
+            }
+        }
+    }
+
+    fn check(&mut self, schedule: &Schedule) {
+        self.schedule_count += 1;
+        let mut cluster = Cluster::new(NODE_COUNT, self.windows, 0);
+        cluster.has_anti_entropy = self.has_anti_entropy;
+        if !cluster.converges_after(schedule) {
+            self.failures.push(schedule.clone());
+        }
+    }
+
+    fn assert_no_failure(&self) {
+        eprintln!(
+            "{} schedules, {} fail",
+            self.schedule_count,
+            self.failures.len()
+        );
+        assert!(self.schedule_count > 0);
+        assert_eq!(self.failures.first(), None, "{:?}", self.windows);
+    }
+}
+
+fn assert_convergence(windows: Windows) {
+    let mut search = Search::new(windows);
+    for (index, &first) in FAULTS.iter().enumerate() {
+        for &second in &FAULTS[..index] {
+            search.run(&[first, second]);
+        }
+    }
+    if std::env::var_os("ALL_FAULTS").is_some() {
+        search.gaps = &GAPS[1..];
+        search.run(&FAULTS);
+    }
+    search.assert_no_failure();
+}
+
+#[test]
+fn star_converges_in_every_schedule() {
+    assert_convergence(Windows::balanced());
+}
+
+#[test]
+fn direct_mode_converges_in_every_schedule() {
+    assert_convergence(Windows::swift());
+}
+
+/// Returns whether the search finds that these events, with some gaps, keep the nodes apart without anti-entropy.
+fn fast_path_fails(faults: &[Kind], events: &[Event]) -> bool {
+    let mut search = Search::new(Windows::balanced());
+    search.has_anti_entropy = false;
+    search.run(faults);
+    eprintln!(
+        "{} schedules, {} fail",
+        search.schedule_count,
+        search.failures.len()
+    );
+    search
+        .failures
+        .iter()
+        .any(|schedule| schedule.iter().map(|(_, event)| event).eq(events))
+}
+
+/// Node 1 stands in for the hub, and forgets that in a restart. Node 2 keeps following it in silence.
+#[test]
+fn search_finds_a_restarted_stand_in_without_anti_entropy() {
+    let events = [
+        Event::Partition(vec![0]),
+        Event::Write(2),
+        Event::Restart(1),
+        Event::Heal,
+    ];
+    assert!(fast_path_fails(&[Kind::Partition, Kind::Restart], &events));
+}
+
+/// The round reaches only node 1, and neither survivor has a reason to write to the other.
+#[test]
+fn search_finds_a_hub_that_dies_during_a_round_without_anti_entropy() {
+    let events = [Event::Lose(0, 2), Event::Write(1), Event::Die(0)];
+    assert!(fast_path_fails(&[Kind::Loss, Kind::Death], &events));
+}
