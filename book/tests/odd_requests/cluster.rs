@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use eddy_harness::edn::{json_text, parse_json};
 use eddy_harness::seed::Seed;
 use eddy_harness::service::{self, Service, ServiceOptions};
 use eddy_harness::simulation::{ms, secs};
@@ -152,7 +153,8 @@ async fn carry(mut output: UnboundedReceiver<String>, network: Rc<RefCell<Networ
 impl Network {
     fn route(&mut self, line: &str) {
         let Message { src, dest, body } = serde_json::from_str(line).expect("nodes send messages");
-        let parse = || serde_json::from_str::<Value>(body.get()).ok();
+        // Like Eddy's network, keep all digits of an integer beyond 64 bits.
+        let parse = || parse_json(body.get()).ok();
         if let Some(service) = self.services.get_mut(dest) {
             // A service ignores a request that it cannot parse.
             let Some(request) = parse() else { return };
@@ -160,7 +162,7 @@ impl Network {
             let mut reply = reply.expect("the service knows the request");
             reply["in_reply_to"] = request["msg_id"].clone();
             let message = json!({"src": dest, "dest": src, "body": reply});
-            self.deliver(src, message.to_string());
+            self.deliver(src, json_text(&message));
         } else if NODES.contains(&dest) {
             if let Some(recorded) = &mut self.recorded {
                 recorded.extend(parse().filter(|body| body.get("in_reply_to").is_none()));

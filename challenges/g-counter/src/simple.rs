@@ -80,8 +80,7 @@ impl Counter {
         loop {
             let old = self.cached(cx.id());
             let new = old + u128::from(delta);
-            let (from, to) = (encode(old), encode(new));
-            match store.compare_and_set_or_create(cx.id(), from, to).await {
+            match store.compare_and_set_or_create(cx.id(), old, new).await {
                 Ok(()) => {
                     self.remember(cx.id(), new);
                     return Ok(());
@@ -111,9 +110,8 @@ impl Counter {
 
     /// Reads one node's total into the cache.
     async fn fetch(&self, node: &str, cx: &Context) -> Result<()> {
-        let stored = cx.seq_kv().read(node).await?.unwrap_or(json!(0));
-        let not_a_total = || Error::crash(format!("cannot read key {node}: it holds {stored}"));
-        self.remember(node, decode(&stored).ok_or_else(not_a_total)?);
+        let total = cx.seq_kv().read(node).await?;
+        self.remember(node, total.unwrap_or(0));
         Ok(())
     }
 
@@ -125,21 +123,6 @@ impl Counter {
 
     fn cached(&self, node: &str) -> u128 {
         self.totals.borrow().get(node).copied().unwrap_or(0)
-    }
-}
-
-/// Returns a total as JSON. Beyond 64 bits it is a string, because a store may round such a number.
-fn encode(total: u128) -> Value {
-    match u64::try_from(total) {
-        Ok(total) => json!(total),
-        Err(_) => json!(total.to_string()),
-    }
-}
-
-fn decode(stored: &Value) -> Option<u128> {
-    match stored {
-        Value::String(digits) => digits.parse().ok(),
-        number => number.as_u64().map(u128::from),
     }
 }
 

@@ -7,8 +7,8 @@
 //! the version has changed. Compare-and-set costs two messages, just like a write.
 
 use glomers::prelude::*;
+use serde::Deserializer;
 use serde::de::Error as _;
-use serde::{Deserializer, Serializer};
 use serde_json::value::{RawValue, to_raw_value};
 
 pub use crate::compat::share::*;
@@ -19,8 +19,8 @@ pub struct Share {
     /// The number of times that this share has been replaced.
     pub version: u64,
     /// The sum of all `add` requests that the node has accepted, across restarts. Each amount fits in 64 bits, but the
-    /// sum can be larger. Such a sum is stored as a string, because a store may round a number beyond 64 bits.
-    #[serde(serialize_with = "write_total", deserialize_with = "read_total")]
+    /// sum can be larger.
+    #[serde(deserialize_with = "read_total")]
     pub total: u128,
 }
 
@@ -32,14 +32,7 @@ impl Share {
     }
 }
 
-fn write_total<S: Serializer>(total: &u128, serializer: S) -> Result<S::Ok, S::Error> {
-    match u64::try_from(*total) {
-        Ok(total) => serializer.serialize_u64(total),
-        Err(_) => serializer.collect_str(total),
-    }
-}
-
-/// Reads a total of any size, with or without quotes.
+/// Reads a total with or without quotes. Earlier releases wrote a total beyond 64 bits as a string.
 fn read_total<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u128, D::Error> {
     let json = Box::<RawValue>::deserialize(deserializer)?;
     let digits = json.get().trim_matches('"');
@@ -139,8 +132,8 @@ mod tests {
     fn total_above_64_bits_is_stored_exactly() {
         let share = Share::default().next_version(2 * u128::from(u64::MAX) + 1);
         let json = serde_json::to_string(&share).expect("a share can be written");
-        assert_eq!(json, r#"{"version":1,"total":"36893488147419103231"}"#);
-        for json in [&json, r#"{"version":1,"total":36893488147419103231}"#] {
+        assert_eq!(json, r#"{"version":1,"total":36893488147419103231}"#);
+        for json in [&json, r#"{"version":1,"total":"36893488147419103231"}"#] {
             assert_eq!(serde_json::from_str::<Share>(json).ok(), Some(share));
         }
     }

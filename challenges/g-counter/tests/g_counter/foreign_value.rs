@@ -81,7 +81,7 @@ fn simple_strategy_rejects_the_add() {
         reply["text"]
             .as_str()
             .unwrap()
-            .contains("cannot read key n0"),
+            .contains("unexpected reply from seq-kv"),
         "{reply}"
     );
 }

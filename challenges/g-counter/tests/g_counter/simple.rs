@@ -4,8 +4,10 @@
 use eddy_harness::nemesis::{Fault, Kill, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
+use eddy_harness::steering::Schedule;
 use g_counter::Variant;
 use glomers::{AnyNode, Context};
+use serde_json::json;
 
 use crate::load;
 use crate::reads::assert_reads_are_fresh;
@@ -28,6 +30,36 @@ fn solution_passes_challenge_4_with_few_messages() {
         // Each node serves reads from a cache that it refreshes every 4 s, so a read may be about 4 s out of date.
         assert_reads_are_fresh(&run, ms(4100));
     });
+}
+
+/// n0 stores a total beyond 64 bits, and n1 reads it from seq-kv. A float would lose its last digits.
+#[test]
+fn total_beyond_64_bits_passes_through_seq_kv_exactly() {
+    let add = json!({"type": "add", "delta": u64::MAX});
+    let requests = [
+        (1, "n0", &add),
+        (2, "n0", &add),
+        (3, "n0", &add),
+        (9, "n1", &json!({"type": "read"})),
+    ]
+    .map(|(at, node, body)| {
+        json!({"at": at, "do": "request", "node": node, "body": body}).to_string()
+    });
+    let nodes = ["n0", "n1"].map(str::to_owned);
+    let expected = format!(r#""value":{}"#, 3 * u128::from(u64::MAX));
+    for variant in [Variant::Simple, Variant::Versions] {
+        let run = Simulation::new(1)
+            .nodes(2, move |cx: &Context| variant.node(cx))
+            .commands(Schedule::parse(&requests.join("\n"), &nodes).unwrap())
+            .record_all_messages()
+            .run(load().rate(0.0).time_limit(secs(10)));
+        let table = run.message_table();
+        let has_exact_read = table
+            .rows
+            .iter()
+            .any(|row| table.endpoints[row.src] == "n1" && table.body(row).contains(&expected));
+        assert!(has_exact_read, "{variant:?}");
+    }
 }
 
 #[test]
