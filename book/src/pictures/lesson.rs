@@ -202,12 +202,17 @@ fn read(path: &Path) -> Result<String, String> {
     fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// Returns the named items from a source file, separated by blank lines.
+/// Returns the named items from a source file, separated by blank lines. Without names, returns the whole file except
+/// for the module's doc comment.
 fn extract_items(file: &Path, names: &[&str]) -> Result<String, String> {
-    if names.is_empty() {
-        return Err(format!("the block of {} names no item", file.display()));
-    }
     let source = read(file)?;
+    if names.is_empty() {
+        let code: Vec<&str> = source
+            .lines()
+            .skip_while(|line| line.starts_with("//!") || line.is_empty())
+            .collect();
+        return Ok(code.join("\n"));
+    }
     let items: Vec<String> = names
         .iter()
         .map(|name| items::extract(&source, name))

@@ -105,6 +105,7 @@
 //! | info string | content |
 //! |---|---|
 //! | `rust src/node.rs learn Node::handle` | The items `learn` and `Node::handle` from the file `src/node.rs`, with their doc comments. |
+//! | `rust src/node.rs` | The whole file, without the module's doc comment. |
 //! | `console` | A command such as `$ make lesson-broadcast RUN=flood`, followed by the end of its output: the adversary's actions, the verdict and the verdict's explanation. |
 //! | `console all` | The same, with the whole output. |
 //! | `rust` | A handwritten excerpt that must occur in the challenge's sources. `// …` marks a gap. |
