@@ -1,23 +1,11 @@
 //! The choices for the `--strategy` option, in the order in which the lesson presents them.
 
-use std::time::Duration;
-
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::steps::batches::Batches;
-use crate::steps::flood::Flood;
-use crate::steps::gossip::Gossip;
-use crate::steps::node::StepNode;
-use crate::steps::retry::Retry;
-use crate::steps::star::Star;
-use crate::steps::timed::Timed;
-use crate::steps::tree::Tree;
+use crate::programs::{batches, flood, gossip, retry, star, timed, tree};
+use crate::watched::watched;
 use crate::{Broadcast, Windows, simple};
-
-/// The interval between batches in the `batches` step. A broadcast value travels two hops of 100 ms each, and waits up
-/// to 200 ms before each hop. It therefore reaches all nodes within 600 ms, the limit in Fly.io's challenge 3d.
-const BATCH_WINDOW: Duration = Duration::from_millis(200);
 
 /// A choice for `--strategy`: a step of the lesson, or one of the two solutions (`simple` and `rounds`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -47,13 +35,13 @@ impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::Flood => AnyNode::new(StepNode::new(Flood)),
-            Self::Retry => AnyNode::new(StepNode::new(Retry)),
-            Self::Gossip => AnyNode::new(Gossip::default()),
-            Self::Star => AnyNode::new(StepNode::new(Star)),
-            Self::Tree => AnyNode::new(StepNode::new(Tree)),
-            Self::Batches => AnyNode::new(StepNode::new(Batches::every(BATCH_WINDOW))),
-            Self::Timed => AnyNode::new(StepNode::new(Timed::default())),
+            Self::Flood => watched(flood::MyNode::new(cx), |node| &node.values),
+            Self::Retry => watched(retry::MyNode::new(cx), |node| &node.values),
+            Self::Gossip => watched(gossip::MyNode::new(cx), |node| &node.values),
+            Self::Star => watched(star::MyNode::new(cx), |node| &node.values),
+            Self::Tree => watched(tree::MyNode::new(cx), |node| &node.values),
+            Self::Batches => watched(batches::MyNode::new(cx), |node| &node.values),
+            Self::Timed => watched(timed::MyNode::new(cx), |node| &node.values),
             Self::Simple => AnyNode::new(simple::Broadcast::default()),
             Self::Rounds => AnyNode::new(Broadcast::new(cx, Windows::balanced())),
         }

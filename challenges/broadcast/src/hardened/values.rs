@@ -30,11 +30,6 @@ impl Values {
         is_new
     }
 
-    /// Returns all values.
-    pub(crate) fn to_vec(&self) -> Vec<i64> {
-        self.arrival_order.clone()
-    }
-
     /// Returns all values as a JSON array.
     pub(crate) fn as_json(&mut self) -> Rc<RawValue> {
         let json = self.cached_json.get_or_insert_with(|| {

@@ -1,9 +1,9 @@
-//! The intermediate solutions that the broadcast lesson (`README.md`) develops step by step. Each step has its own
-//! file, and most steps implement [`Step`](node::Step).
+//! The lesson's steps as a library: one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each idea.
+//!
+//! The lesson and `--strategy` use the complete programs in `src/programs/` instead.
 
 pub mod batches;
 pub mod flood;
-pub(crate) mod gossip;
 pub mod node;
 pub mod retry;
 pub mod star;

@@ -3,6 +3,8 @@
 //! Adding a variant to [`Strategy`] would break callers that match on it exhaustively. New strategies are therefore
 //! added only to [`Variant`].
 
+pub mod steps;
+
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 

@@ -1,0 +1,88 @@
+//! Step 2: retry every message until it is acknowledged.
+//!
+//! No value is lost, but the acknowledgements double the number of messages.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers::prelude::*;
+
+/// The neighbors of each node.
+type Topology = BTreeMap<NodeId, Vec<NodeId>>;
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Request {
+    Topology { topology: Topology },
+    Broadcast { message: i64 },
+    Read,
+    Forward { values: Vec<i64> },
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    TopologyOk,
+    BroadcastOk,
+    ReadOk { messages: BTreeSet<i64> },
+    ForwardOk,
+}
+
+#[derive(Default)]
+pub struct MyNode {
+    /// Every value that this node knows.
+    pub values: RefCell<BTreeSet<i64>>,
+    /// The neighbors that the `topology` request suggested.
+    suggested: RefCell<Vec<NodeId>>,
+}
+
+impl Node for MyNode {
+    type Request = Request;
+    type Reply = Reply;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+        Ok(match request {
+            Request::Topology { mut topology } => {
+                let neighbors = topology.remove(cx.id()).unwrap_or_default();
+                self.suggested.replace(neighbors);
+                Reply::TopologyOk
+            }
+            Request::Broadcast { message } => {
+                self.learn(message, cx);
+                Reply::BroadcastOk
+            }
+            Request::Read => Reply::ReadOk {
+                messages: self.values.borrow().clone(),
+            },
+            Request::Forward { values } => {
+                for value in values {
+                    self.learn(value, cx);
+                }
+                Reply::ForwardOk
+            }
+        })
+    }
+}
+
+impl MyNode {
+    pub fn new(_cx: &Context) -> MyNode {
+        MyNode::default()
+    }
+
+    /// Stores a value. If it is new, sends it to each neighbor until that neighbor replies.
+    fn learn(&self, value: i64, cx: &Context) {
+        if !self.values.borrow_mut().insert(value) {
+            return;
+        }
+        for neighbor in self.neighbors(cx) {
+            if *neighbor != *cx.sender() {
+                let values = vec![value];
+                cx.deliver(&neighbor, Request::Forward { values });
+            }
+        }
+    }
+
+    /// Returns the nodes to which this node forwards values.
+    fn neighbors(&self, _cx: &Context) -> Vec<NodeId> {
+        self.suggested.borrow().clone()
+    }
+}
