@@ -3,21 +3,22 @@
 //! The lesson in `README.md` develops a solution in several steps.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - Module [`steps`] contains the intermediate steps: `one_key`, `compare_and_set`, `change_first`, `own_key` and
+//! - `programs/` has a complete program for each step: `one_key`, `compare_and_set`, `change_first`, `own_key` and
 //!   `memory`.
 //! - Module [`hardened`] contains [`GCounter`], the default solution.
 
 pub mod hardened;
-pub mod steps;
 
 mod compat;
+mod programs;
+mod protocol;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
 
-pub use compat::Strategy;
+pub use compat::{Strategy, steps};
 pub use hardened::share;
 pub use hardened::{Ack, GCounter};
+pub use protocol::{Reply, Request};
 pub use steps::node;
-pub use steps::node::{Reply, Request};
 pub use strategy::Variant;

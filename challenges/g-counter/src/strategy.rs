@@ -3,12 +3,7 @@
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::steps::change_first::ChangeFirst;
-use crate::steps::compare_and_set::CompareAndSet;
-use crate::steps::memory::Memory;
-use crate::steps::node::StepNode;
-use crate::steps::one_key::OneKey;
-use crate::steps::own_key::OwnKey;
+use crate::programs::{change_first, compare_and_set, memory, one_key, own_key};
 use crate::{Ack, GCounter, simple};
 
 /// A value of `--strategy`. It selects one of the lesson's intermediate steps, or one of the two complete solutions.
@@ -33,13 +28,13 @@ pub enum Variant {
 
 impl Variant {
     /// Creates a node of this variant.
-    pub fn node(self, _: &Context) -> AnyNode {
+    pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::OneKey => AnyNode::new(StepNode(OneKey)),
-            Self::CompareAndSet => AnyNode::new(StepNode(CompareAndSet)),
-            Self::ChangeFirst => AnyNode::new(StepNode(ChangeFirst)),
-            Self::OwnKey => AnyNode::new(StepNode(OwnKey::default())),
-            Self::Memory => AnyNode::new(StepNode(Memory::default())),
+            Self::OneKey => AnyNode::new(one_key::MyNode::new(cx)),
+            Self::CompareAndSet => AnyNode::new(compare_and_set::MyNode::new(cx)),
+            Self::ChangeFirst => AnyNode::new(change_first::MyNode::new(cx)),
+            Self::OwnKey => AnyNode::new(own_key::MyNode::new(cx)),
+            Self::Memory => AnyNode::new(memory::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::Counter::default()),
             Self::Versions => AnyNode::new(GCounter::new(Ack::SeqKv, Ack::SeqKv.period())),
         }

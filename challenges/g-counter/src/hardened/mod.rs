@@ -25,7 +25,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 
 use crate::hardened::share::Share;
-use crate::steps::node::{Reply, Request};
+use crate::protocol::{Reply, Request};
 
 /// The point at which an add is acknowledged to the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

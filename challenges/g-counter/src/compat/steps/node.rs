@@ -1,32 +1,8 @@
-//! The client protocol, and the node implementation that is common to steps 1 to 5 of the lesson.
+//! The node that is common to all steps of the library.
 
 use glomers::prelude::*;
 
-/// A request from a client.
-#[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Request {
-    /// Adds to the counter.
-    Add {
-        /// The amount to add, which is never negative.
-        delta: u64,
-    },
-    /// Asks for the value of the counter.
-    Read,
-}
-
-/// A reply to a client.
-#[derive(Serialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
-    /// Acknowledges an `add`.
-    AddOk {},
-    /// Replies to a `read`.
-    ReadOk {
-        /// The sum of all adds.
-        value: u128,
-    },
-}
+pub use crate::protocol::{Reply, Request};
 
 /// The part of a node that differs between steps: how it updates and reads the sum.
 #[allow(

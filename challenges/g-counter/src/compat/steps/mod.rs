@@ -1,4 +1,6 @@
-//! The steps of the lesson, one per file. Each step implements the [`Step`](node::Step) trait.
+//! The lesson's steps as a library: one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each idea.
+//!
+//! The lesson and `--strategy` use the complete programs in `src/programs/` instead.
 
 pub mod change_first;
 pub mod compare_and_set;

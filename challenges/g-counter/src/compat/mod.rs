@@ -3,6 +3,8 @@
 //! A new variant of [`Strategy`] would break callers that match on the enum exhaustively. New strategies are therefore
 //! added only to [`Variant`], the enum that replaces `Strategy`.
 
+pub mod steps;
+
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
