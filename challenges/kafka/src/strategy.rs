@@ -3,12 +3,8 @@
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::steps::compare_and_set::CompareAndSet;
-use crate::steps::copies::Copies;
-use crate::steps::leader::Leader;
-use crate::steps::memory::Memory;
-use crate::steps::node::StepNode;
-use crate::steps::read_write::ReadWrite;
+use crate::programs::{compare_and_set, copies, leader, memory, read_write};
+use crate::watched::watched;
 use crate::{Kafka, Settings, simple};
 
 /// A value of `--strategy`. It selects one of the lesson's intermediate implementations (*steps*), or one of the two
@@ -20,7 +16,7 @@ pub enum Variant {
     Memory,
     /// Keep the logs in lin-kv, using plain reads and writes. Wrong: concurrent appends overwrite each other.
     ReadWrite,
-    /// Append to the logs in lin-kv with compare-and-set.
+    /// Keep the logs and the committed offsets in lin-kv, and change them with compare-and-set.
     CompareAndSet,
     /// Keep each log in memory on a single leader node. Wrong: a killed leader loses its logs.
     Leader,
@@ -36,11 +32,11 @@ impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::Memory => AnyNode::new(StepNode::new(Memory)),
-            Self::ReadWrite => AnyNode::new(StepNode::new(ReadWrite)),
-            Self::CompareAndSet => AnyNode::new(StepNode::new(CompareAndSet)),
-            Self::Leader => AnyNode::new(StepNode::new(Leader)),
-            Self::Copies => AnyNode::new(StepNode::new(Copies::default())),
+            Self::Memory => watched(memory::MyNode::new(cx), |node| &node.logs),
+            Self::ReadWrite => AnyNode::new(read_write::MyNode::new(cx)),
+            Self::CompareAndSet => AnyNode::new(compare_and_set::MyNode::new(cx)),
+            Self::Leader => watched(leader::MyNode::new(cx), |node| &node.logs),
+            Self::Copies => watched(copies::MyNode::new(cx), |node| &node.logs),
             Self::Simple => AnyNode::new(simple::Kafka::default()),
             Self::InSync => AnyNode::new(Kafka::new(cx, Settings::for_cluster(cx.nodes().len()))),
         }

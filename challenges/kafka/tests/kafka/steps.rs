@@ -11,8 +11,8 @@ use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
-use glomers::Context;
-use kafka::Variant;
+use glomers::{AnyNode, Context};
+use kafka::{Strategy, Variant};
 use serde_json::{Value, json};
 
 use super::{analysis, load, requests};
@@ -59,8 +59,8 @@ fn memory_and_read_write_strategies_reuse_offsets_on_two_nodes() {
 fn later_strategies_are_valid_on_two_nodes_and_use_few_messages() {
     let steps = [
         (Variant::CompareAndSet, 20.0),
-        (Variant::Leader, 2.0),
-        (Variant::Copies, 3.0),
+        (Variant::Leader, 2.5),
+        (Variant::Copies, 3.5),
         (Variant::InSync, 0.5),
     ];
     for (step, max_messages_per_op) in steps {
@@ -71,6 +71,44 @@ fn later_strategies_are_valid_on_two_nodes_and_use_few_messages() {
             messages_per_op < max_messages_per_op,
             "{step:?}: {messages_per_op}"
         );
+    }
+}
+
+/// Returns the warnings of a short run with the recovery check, which `eddy test` also performs.
+fn warnings(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Vec<String> {
+    let run = Simulation::new(1)
+        .nodes(2, make_node)
+        .latency(Latency::constant(ms(1)))
+        .check_convergence()
+        .run(load(2, 100.0).time_limit(secs(2)));
+    run.assert_valid();
+    let warnings = run.warnings().iter();
+    warnings.map(|warning| warning.first.clone()).collect()
+}
+
+/// The library's step has compare-and-set, but keeps committed offsets in memory, like the first half of step 3.
+#[test]
+fn committed_offsets_in_memory_are_not_listed_on_another_node() {
+    let warnings = warnings(|cx| Strategy::CompareAndSet.node(cx)).join("\n");
+    assert!(warnings.contains("did not list offset"), "{warnings}");
+}
+
+#[test]
+fn committed_offsets_in_lin_kv_are_listed_on_every_node() {
+    for step in [Variant::CompareAndSet, Variant::Leader, Variant::Copies] {
+        let warnings = warnings(move |cx| step.node(cx));
+        assert!(warnings.is_empty(), "{step:?}: {warnings:?}");
+    }
+}
+
+#[test]
+fn library_steps_are_valid_on_two_nodes() {
+    for step in [Strategy::CompareAndSet, Strategy::Leader, Strategy::Copies] {
+        Simulation::new(1)
+            .nodes(2, move |cx: &Context| step.node(cx))
+            .latency(Latency::constant(ms(1)))
+            .run(load(2, 100.0).time_limit(secs(2)))
+            .assert_valid();
     }
 }
 

@@ -3,9 +3,12 @@
 //! Callers may match on [`Strategy`] exhaustively, and a new variant would break such a match. New strategies are
 //! therefore added only to [`Variant`].
 
+pub mod steps;
+
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
+use self::steps::node::StepNode;
 use crate::Variant;
 
 /// A strategy for storing the Kafka-style logs. The lesson presents the strategies in this order. The enum [`Variant`]
@@ -27,17 +30,18 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy.
+    /// Creates a node that follows this strategy. The steps come from the library in [`steps`].
     pub fn node(self, cx: &Context) -> AnyNode {
-        let variant = match self {
-            Self::Memory => Variant::Memory,
-            Self::ReadWrite => Variant::ReadWrite,
-            Self::CompareAndSet => Variant::CompareAndSet,
-            Self::Leader => Variant::Leader,
-            Self::Copies => Variant::Copies,
-            Self::InSync => Variant::InSync,
-        };
-        variant.node(cx)
+        match self {
+            Self::Memory => AnyNode::new(StepNode::new(steps::memory::Memory)),
+            Self::ReadWrite => AnyNode::new(StepNode::new(steps::read_write::ReadWrite)),
+            Self::CompareAndSet => {
+                AnyNode::new(StepNode::new(steps::compare_and_set::CompareAndSet))
+            }
+            Self::Leader => AnyNode::new(StepNode::new(steps::leader::Leader)),
+            Self::Copies => AnyNode::new(StepNode::new(steps::copies::Copies::default())),
+            Self::InSync => Variant::InSync.node(cx),
+        }
     }
 }
 

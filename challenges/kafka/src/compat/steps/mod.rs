@@ -1,0 +1,17 @@
+//! The lesson's steps as a library: one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each idea.
+//!
+//! The lesson and `--strategy` use the complete programs in `src/programs/` instead. Unlike those programs,
+//! `StepNode` keeps a committed offset only on the node that received it.
+
+pub mod compare_and_set;
+pub mod copies;
+pub mod leader;
+pub mod logs;
+pub mod memory;
+pub mod node;
+pub mod read_write;
+
+// The `hardened` module used to be `steps::in_sync`. This alias keeps the old path working.
+#[doc(hidden)]
+#[deprecated(since = "0.2.0")]
+pub use crate::hardened as in_sync;
