@@ -1,4 +1,5 @@
-//! Copies each one-file solution into a crate of its own as its `main.rs`, and runs it.
+//! Compiles and runs the programs that readers copy: each one-file solution as the `main.rs` of a crate of its own, and
+//! the first step of a lesson with the Rust starter's `main.rs`.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -7,6 +8,8 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+
+use crate::lesson_steps::code_of_step;
 
 /// The only crates that a one-file solution may use.
 const DEPENDENCIES: [&str; 2] = ["glomers", "serde"];
@@ -51,9 +54,21 @@ fn dependency_arguments() -> Vec<String> {
 /// Compiles a challenge's one-file solution as a program, and returns its path.
 fn compile(challenge: &str, dependencies: &[String]) -> PathBuf {
     let file = root().join(format!("challenges/{challenge}/src/simple.rs"));
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("one-file/{challenge}"));
+    compile_text(challenge, &fs::read_to_string(file).unwrap(), dependencies)
+}
+
+/// Compiles the text that a lesson shows as its first step. The starter's library is called `node`, and a module of
+/// that name stands in for it.
+fn compile_first_step(challenge: &str, dependencies: &[String]) -> PathBuf {
+    let main = include_str!("../../maelstrom/starters/rust/src/main.rs");
+    let text = format!("mod node {{\n{}}}\n{main}", code_of_step(challenge, 1));
+    compile_text(&format!("{challenge}-step-1"), &text, dependencies)
+}
+
+fn compile_text(name: &str, text: &str, dependencies: &[String]) -> PathBuf {
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("one-file/{name}"));
     fs::create_dir_all(&directory).unwrap();
-    fs::copy(file, directory.join("main.rs")).unwrap();
+    fs::write(directory.join("main.rs"), text).unwrap();
 
     let output = Command::new(std::env::var_os("RUSTC").unwrap_or("rustc".into()))
         .args(["main.rs", "--edition=2024", "--deny=warnings", "-o", "node"])
@@ -62,7 +77,7 @@ fn compile(challenge: &str, dependencies: &[String]) -> PathBuf {
         .output()
         .unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{challenge}: {errors}");
+    assert!(output.status.success(), "{name}: {errors}");
     directory.join("node")
 }
 
@@ -105,6 +120,25 @@ fn last_reply(program: &Path, requests: &[Value]) -> Value {
     drop(input);
     assert!(node.wait().unwrap().success());
     reply
+}
+
+#[test]
+fn first_step_of_a_lesson_runs_in_the_starter() {
+    let dependencies = dependency_arguments();
+    let ask = |challenge, requests: &[Value]| {
+        last_reply(&compile_first_step(challenge, &dependencies), requests)
+    };
+    let read = json!({"type": "read"});
+
+    let broadcast = json!({"type": "broadcast", "message": 7});
+    let reply = ask("broadcast", &[broadcast, read.clone()]);
+    assert_eq!(reply["messages"], json!([7]));
+
+    assert_eq!(ask("g-counter", &[read])["value"], 0);
+
+    let send = json!({"type": "send", "key": "a", "msg": 7});
+    let poll = json!({"type": "poll", "offsets": {"a": 0}});
+    assert_eq!(ask("kafka", &[send, poll])["msgs"], json!({"a": [[0, 7]]}));
 }
 
 #[test]
