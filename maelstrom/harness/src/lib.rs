@@ -1,8 +1,8 @@
 //! Eddy's test harness. It sends requests to the nodes of a cluster, injects faults, and checks the history that the
 //! clients observed.
 //!
-//! This crate contains what a Rust test of a node needs. Start with [`simulation`]. The crate `eddy-bench` re-exports
-//! every module, adds the models of `eddy check`, and has a complete example. The examples here use that crate's name.
+//! This crate contains what a Rust test of a node needs. Start with [`simulation`], which has an example.
+//! The crate `eddy-bench` re-exports every module, and adds the models of `eddy check`.
 
 #![deny(clippy::print_stderr)]
 

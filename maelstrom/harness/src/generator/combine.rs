@@ -15,10 +15,9 @@ use crate::seed::ChaCha8Rng;
 /// proportional to its weight.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
-/// use eddy_bench::edn::Value;
-/// use eddy_bench::generator::{Invocation, Mix, Stream};
-/// use eddy_bench::seed::{ChaCha8Rng, Seed};
+/// use eddy_harness::edn::Value;
+/// use eddy_harness::generator::{Invocation, Mix, Stream};
+/// use eddy_harness::seed::{ChaCha8Rng, Seed};
 ///
 /// let mut reads_and_writes = Mix::default()
 ///     .add(3, |_: &mut ChaCha8Rng| Invocation::new("read", Value::Nil))
@@ -68,9 +67,8 @@ impl Stream for Mix {
 /// The filter keeps sampling until an operation satisfies the condition. It loops forever if no operation does.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
-/// use eddy_bench::generator::{Filter, Invocation, Stream};
-/// use eddy_bench::seed::{ChaCha8Rng, Seed};
+/// use eddy_harness::generator::{Filter, Invocation, Stream};
+/// use eddy_harness::seed::{ChaCha8Rng, Seed};
 ///
 /// let mut n = 0;
 /// let numbers = move |_: &mut ChaCha8Rng| {
@@ -108,15 +106,14 @@ impl<S: Stream, F: FnMut(&Invocation) -> bool> Stream for Filter<S, F> {
 /// Ends a generator after a given number of operations.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
-/// use eddy_bench::edn::Value;
-/// use eddy_bench::generator::{AnyThread, Invocation, Limit, Stagger};
-/// use eddy_bench::seed::ChaCha8Rng;
+/// use eddy_harness::edn::Value;
+/// use eddy_harness::generator::{AnyThread, Invocation, Limit, Stagger};
+/// use eddy_harness::seed::ChaCha8Rng;
 ///
 /// // A hundred reads, at ten per second.
 /// let read = |_: &mut ChaCha8Rng| Invocation::new("read", Value::Nil);
 /// let hundred_reads = Limit::new(100, Stagger::new(10.0, AnyThread(read)));
-/// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(hundred_reads);
+/// # let _: Box<dyn eddy_harness::generator::Generator> = Box::new(hundred_reads);
 /// ```
 pub struct Limit<G> {
     remaining: u64,
@@ -153,17 +150,16 @@ impl<G: Generator> Generator for Limit<G> {
 /// Ends a generator after a given duration. The duration starts with the first call to `next`.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
 /// use std::time::Duration;
-/// use eddy_bench::generator::{AnyThread, For, Invocation, Stagger, Then};
-/// use eddy_bench::seed::ChaCha8Rng;
+/// use eddy_harness::generator::{AnyThread, For, Invocation, Stagger, Then};
+/// use eddy_harness::seed::ChaCha8Rng;
 ///
 /// // Ten writes per second for 5 s, and then a hundred per second.
 /// let write = |_: &mut ChaCha8Rng| Invocation::new("write", 1);
 /// let slow = Stagger::new(10.0, AnyThread(write));
 /// let fast = Stagger::new(100.0, AnyThread(write));
 /// let load = Then::new(For::new(Duration::from_secs(5), slow), fast);
-/// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(load);
+/// # let _: Box<dyn eddy_harness::generator::Generator> = Box::new(load);
 /// ```
 pub struct For<G> {
     duration: Duration,
@@ -203,16 +199,15 @@ impl<G: Generator> Generator for For<G> {
 /// progress.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
-/// use eddy_bench::edn::Value;
-/// use eddy_bench::generator::{AnyThread, Invocation, Limit, OncePerThread, Stagger, Then};
-/// use eddy_bench::seed::ChaCha8Rng;
+/// use eddy_harness::edn::Value;
+/// use eddy_harness::generator::{AnyThread, Invocation, Limit, OncePerThread, Stagger, Then};
+/// use eddy_harness::seed::ChaCha8Rng;
 ///
 /// // First one read per thread, and then fifty `add` operations.
 /// let read = OncePerThread::new(Invocation::new("read", Value::Nil));
 /// let add = |_: &mut ChaCha8Rng| Invocation::new("add", 1);
 /// let load = Then::new(read, Limit::new(50, Stagger::new(5.0, AnyThread(add))));
-/// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(load);
+/// # let _: Box<dyn eddy_harness::generator::Generator> = Box::new(load);
 /// ```
 pub struct Then<A, B> {
     first: Option<A>,

@@ -35,8 +35,7 @@ impl FaultSpec {
     /// [`Fault::every`].
     ///
     /// ```
-    /// # use eddy_harness as eddy_bench;
-    /// use eddy_bench::nemesis::{FaultSpec, Faults, LatencySpike};
+    /// use eddy_harness::nemesis::{FaultSpec, Faults, LatencySpike};
     /// let mut faults = Faults::default();
     /// faults.add(
     ///     FaultSpec::new("slow", || LatencySpike::times(50))

@@ -19,10 +19,9 @@ use super::message::Message;
 /// The messages in flight between servers. Clones share the same messages.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
 /// use std::time::Duration;
-/// use eddy_bench::net::{InFlight, Latency, Net, Recording, Role};
-/// use eddy_bench::seed::Seed;
+/// use eddy_harness::net::{InFlight, Latency, Net, Recording, Role};
+/// use eddy_harness::seed::Seed;
 ///
 /// let messages = InFlight::default();
 /// let latency = Latency::constant(Duration::from_millis(10));

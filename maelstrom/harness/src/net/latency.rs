@@ -107,6 +107,13 @@ impl Latency {
     }
 }
 
+impl From<Duration> for Latency {
+    /// Creates a [constant](Latency::constant) latency.
+    fn from(latency: Duration) -> Latency {
+        Latency::constant(latency)
+    }
+}
+
 impl fmt::Display for Distribution {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

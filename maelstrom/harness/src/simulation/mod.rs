@@ -2,10 +2,9 @@
 //! real-time test.
 //!
 //! ```
-//! # use eddy_harness as eddy_bench;
-//! use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
-//! use eddy_bench::workload::Echo as EchoWorkload;
-//! use eddy_bench::net::Latency;
+//! use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
+//! use eddy_harness::workload::Echo as EchoWorkload;
+//! use eddy_harness::net::Latency;
 //! # use glomers::prelude::*;
 //! # #[derive(Deserialize)]
 //! # #[serde(rename_all = "snake_case")]
@@ -102,6 +101,7 @@ use crate::phases::{self, Outcome, Plan};
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
 use crate::steering;
+use crate::text::counted;
 use crate::workload::Settings;
 
 use explore::Order;
@@ -252,7 +252,17 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Sets the latency of messages between servers (nodes and built-in services).
+    /// Sets the latency of messages between servers (nodes and built-in services). A `Duration` converts into a
+    /// constant latency:
+    ///
+    /// ```
+    /// use eddy_harness::net::Latency;
+    /// use eddy_harness::simulation::{Simulation, ms};
+    ///
+    /// let constant = Simulation::new(1).latency(ms(5).into());
+    /// let random = Simulation::new(1).latency(Latency::exponential(ms(5)));
+    /// ```
+    // With `impl Into<Latency>`, a caller that passes `x.into()` would no longer compile.
     pub fn latency(self, latency: Latency) -> Self {
         Self { latency, ..self }
     }
@@ -509,8 +519,8 @@ impl<L> Builder<L> {
     fn describe(&self, load: &Load) -> String {
         let mut parts = vec![
             load.workload.name().to_owned(),
-            format!("{} nodes", self.node_count),
-            format!("{} clients", self.client_count(load)),
+            counted(self.node_count, "node"),
+            counted(self.client_count(load), "client"),
             match self.in_flight {
                 Some(_) => format!("latency {}, any order", self.latency),
                 None => format!("latency {}", self.latency),

@@ -86,9 +86,8 @@ pub(super) fn shrink_and_report(
 /// original run. `simulate` must produce the same run on every call.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
-/// # use eddy_bench::simulation::{Load, Run, Simulation, secs, shrink, story};
-/// # use eddy_bench::workload::Echo;
+/// # use eddy_harness::simulation::{Load, Run, Simulation, secs, shrink, story};
+/// # use eddy_harness::workload::Echo;
 /// # use serde_json::{Value, json};
 /// # #[derive(Clone)]
 /// # struct Wrong;

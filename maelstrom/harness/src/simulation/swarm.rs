@@ -9,9 +9,8 @@
 //! injects targeted faults and also sends client requests.
 //!
 //! ```no_run
-//! # use eddy_harness as eddy_bench;
-//! # use eddy_bench::workload::GSet;
-//! # use eddy_bench::simulation::{FaultKind, Swarm};
+//! # use eddy_harness::workload::GSet;
+//! # use eddy_harness::simulation::{FaultKind, Swarm};
 //! # use glomers::Context;
 //! # fn make(_: &Context) -> impl glomers::Node + use<> { Silent }
 //! # struct Silent;

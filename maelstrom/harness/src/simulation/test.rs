@@ -26,8 +26,7 @@ impl Test {
     /// Makes each node a separate process that runs `program` in real time.
     ///
     /// ```no_run
-    /// # use eddy_harness as eddy_bench;
-    /// let test = eddy_bench::Test::new(eddy_bench::workload::Broadcast);
+    /// let test = eddy_harness::Test::new(eddy_harness::workload::Broadcast);
     /// test.command("./my-node", ["--verbose"]).run()?.assert_valid();
     /// # anyhow::Ok(())
     /// ```

@@ -181,7 +181,7 @@ fn spinning_node_fails_its_run() {
 }
 
 #[test]
-#[should_panic(expected = "seed 1: echo, 1 nodes")]
+#[should_panic(expected = "seed 1: echo, 1 node, ")]
 fn assertion_message_starts_with_the_seed() {
     Simulation::new(1)
         .nodes(1, |_: &Context| Spinner)

@@ -39,9 +39,8 @@ use crate::edn::Value;
 /// because the workload's writes can overwrite the evidence of a lost write.
 ///
 /// ```
-/// # use eddy_harness as eddy_bench;
-/// use eddy_bench::nemesis::{Adversary, Fault};
-/// use eddy_bench::simulation::Simulation;
+/// use eddy_harness::nemesis::{Adversary, Fault};
+/// use eddy_harness::simulation::Simulation;
 ///
 /// let simulation = Simulation::new(7).nemesis(Adversary::new().with_kills().always());
 /// ```

@@ -10,10 +10,9 @@
 //! enumerated instead of sampled.
 //!
 //! ```
-//! # use eddy_harness as eddy_bench;
-//! use eddy_bench::simulation::Load;
-//! use eddy_bench::simulation::explore::{Scope, explore};
-//! use eddy_bench::workload;
+//! use eddy_harness::simulation::Load;
+//! use eddy_harness::simulation::explore::{Scope, explore};
+//! use eddy_harness::workload;
 //! # use glomers::prelude::*;
 //! # use std::cell::RefCell;
 //! # #[derive(Deserialize, Serialize, Clone)]
