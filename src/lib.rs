@@ -125,6 +125,9 @@
 //! A node runs on one thread, in tokio's `LocalRuntime`: keep state in `Cell` and `RefCell`; handlers
 //! interleave only where they `.await`; nothing needs to be `Send`.
 //!
+//! End every `RefCell` borrow before the next `.await`, or a handler that runs in the meantime panics when
+//! it borrows the same cell. Clippy's lint `await_holding_refcell_ref` finds that mistake.
+//!
 //! A node has three inputs: a [`Link`] that carries its messages, a clock, and a seed for its random
 //! numbers ([`Seams`]). [`run`] takes them from the operating system. [`serve`] accepts any others: with
 //! two channels, tokio's paused clock and a fixed seed, the same node is deterministic. Dropping the

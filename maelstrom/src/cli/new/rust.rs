@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::Starter;
 
-/// Where the generated crate gets its `glomers` and `eddy-bench` dependencies from.
+/// Where the generated crate gets its `glomers` and `eddy-harness` dependencies from.
 pub(super) enum Source {
     /// The URL of a Git repository.
     Git(String),
@@ -39,8 +39,8 @@ impl Source {
     }
 
     fn existing_clone(directory: &Path) -> Option<Source> {
-        let has_eddy_bench = directory.join("maelstrom/bench/Cargo.toml").exists();
-        let directory = directory.canonicalize().ok().filter(|_| has_eddy_bench)?;
+        let has_harness = directory.join("maelstrom/harness/Cargo.toml").exists();
+        let directory = directory.canonicalize().ok().filter(|_| has_harness)?;
         Some(Source::LocalClone(directory))
     }
 
@@ -57,10 +57,10 @@ impl Source {
         format!("{key} = {}", toml::Value::String(location))
     }
 
-    /// Returns instructions for opening the documentation of `eddy-bench`. A plain `cargo doc` skips that crate,
+    /// Returns instructions for opening the documentation of `eddy-harness`. A plain `cargo doc` skips that crate,
     /// because it is only a dev-dependency.
     fn documentation_instructions(&self) -> String {
-        let command = "cargo doc --open -p eddy-bench --no-deps";
+        let command = "cargo doc --open -p eddy-harness --no-deps";
         match self {
             Source::Git(address) => format!("`{command}` in a clone of {address}"),
             Source::LocalClone(root) => {
@@ -76,7 +76,7 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
     let fill_template = |text: &str| {
         text.replace("@NAME@", &name)
             .replace("@GLOMERS@", &source.dependency_location(""))
-            .replace("@EDDY@", &source.dependency_location("maelstrom/bench"))
+            .replace("@EDDY@", &source.dependency_location("maelstrom/harness"))
             .replace("@DOCUMENTATION@", &source.documentation_instructions())
     };
     let files = files! {
@@ -97,6 +97,7 @@ pub(super) fn starter(directory: &Path, source: &Source) -> Starter {
                 "open the documentation of the node API",
             ),
             ("cargo test", "test the node in a simulated cluster"),
+            ("cargo clippy", "find a borrow that is held across an await"),
         ],
     }
 }
@@ -138,7 +139,7 @@ mod tests {
             (
                 Source::LocalClone("/my \"clone\"".into()),
                 "path",
-                ["/my \"clone\"", "/my \"clone\"/maelstrom/bench"],
+                ["/my \"clone\"", "/my \"clone\"/maelstrom/harness"],
             ),
         ] {
             let files = starter(Path::new("my-node"), &source).files;
@@ -146,10 +147,35 @@ mod tests {
             let manifest: toml::Table = toml::from_str(manifest).unwrap();
             let crates = [
                 ("dependencies", "glomers"),
-                ("dev-dependencies", "eddy-bench"),
+                ("dev-dependencies", "eddy-harness"),
             ];
             let locations = crates.map(|(group, name)| manifest[group][name][key].as_str());
             assert_eq!(locations, expected_locations.map(Some));
+        }
+    }
+
+    #[test]
+    fn simulated_test_has_the_cluster_and_faults_of_each_official_test() {
+        let test = include_str!("../../../starters/rust/tests/simulated.rs");
+        for suite in crate::suite::Suite::official() {
+            let name = format!("\"{}\"", suite.short_name());
+            let arm = test
+                .lines()
+                .find(|line| line.contains(&name) && line.contains("=>"))
+                .unwrap_or_else(|| panic!("the starter has no test for {name}"));
+            let options = suite.options.join(" ");
+            let (_, rest) = options.split_once("--node-count ").unwrap();
+            let node_count = rest.split(' ').next().unwrap();
+            assert!(
+                arm.contains(&format!(" {node_count})"))
+                    || arm.contains(&format!("({node_count},")),
+                "{arm}"
+            );
+            assert_eq!(
+                arm.contains("partitions"),
+                options.contains("partition"),
+                "{arm}"
+            );
         }
     }
 

@@ -19,7 +19,8 @@ pub enum Reply {
 }
 
 /// A node of the cluster. Add the node's state as fields of this struct. The node runs on one thread, so use `Cell` or
-/// `RefCell` for fields that change.
+/// `RefCell` for fields that change. End each borrow before the next `.await`, because other handlers run there.
+/// `cargo clippy` checks that.
 pub struct MyNode;
 
 impl MyNode {
