@@ -165,6 +165,9 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         &start_time,
         &junit::suite_cases(&results),
     )?;
+    if let Some(note) = suites::one_file_note(&results) {
+        print(&format!("\n{note}\n"));
+    }
     print(&suites::links(&results, &json_path, options.file.is_none()));
     let mut runs = results.iter().flat_map(|result| &result.runs);
     Ok(if runs.any(|run| run.verdict().is_none()) {

@@ -17,9 +17,11 @@ use eddy_harness::text::counted;
 
 use super::add_assessment_notes;
 use crate::check::Verdict;
-use crate::results::{Metric, RunResult, SuiteResult, format_bound, format_metric_or_dash};
+use crate::results::{
+    Metric, Reference, RunResult, SuiteResult, format_bound, format_metric_or_dash,
+};
 use crate::spec::own_program_name;
-use crate::suite::{GoalPolicy, Suite};
+use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
 use crate::table::{LINE_WIDTH, Table, wrap_text};
 
 pub use rows::RowPrinter;
@@ -66,6 +68,37 @@ fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usiz
         .into_iter()
         .position(|suite| !suite.limits.is_empty())
         .unwrap_or(0)
+}
+
+/// If the hardened solution of one challenge ran, returns a paragraph about the one-file solution: its reference result
+/// for one of the suites, and the command that runs it.
+pub fn one_file_note(results: &[SuiteResult]) -> Option<String> {
+    let bin = &results.first()?.suite.bin;
+    let is_hardened = |suite: &Suite| {
+        suite.is_final_or_simple_solution && suite.args != SIMPLE_STRATEGY_ARGS && suite.bin == *bin
+    };
+    if !results.iter().all(|result| is_hardened(&result.suite)) {
+        return None;
+    }
+    let stored = results.iter().find_map(|result| {
+        let reference = Reference::for_suite(&result.suite)
+            .into_iter()
+            .find(Reference::is_one_file_solution)?;
+        Some(reference.to_result(&result.suite, reference.runs.len()))
+    })?;
+    let metrics = Metric::MAIN.map(|metric| {
+        let value = format_metric_or_dash(&metric, stored.worst(&metric));
+        format!("{} {value}", metric.name())
+    });
+    let (eddy, name) = (own_program_name(), stored.suite.short_name());
+    Some(format!(
+        "That was the hardened solution. The one-file solution is challenges/{bin}/src/simple.rs.\n\
+         Stored result for {name}, the worst of {} in simulation: {}.\n\
+         Run it: {eddy} suite {name} {}",
+        counted(stored.runs.len(), "run"),
+        metrics.join(", "),
+        SIMPLE_STRATEGY_ARGS.join(" ")
+    ))
 }
 
 /// Returns the last lines of the output, which give the paths of the JSON results and of one report. If the suites are
@@ -380,6 +413,30 @@ mod tests {
             Worst of 1 to 2 runs. Fly.io's limit follows ≤ or ≥. Our goal, in parentheses, counts only in
             simulation.
             1 of 3 met in real time, 1 not solved, 1 missed only our goal."#]].assert_eq(&to_text(&results));
+    }
+
+    #[test]
+    fn one_file_note_follows_only_the_hardened_solution() {
+        let note = |name: &str, bin: Option<&str>, args: &[&str]| {
+            let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
+            let suites = Suite::adapt(Suite::named(name).unwrap(), bin.map(Path::new), None, &args);
+            let results: Vec<SuiteResult> = suites
+                .into_iter()
+                .map(|mut suite| {
+                    suite.args.extend(args.clone());
+                    SuiteResult::new(suite, Bench::Simulated, Vec::new())
+                })
+                .collect();
+            one_file_note(&results)
+        };
+        let text = note("broadcast", None, &[]).unwrap();
+        assert!(text.contains("result for 3d"), "{text}");
+        assert!(text.contains("msgs/op 1."), "{text}");
+        assert!(text.ends_with(" suite 3d --strategy simple"), "{text}");
+        assert_eq!(note("broadcast", None, &["--strategy", "simple"]), None);
+        assert_eq!(note("broadcast", None, &["--strategy", "star"]), None);
+        assert_eq!(note("broadcast", Some("./mine"), &[]), None);
+        assert_eq!(note("all", None, &[]), None);
     }
 
     #[test]
