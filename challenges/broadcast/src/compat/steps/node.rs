@@ -1,5 +1,4 @@
-//! A broadcast node that stores values and replies to clients. The lesson (`README.md`) builds up a solution in several
-//! *steps*, and most of the steps share this node.
+//! The node that all steps of the library share. It stores values and replies to clients.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

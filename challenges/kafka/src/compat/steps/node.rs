@@ -1,4 +1,4 @@
-//! The node that all steps of the lesson share. It replies to clients and stores their committed offsets.
+//! The node that all steps of the library share. It replies to clients and stores their committed offsets.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
