@@ -157,12 +157,11 @@ fn step_with_disks(
     })
 }
 
-/// Opens a node's disk. No disk is ever lost, so the nodes are told to found their cluster. They would otherwise wait for
-/// each other if a fault begins at the start of the run.
+/// Opens a node's disk, with the start mode of a program that gets no options.
 fn open_disk(disks: &Disks, cx: &Context) -> MemoryDisk {
     disks
         .open(cx.id(), &mut cx.rng())
-        .with_start_mode(StartMode::Found)
+        .with_start_mode(StartMode::Optimistic)
 }
 
 /// Creates a step for each variant of the enum `S`. Each node has a disk that survives restarts.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use leader_election::{Clock, Strategy, Timing};
-use raft::{FileDisk, StartMode};
+use raft::{Disk, FileDisk, StartMode};
 
 /// A node that takes part in leader election.
 #[derive(Parser)]
@@ -21,7 +21,7 @@ struct Arguments {
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// What a node does if it has no data. Without this option, a new cluster starts only once all its nodes are up.
+    /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
     /// Used by --strategy lease.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
@@ -53,14 +53,16 @@ fn main() -> ExitCode {
             .error(ErrorKind::ArgumentConflict, text)
             .exit();
     }
-    let start_mode = arguments.start.unwrap_or_default();
     let timing = Timing::of_lease(Duration::from_millis(arguments.lease));
     glomers::run(move |cx| {
         let position = cx.nodes().iter().position(|node| **node == *cx.id());
         let rate = position.and_then(|position| arguments.clock_rates.get(position));
         let clock = Clock::at_rate(rate.copied().unwrap_or(1.0));
-        let open_disk =
-            || Ok(FileDisk::for_node(cx, arguments.data_dir)?.with_start_mode(start_mode));
+        let open_disk = || {
+            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
+            let start_mode = arguments.start.unwrap_or(disk.start_mode());
+            Ok(disk.with_start_mode(start_mode))
+        };
         arguments.strategy.node(cx, open_disk, timing, clock)
     })
 }

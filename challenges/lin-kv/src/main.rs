@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use lin_kv::{REQUEST_TIMEOUT, Strategy};
-use raft::{FileDisk, Options, StartMode};
+use raft::{Disk, FileDisk, Options, StartMode};
 
 /// A linearizable key-value store for Maelstrom's lin-kv workload.
 #[derive(Parser)]
@@ -21,7 +21,7 @@ struct Arguments {
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// What a node does if it has no data. Without this option, a new cluster starts only once all its nodes are up.
+    /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
     /// Used by --strategy raft.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
@@ -39,12 +39,14 @@ fn main() -> ExitCode {
             .error(ErrorKind::ArgumentConflict, text)
             .exit();
     }
-    let start_mode = arguments.start.unwrap_or_default();
     let request_timeout = Duration::from_millis(arguments.request_timeout);
     let options = Options::with_request_timeout(request_timeout);
     glomers::run(move |cx| {
-        let open_disk =
-            || Ok(FileDisk::for_node(cx, arguments.data_dir)?.with_start_mode(start_mode));
+        let open_disk = || {
+            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
+            let start_mode = arguments.start.unwrap_or(disk.start_mode());
+            Ok(disk.with_start_mode(start_mode))
+        };
         arguments.strategy.node(cx, open_disk, options)
     })
 }

@@ -8,7 +8,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use orders::archive::Directory;
 use orders::{Options, REQUEST_TIMEOUT, Strategy};
-use raft::{FileDisk, StartMode};
+use raft::{Disk, FileDisk, StartMode};
 
 /// A sharded order service that never oversells its stock.
 #[derive(Parser)]
@@ -23,7 +23,7 @@ struct Arguments {
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// What a node does if it has no data. Without this option, a new cluster starts only once all its nodes are up.
+    /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
     /// Used by the strategies `one-log`, `parts` and `sharded`.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
@@ -77,7 +77,6 @@ fn main() -> ExitCode {
             .error(ErrorKind::ArgumentConflict, text)
             .exit();
     }
-    let start_mode = arguments.start.unwrap_or_default();
     let options = Options {
         shards: arguments.shards,
         spares: arguments.spares,
@@ -89,9 +88,10 @@ fn main() -> ExitCode {
     };
     glomers::run(move |cx| {
         let open_storage = || {
-            let disk = FileDisk::for_node(cx, arguments.data_dir)?.with_start_mode(start_mode);
+            let disk = FileDisk::for_node(cx, arguments.data_dir)?;
+            let start_mode = arguments.start.unwrap_or(disk.start_mode());
             let files = Directory::new(disk.dir());
-            Ok((disk, files))
+            Ok((disk.with_start_mode(start_mode), files))
         };
         arguments.strategy.node(cx, open_storage, &options)
     })

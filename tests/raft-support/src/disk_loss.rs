@@ -18,6 +18,9 @@ const TIME_LIMIT: Duration = secs(16);
 /// Every request that starts at or after this time must be served. By then, all faults have been over for at least 4 s.
 const RECOVERED_AT: Duration = secs(14);
 
+/// The start modes of a program with and without `--data-dir`.
+const DEFAULT_START_MODES: [StartMode; 2] = [StartMode::Infer, StartMode::Optimistic];
+
 /// A function that creates the node under test, given the node's disk.
 type NodeFactory<N> = fn(&Context, MemoryDisk) -> N;
 
@@ -117,12 +120,14 @@ pub fn assert_survives_rolling_disk_loss<N: IntoNode + 'static>(
             let at = secs(1 + 4 * node);
             Kill::of(Target::Node(node as usize)).between(at, at + ms(10 + 900 * (seed.0 % 2)))
         };
-        let simulation = (0..3)
-            .map(kill)
-            .fold(cluster(seed, make_node), Simulation::nemesis);
-        let run = simulation.run(load().rate(30.0).time_limit(TIME_LIMIT));
-        assert_eq!(run.kills(), 3);
-        assert_recovered(&run);
+        for start_mode in DEFAULT_START_MODES {
+            let simulation = (0..3)
+                .map(kill)
+                .fold(cluster(seed, make_node, start_mode), Simulation::nemesis);
+            let run = simulation.run(load().rate(30.0).time_limit(TIME_LIMIT));
+            assert_eq!(run.kills(), 3);
+            assert_recovered(&run);
+        }
     });
 }
 
@@ -133,19 +138,21 @@ pub fn assert_survives_disk_loss_during_partition<N: IntoNode + 'static>(
     load: fn() -> Load,
 ) {
     for_seeds(2, |seed| {
-        let run = cluster(seed, make_node)
-            .script(async |network| {
-                sleep(secs(2)).await;
-                let cut = network.cut(&[2], &[0, 1]);
-                sleep(secs(3)).await;
-                drop(cut);
-                let _cut = network.cut(&[0], &[1, 2]);
-                sleep(secs(5)).await;
-            })
-            .nemesis(Kill::of(Target::Node(1)).between(ms(4900), ms(5100)))
-            .run(load().rate(30.0).time_limit(TIME_LIMIT));
-        assert!(run.kills() == 1 && run.net().dropped > 0);
-        assert_recovered(&run);
+        for start_mode in DEFAULT_START_MODES {
+            let run = cluster(seed, make_node, start_mode)
+                .script(async |network| {
+                    sleep(secs(2)).await;
+                    let cut = network.cut(&[2], &[0, 1]);
+                    sleep(secs(3)).await;
+                    drop(cut);
+                    let _cut = network.cut(&[0], &[1, 2]);
+                    sleep(secs(5)).await;
+                })
+                .nemesis(Kill::of(Target::Node(1)).between(ms(4900), ms(5100)))
+                .run(load().rate(30.0).time_limit(TIME_LIMIT));
+            assert!(run.kills() == 1 && run.net().dropped > 0);
+            assert_recovered(&run);
+        }
     });
 }
 
@@ -179,10 +186,17 @@ pub fn assert_foreign_node_stops<N: IntoNode + 'static>(
     );
 }
 
-fn cluster<N: IntoNode + 'static>(seed: Seed, make_node: NodeFactory<N>) -> Simulation {
-    let start_node =
-        move |cx: &Context| make_node(cx, Disks::new(ms(1)).open(cx.id(), &mut cx.rng()));
+fn cluster<N: IntoNode + 'static>(
+    seed: Seed,
+    make_node: NodeFactory<N>,
+    start_mode: StartMode,
+) -> Simulation {
+    let start_node = move |cx: &Context| {
+        let disk = Disks::new(ms(1)).open(cx.id(), &mut cx.rng());
+        make_node(cx, disk.with_start_mode(start_mode))
+    };
     Simulation::new(seed)
+        .note(format_args!("start mode {start_mode:?}"))
         .nodes(3, start_node)
         .latency(Latency::constant(ms(10)))
 }

@@ -3,3 +3,4 @@
 
 pub mod data_dir;
 pub mod disk_loss;
+pub mod start_mode;

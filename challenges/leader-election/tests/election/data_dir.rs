@@ -8,6 +8,7 @@ use raft::FileDisk;
 use serde_json::json;
 
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let timing = Timing::of_lease(Duration::from_secs(1));
@@ -41,4 +42,9 @@ fn corruption_never_causes_term_reuse() {
 #[test]
 fn second_process_exits_if_data_dir_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_leader-election"));
+}
+
+#[test]
+fn new_node_waits_for_the_others_only_with_data_dir() {
+    assert_only_data_dir_needs_roll_call(env!("CARGO_BIN_EXE_leader-election"));
 }

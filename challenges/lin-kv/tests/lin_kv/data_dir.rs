@@ -11,6 +11,7 @@ use serde_json::json;
 
 use crate::cluster::{node_factory, operations, options};
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options())
@@ -67,4 +68,9 @@ fn cluster_of_release_0_2_0_keeps_its_data() {
 #[test]
 fn second_process_exits_if_the_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_lin-kv"));
+}
+
+#[test]
+fn new_node_waits_for_the_others_only_with_data_dir() {
+    assert_only_data_dir_needs_roll_call(env!("CARGO_BIN_EXE_lin-kv"));
 }

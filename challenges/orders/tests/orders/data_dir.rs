@@ -13,6 +13,7 @@ use raft::FileDisk;
 use serde_json::{Value, json};
 
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
 
 fn single_shard_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let options = Options {
@@ -150,4 +151,9 @@ fn overflowing_quantities_are_rejected_without_effect() {
         [None, Some(14), Some(14), None, Some(14), None, None]
     );
     assert_eq!(replies[6]["stock"], u64::MAX - 5);
+}
+
+#[test]
+fn new_node_waits_for_the_others_only_with_data_dir() {
+    assert_only_data_dir_needs_roll_call(env!("CARGO_BIN_EXE_orders"));
 }

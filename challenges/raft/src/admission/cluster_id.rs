@@ -9,11 +9,20 @@
 //! those that vote for it, lead it or follow it. A leader therefore lists the quorum that elected it, and so does every
 //! server that has one of its entries. Any two quorums share a server, so two clusters always contradict each other.
 //!
-//! A server that replaces a lost one adopts the list and adds nothing to it.
+//! A *replacement* is a server that joined after a roll call, because it had lost its disk or missed the founding. It
+//! adopts the list, and adds a *mark* to it. A founder that finds its own mark in a list has had an earlier disk.
+//! Without the mark, a server that missed the founding could lose its disk and then pass for a late founder.
+//!
+//! A replacement cannot add its own disk instead. Some list that it has not seen may name its earlier disk, and the
+//! cluster would split. A mark is an entry with a key of its own and a constant value, so it contradicts no list, and
+//! earlier releases pass it on.
 
 use glomers::NodeId;
 
-use super::state::Founders;
+use super::state::{DiskId, Founders};
+
+/// The key of a mark is the server's ID with this suffix.
+const MARK_SUFFIX: &str = " joined";
 
 /// Returns whether two lists of founders belong to different clusters.
 pub(super) fn differ(ours: &Founders, theirs: &Founders) -> bool {
@@ -21,10 +30,29 @@ pub(super) fn differ(ours: &Founders, theirs: &Founders) -> bool {
         .any(|(server, disk)| theirs.get(server).is_some_and(|other| other != disk))
 }
 
+/// Records that `server` has joined as a replacement.
+pub(super) fn mark_replacement(founders: &mut Founders, server: &NodeId) {
+    founders.insert(
+        format!("{server}{MARK_SUFFIX}").into(),
+        DiskId::from_seed(0),
+    );
+}
+
+/// Returns whether `server` has joined as a replacement.
+pub(super) fn has_replacement(founders: &Founders, server: &NodeId) -> bool {
+    founders
+        .keys()
+        .any(|key| key.strip_suffix(MARK_SUFFIX) == Some(server))
+}
+
+/// Returns the number of founders, which excludes the marks.
+pub(super) fn founder_count(founders: &Founders) -> usize {
+    without_marks(founders).count()
+}
+
 /// Formats a cluster's ID, for example as `n0:5c1e09a2b7d4,n1:e03b77c1f258`.
 pub(super) fn display(founders: &Founders) -> String {
-    let entries: Vec<String> = founders
-        .iter()
+    let entries: Vec<String> = without_marks(founders)
         .map(|(server, disk)| format!("{server}:{disk}"))
         .collect();
     entries.join(",")
@@ -37,4 +65,10 @@ pub(super) fn describe_conflict(ours: &Founders, peer: &NodeId, theirs: &Founder
         display(theirs),
         display(ours)
     )
+}
+
+fn without_marks(founders: &Founders) -> impl Iterator<Item = (&NodeId, &DiskId)> {
+    founders
+        .iter()
+        .filter(|(key, _)| !key.ends_with(MARK_SUFFIX))
 }

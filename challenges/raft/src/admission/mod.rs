@@ -7,7 +7,8 @@
 //! *admitted* in one of two ways:
 //!
 //! - As a *founder*, a server that has never made a promise. Either the operator says so ([`StartMode::Found`]), or all
-//!   other servers report that no election has begun. A founder is an ordinary Raft server.
+//!   other servers report that no election has begun, or the server assumes so until another server contradicts it
+//!   ([`StartMode::Optimistic`]). A founder is an ordinary Raft server.
 //! - As a replacement. The other servers' reports give it a [`Floor`], which keeps it from contradicting a vote or an
 //!   acknowledgment that it has forgotten.
 //!
@@ -38,6 +39,10 @@ pub use self::start_mode::StartMode;
 pub use self::state::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::Voters;
 
+/// A founder that is its cluster's only initial voter waits for this many roll calls before it ignores silent servers.
+/// Fewer would miss the responses on a slow network. More would delay a cluster whose other servers start later.
+const ROLL_CALLS_OF_LONE_FOUNDER: u32 = 4;
+
 /// A message that is ready to be sent.
 #[derive(Debug)]
 pub struct Outbound<P> {
@@ -60,6 +65,7 @@ pub struct Admission<S: Participant> {
     id: NodeId,
     initial_voters: Voters,
     state: AdmissionState,
+    start_mode: StartMode,
     roll_call: RollCall,
     /// The unsent notes that answer other servers, by recipient.
     responses: BTreeMap<NodeId, Note>,
@@ -119,6 +125,7 @@ impl<S: Participant> Admission<S> {
             initial_voters: initial_voters.into(),
             is_catching_up: state.floor().is_some_and(|floor| report.log < floor.log),
             state,
+            start_mode: StartMode::Infer,
             roll_call: RollCall::new(interval),
             responses: BTreeMap::new(),
             foreign_servers: BTreeSet::new(),
@@ -133,18 +140,26 @@ impl<S: Participant> Admission<S> {
         if is_unlisted_founder {
             admission.become_founder();
         }
+        // Earlier releases did not mark replacements.
+        admission.mark_if_replacement();
         admission.with_servers(initial_voters)
     }
 
     /// Applies the operator's choice between founding and rejoining. The default is [`StartMode::Infer`].
     #[must_use]
     pub fn with_start_mode(mut self, mode: StartMode) -> Self {
+        self.start_mode = mode;
         match mode {
             StartMode::Infer => {}
+            // This mode is a default, so it overrules nothing that the disk has stored.
+            StartMode::Optimistic if self.state.status != Status::New => {}
             _ if self.is_admitted() => self.log(diagnosis::START_MODE_IS_UNUSED),
-            StartMode::Found if self.initial_voters.contains(&self.id) => self.become_founder(),
+            _ if self.is_lone_founder() => self.state.status = Status::New,
+            StartMode::Found | StartMode::Optimistic if self.initial_voters.contains(&self.id) => {
+                self.become_founder();
+            }
             // A server that is not an initial voter can only join a running cluster, whatever the mode.
-            StartMode::Found | StartMode::Rejoin => self.state.status = Status::Recovering,
+            _ => self.state.status = Status::Recovering,
         }
         self
     }
@@ -300,21 +315,30 @@ impl<S: Participant> Admission<S> {
         their_founders: Founders,
         purpose: Purpose,
     ) -> bool {
-        let Status::Member { founders, .. } = &mut self.state.status else {
+        let Status::Member { founders, floor } = &mut self.state.status else {
             return true;
         };
-        if cluster_id::differ(founders, &their_founders) {
-            let founders = founders.clone();
-            self.handle_foreign_message(server, from, founders, &their_founders, purpose);
+        let is_false_founder =
+            *floor == Floor::default() && cluster_id::has_replacement(&their_founders, &self.id);
+        if is_false_founder || cluster_id::differ(founders, &their_founders) {
+            if self.start_mode == StartMode::Optimistic && server.report().term == 0 {
+                // This is not the server's first disk after all. It has made no promise with this one, so it can still
+                // begin again with a roll call.
+                self.state.status = Status::New;
+                self.log(diagnosis::had_earlier_disk(from));
+            } else {
+                let founders = founders.clone();
+                self.handle_foreign_message(server, from, founders, &their_founders, purpose);
+            }
             return false;
         }
         self.foreign_servers.remove(from);
         // A founder counts once it has taken part in another server's election or in a leader's term. Until then, its
         // replacement could still become a founder, and the two disks would contradict each other.
         if matches!(purpose, Purpose::VoteReply(_) | Purpose::Other) {
-            let known_count = founders.len();
+            let known_count = cluster_id::founder_count(founders);
             founders.extend(their_founders);
-            if founders.len() > known_count {
+            if cluster_id::founder_count(founders) > known_count {
                 let message = format!("the cluster ID is {}", cluster_id::display(founders));
                 self.log(message);
             }
@@ -339,7 +363,7 @@ impl<S: Participant> Admission<S> {
                 .insert(from.clone(), Note::Founders(founders));
         }
         // Fewer founders than a quorum are not a cluster yet. The message may even come from a disk that is gone.
-        let is_cluster = their_founders.len() > self.initial_voters.len() / 2;
+        let is_cluster = cluster_id::founder_count(their_founders) > self.initial_voters.len() / 2;
         if !is_cluster || !self.foreign_servers.insert(from.clone()) {
             return;
         }
@@ -381,12 +405,39 @@ impl<S: Participant> Admission<S> {
         if let Some((term, floor)) = conditions {
             let founders = Founders::new();
             self.admit(Status::Member { founders, floor });
+            self.mark_if_replacement();
             self.is_catching_up = true;
             server.rejoin(self.now, term);
-        } else if self.state.status == Status::New && self.roll_call.proves_first_start() {
+        } else if self.state.status == Status::New && self.may_found() {
             self.become_founder();
         } else if !self.roll_call.has_peers() {
             self.failure = Some(diagnosis::NO_OTHER_SERVER.to_owned());
+        }
+    }
+
+    /// Returns whether the roll call allows the server to become a founder.
+    fn may_found(&self) -> bool {
+        let has_waited_enough =
+            self.is_lone_founder() && self.now >= self.interval * ROLL_CALLS_OF_LONE_FOUNDER;
+        let has_all_responses = self.roll_call.missing_peers().next().is_none();
+        self.roll_call.highest_term() == 0 && (has_all_responses || has_waited_enough)
+    }
+
+    /// Returns whether the server is to found a cluster as its only voter. Other founders learn of an existing cluster
+    /// when they ask for votes. This one needs no vote, so it holds a roll call first.
+    fn is_lone_founder(&self) -> bool {
+        matches!(self.start_mode, StartMode::Found | StartMode::Optimistic)
+            && *self.initial_voters == *std::slice::from_ref(&self.id)
+    }
+
+    /// Marks this server in the list of founders if it was admitted as a replacement. Only an initial voter needs the
+    /// mark, because no other server can become a founder.
+    fn mark_if_replacement(&mut self) {
+        if let Status::Member { founders, floor } = &mut self.state.status
+            && *floor != Floor::default()
+            && self.initial_voters.contains(&self.id)
+        {
+            cluster_id::mark_replacement(founders, &self.id);
         }
     }
 

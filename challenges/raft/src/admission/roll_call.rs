@@ -117,11 +117,6 @@ impl RollCall {
         self.reports().map(|report| report.term).max().unwrap_or(0)
     }
 
-    /// Returns whether the responses prove that this server has made no promises with an earlier disk.
-    pub(super) fn proves_first_start(&self) -> bool {
-        self.missing_peers().next().is_none() && self.highest_term() == 0
-    }
-
     /// Returns the term in which this server rejoins, and the restrictions on its future votes. Returns `None` until
     /// enough servers have responded. `id` is this server's own ID.
     pub(super) fn rejoin_conditions(

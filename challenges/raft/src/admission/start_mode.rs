@@ -14,4 +14,6 @@ pub enum StartMode {
     Found,
     /// Recover the data from the other nodes, and never found a cluster. For a node that replaces a lost one.
     Rejoin,
+    /// Like `found`, but rejoin if another node remembers an earlier disk of this node. For a test, whose disks are new.
+    Optimistic,
 }

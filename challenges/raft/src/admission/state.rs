@@ -30,7 +30,8 @@ impl fmt::Display for DiskId {
 }
 
 /// The ID of a cluster. It maps each *founder* (a server that has been a member since its first start) to the ID of the
-/// disk on which it first started.
+/// disk on which it first started. It also has an entry such as `n2 joined` for each initial voter that was admitted as
+/// a replacement. Those entries are not part of the ID.
 pub type Founders = BTreeMap<NodeId, DiskId>;
 
 /// A server's admission state: the ID of its disk, and whether the server has been admitted with that disk.

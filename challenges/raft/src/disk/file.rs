@@ -68,17 +68,25 @@ impl FileDisk {
     /// has locked the directory, this function also [reports a fatal error](Context::fail), which makes the current
     /// process exit.
     ///
+    /// The start mode is [`StartMode::Infer`] with an `explicit_dir`, and [`StartMode::Optimistic`] without one. A
+    /// default directory belongs to a test, in which an empty directory is the sign of a first start.
+    ///
     /// # Errors
     ///
     /// Returns the errors of [`data_dir`] and [`open`](Self::open).
     pub fn for_node(cx: &Context, explicit_dir: Option<PathBuf>) -> glomers::Result<Self> {
-        Self::open(&data_dir(explicit_dir)?, cx.id()).map_err(|e| {
+        let start_mode = match explicit_dir {
+            Some(_) => StartMode::Infer,
+            None => StartMode::Optimistic,
+        };
+        let disk = Self::open(&data_dir(explicit_dir)?, cx.id()).map_err(|e| {
             let error = glomers::Error::crash(e.to_string());
             if e.kind() == ErrorKind::ResourceBusy {
                 cx.fail(error.clone());
             }
             error
-        })
+        })?;
+        Ok(disk.with_start_mode(start_mode))
     }
 
     /// Sets what the node does if this disk is empty.

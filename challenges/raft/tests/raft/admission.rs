@@ -194,7 +194,12 @@ fn later_term_of_a_non_voter_does_not_block_a_replacement() {
 /// An empty server 0 takes itself for the only voter, so it needs no message to win an election.
 #[test]
 fn first_voter_of_a_grown_cluster_does_not_elect_itself_after_losing_its_disk() {
-    for start_mode in [StartMode::Infer, StartMode::Rejoin] {
+    for start_mode in [
+        StartMode::Infer,
+        StartMode::Rejoin,
+        StartMode::Found,
+        StartMode::Optimistic,
+    ] {
         let mut sim = TimedCluster::new(3, Config::default());
         sim.cluster = Cluster::new(3, 1, Config::default(), 0).with_admission();
         sim.run(300, THREE_SERVERS);
@@ -208,6 +213,10 @@ fn first_voter_of_a_grown_cluster_does_not_elect_itself_after_losing_its_disk() 
 
         sim.cluster.lose_disk(0);
         sim.restart(0, start_mode);
+        // A founder ignores silent servers after a while, so it has to hear from one.
+        if matches!(start_mode, StartMode::Found | StartMode::Optimistic) {
+            sim.run(50, &[0, 1]);
+        }
         sim.run(2000, &[1, 2]);
         assert!(!sim.is_admitted(0) && !sim.cluster.raft(0).is_leader());
         // Admit server 0, but keep the log from it.

@@ -1,9 +1,10 @@
 //! Tests that servers of different clusters exchange nothing. `admission.rs` explains the notation.
 
-use raft::{Config, StartMode};
+use raft::{Config, StartMode, Status};
 
 use crate::admission::{FIVE_SERVERS, THREE_SERVERS, running_cluster};
 use crate::cluster::{Cluster, TimedCluster};
+use crate::founding::cluster_without_server_2;
 
 /// Replaces server `i` with the server of the same name from another cluster. That cluster has the same leader, terms
 /// and indexes, so Raft alone would take the two logs for one.
@@ -90,6 +91,47 @@ fn replacement_that_is_told_to_found_stops_without_voting() {
         );
         assert_eq!(sim.cluster.raft(1).current_term(), 0);
         assert_eq!(sim.failure(0), None);
+    }
+}
+
+/// Server 2 joins after the founding, so the cluster's ID does not list it. Only it and server 0 have command `b`.
+#[test]
+fn server_that_missed_the_founding_stops_if_it_is_later_told_to_found() {
+    for has_joined_before_upgrade in [false, true] {
+        let mut sim = cluster_without_server_2();
+        sim.restart(2, StartMode::Infer);
+        sim.run(1000, THREE_SERVERS);
+        if has_joined_before_upgrade {
+            restart_without_marks(&mut sim);
+            sim.run(2000, THREE_SERVERS);
+        }
+        sim.run(2000, &[0, 2]);
+        sim.write("b");
+        sim.run(200, &[0, 2]);
+
+        sim.cluster.lose_disk(2);
+        sim.restart(2, StartMode::Found);
+        sim.run(3000, &[1, 2]);
+        assert_eq!(sim.leader(), None);
+        sim.run(3000, THREE_SERVERS);
+        assert!(sim.failure(2).is_some());
+        assert_eq!((sim.failure(0), sim.failure(1)), (None, None));
+        sim.assert_applied(&[0, 1], &["a", "b"]);
+    }
+}
+
+/// Restarts all servers with the admission state that release 0.2.1 would have stored.
+fn restart_without_marks(sim: &mut TimedCluster) {
+    sim.cluster.network.clear();
+    let names = sim.cluster.names.clone();
+    for i in 0..names.len() {
+        let state = sim.cluster.servers[i].admission_state.as_mut().unwrap();
+        let Status::Member { founders, .. } = &mut state.status else {
+            panic!("server {i} is not a member");
+        };
+        assert_eq!(founders.len(), 3, "two founders and a mark");
+        founders.retain(|key, _| names.contains(key));
+        sim.restart(i, StartMode::Infer);
     }
 }
 

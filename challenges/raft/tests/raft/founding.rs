@@ -3,10 +3,10 @@
 use raft::{Config, Rpc, StartMode};
 
 use crate::admission::{FIVE_SERVERS, THREE_SERVERS, running_cluster};
-use crate::cluster::TimedCluster;
+use crate::cluster::{Cluster, TimedCluster};
 
 /// Returns a cluster of three in which servers 0 and 1 have applied command `a`, and server 2 has never started.
-fn cluster_without_server_2() -> TimedCluster {
+pub fn cluster_without_server_2() -> TimedCluster {
     let mut sim = TimedCluster::new(3, Config::default());
     sim.cluster.crash(2, false);
     sim.restart(0, StartMode::Found);
@@ -29,7 +29,7 @@ fn roll_call_does_not_delay_the_first_election() {
 }
 
 #[test]
-fn servers_without_a_start_mode_wait_for_all_and_say_so() {
+fn servers_that_infer_their_start_wait_for_all_and_say_so() {
     let mut sim = TimedCluster::new(3, Config::default());
     sim.run(5000, &[0, 1]);
     assert_eq!(sim.leader(), None);
@@ -64,6 +64,17 @@ fn late_founder_takes_the_place_of_a_failed_one() {
     sim.restart(2, StartMode::Found);
     sim.run(2000, &[1, 2]);
     sim.assert_applied(&[1, 2], &["a"]);
+}
+
+#[test]
+fn only_initial_voter_founds_a_cluster_although_the_other_servers_are_silent() {
+    for start_mode in [StartMode::Found, StartMode::Optimistic] {
+        let mut sim = TimedCluster::new(3, Config::default());
+        sim.cluster = Cluster::new(3, 1, Config::default(), 0).with_admission();
+        sim.restart(0, start_mode);
+        sim.run(2000, &[0]);
+        assert_eq!(sim.leader(), Some(0));
+    }
 }
 
 /// Server 0 dies during the first election, and only server 4 has received its request for a vote.

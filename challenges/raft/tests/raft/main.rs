@@ -10,6 +10,7 @@ mod files;
 mod founding;
 mod local_snapshots;
 mod one_server;
+mod optimistic;
 mod quiet;
 mod replica;
 mod safety;

@@ -6,6 +6,7 @@ use serde_json::json;
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
 use raft_test_support::data_dir::{DataDir, assert_second_process_exits};
+use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let options = Options::with_request_timeout(REQUEST_TIMEOUT);
@@ -29,4 +30,9 @@ fn corrupted_legacy_directory_never_loses_appends_silently() {
 #[test]
 fn second_process_exits_if_the_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_txn-list-append"));
+}
+
+#[test]
+fn new_node_waits_for_the_others_only_with_data_dir() {
+    assert_only_data_dir_needs_roll_call(env!("CARGO_BIN_EXE_txn-list-append"));
 }
