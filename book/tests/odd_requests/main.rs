@@ -5,11 +5,13 @@
 
 mod cluster;
 mod odd;
+#[path = "../solutions/mod.rs"]
+mod solutions;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use book::catalog::{Challenge, Step, all};
+use book::catalog::Challenge;
 use eddy_harness::simulation::{ms, secs};
 use eddy_harness::workload::Source;
 use serde_json::{Value, json};
@@ -17,6 +19,7 @@ use tokio::runtime::Builder;
 use tokio::time::sleep;
 
 use self::cluster::{Cluster, NODES};
+use self::solutions::{Solution, solutions};
 
 /// The time for an election, or for a write to reach all nodes. The slowest is g-counter, whose cache lasts 4 s.
 const SETTLE_TIME: Duration = secs(5);
@@ -101,32 +104,6 @@ fn transaction_that_reads_one_list_too_often_is_refused() {
     }
 }
 
-struct Solution {
-    challenge: Challenge,
-    step: Step,
-    /// Whether this is the hardened solution. Only that one has to survive a restart.
-    is_hardened: bool,
-}
-
-/// Returns the one-file solutions and the hardened solutions.
-fn solutions() -> Vec<Solution> {
-    let mut solutions = Vec::new();
-    // The lesson on Raft has the same solution as lin-kv.
-    for challenge in all().iter().filter(|challenge| challenge.name != "raft") {
-        for (index, step) in challenge.steps.iter().enumerate() {
-            let is_hardened = index + 1 == challenge.steps.len();
-            if is_hardened || step.name == "simple" {
-                solutions.push(Solution {
-                    challenge: challenge.clone(),
-                    step: step.clone(),
-                    is_hardened,
-                });
-            }
-        }
-    }
-    solutions
-}
-
 impl Solution {
     /// Runs `scenario` on a new cluster. Returns what no longer works afterward, if anything.
     fn failure_after(&self, scenario: impl AsyncFnOnce(&Cluster)) -> Option<String> {
@@ -145,7 +122,7 @@ impl Solution {
             }
             Ok(())
         });
-        let name = format!("{} {}", self.challenge.name, self.step.name);
+        let name = self.name();
         outcome
             .err()
             .map(|error: String| format!("{name}: {error}"))

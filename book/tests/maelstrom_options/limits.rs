@@ -1,0 +1,154 @@
+//! The limits that the solutions state, in their `DESIGN.md` or at the top of their `simple.rs`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use eddy_harness::check::Finding;
+use eddy_harness::history::{Kind, Operation, Process};
+use eddy_harness::net::{Distribution, Latency};
+use eddy_harness::simulation::{Run, ms, secs};
+
+use crate::solutions::Solution;
+
+/// How long a solution may take to serve after its start or a change of the partition. This is the longest bound in
+/// the "Recovery" sections of the design pages.
+const RECOVERY_TIME: Duration = secs(5);
+
+/// The anomaly that a checker reports if too few operations succeeded to check anything.
+const NOTHING_TO_CHECK: &str = "empty-transaction-graph";
+
+/// The conditions under which a solution has to serve requests.
+pub struct Limits {
+    /// The highest supported [latency](high_latency).
+    max_latency: Duration,
+    /// The one anomaly that a higher latency may cause.
+    anomaly_if_slow: Option<&'static str>,
+    /// The number of nodes that may be cut off from the others.
+    max_cut_off: usize,
+}
+
+impl Limits {
+    /// Returns the limits of a solution in a cluster of `nodes`, or `None` if it must be valid under any options.
+    pub fn of(solution: &Solution, nodes: usize) -> Option<Self> {
+        let raft = Self {
+            max_latency: ms(100),
+            anomaly_if_slow: None,
+            max_cut_off: (nodes - 1) / 2,
+        };
+        Some(match (solution.challenge.name, solution.is_hardened) {
+            ("lin-kv", _) | ("txn-list-append", true) => raft,
+            ("txn-list-append", false) => Self {
+                max_latency: ms(500 / nodes as u64),
+                max_cut_off: nodes,
+                ..raft
+            },
+            // A refresh takes `nodes + 1` round trips. Two refreshes and their interval of 4 s must fit into the 10 s
+            // before the final reads. A round trip must also stay below the call timeout of 1 s.
+            ("g-counter", false) => Self {
+                max_latency: ms(1500 / (nodes as u64 + 1)).min(ms(400)),
+                anomaly_if_slow: Some("wrong-sum"),
+                max_cut_off: nodes,
+            },
+            ("kafka", is_hardened) => Self {
+                max_latency: Duration::MAX,
+                max_cut_off: if is_hardened { raft.max_cut_off } else { 0 },
+                ..raft
+            },
+            ("leader-election", _) => Self {
+                max_latency: ms(75),
+                anomaly_if_slow: Some("no-agreement"),
+                ..raft
+            },
+            ("orders", _) => Self {
+                anomaly_if_slow: Some("no-final-answer"),
+                max_cut_off: raft.max_cut_off.min(1),
+                ..raft
+            },
+            ("jobs", _) => Self {
+                anomaly_if_slow: Some("repeated"),
+                max_cut_off: nodes,
+                ..raft
+            },
+            _ => return None,
+        })
+    }
+
+    /// Returns whether the limits explain why a run is not valid.
+    ///
+    /// A run without an anomaly is still invalid if some kind of operation never succeeds. That is not the solution's
+    /// fault if it served most of the requests that it had to serve, of which there may be none.
+    pub fn explain(&self, latency: Latency, run: &Run) -> bool {
+        let is_slow = high_latency(latency) > self.max_latency;
+        let is_allowed = |finding: &Finding| {
+            finding.anomaly == NOTHING_TO_CHECK
+                || is_slow && Some(&*finding.anomaly) == self.anomaly_if_slow
+        };
+        let findings = run.results().workload().findings();
+        let has_only_allowed_findings = !findings.is_empty() && findings.iter().all(is_allowed);
+        if run.failure().is_some()
+            || run.results().has_workload_anomaly() && !has_only_allowed_findings
+        {
+            return false;
+        }
+        let due = self.due_completions(run);
+        let unserved = due.iter().filter(|completion| is_unserved(completion));
+        is_slow || 2 * unserved.count() <= due.len()
+    }
+
+    /// Returns the completions of the requests that the solution had to serve. Their node was connected to enough
+    /// others from [`RECOVERY_TIME`] before the invocation until the completion.
+    fn due_completions<'a>(&self, run: &'a Run) -> Vec<&'a Operation> {
+        let nodes = &run.settings().nodes;
+        let (mut serving_nodes, mut due_at) = (nodes.clone(), RECOVERY_TIME);
+        let mut completions = Vec::new();
+        for operation in run.history().iter() {
+            match operation.process {
+                Process::Nemesis => {
+                    let mut side = largest_side(nodes, operation);
+                    if nodes.len() - side.len() > self.max_cut_off {
+                        side.clear();
+                    }
+                    (serving_nodes, due_at) = (side, operation.time + RECOVERY_TIME);
+                }
+                Process::Client(process) if operation.kind != Kind::Invoke => {
+                    let node = &nodes[process as usize % nodes.len()];
+                    let invocation = run.history().invocation(operation);
+                    let is_due = invocation.is_some_and(|invocation| invocation.time >= due_at);
+                    if is_due && serving_nodes.contains(node) {
+                        completions.push(operation);
+                    }
+                }
+                Process::Client(_) => {}
+            }
+        }
+        completions
+    }
+}
+
+/// Returns a latency that few messages exceed. A node receives its messages in sequence, so a slow message delays the
+/// ones behind it, and the mean says too little.
+fn high_latency(latency: Latency) -> Duration {
+    match latency.distribution() {
+        Distribution::Constant => latency.mean(),
+        Distribution::Uniform => 2 * latency.mean(),
+        _ => 3 * latency.mean(),
+    }
+}
+
+/// Returns the largest group of nodes that all hear the same nodes after an operation of the nemesis. Such nodes also
+/// hear each other. A partition's value is `[:isolated {node #{blocked senders}}]`.
+fn largest_side(nodes: &[String], nemesis: &Operation) -> Vec<String> {
+    let value = nemesis.value.to_plain_json();
+    let mut sides: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for node in nodes {
+        let blocked_senders = value[1][node].to_string();
+        sides.entry(blocked_senders).or_default().push(node.clone());
+    }
+    sides.into_values().max_by_key(Vec::len).unwrap_or_default()
+}
+
+/// Returns whether a request timed out or was refused. Other errors, such as a failed compare-and-set, are answers.
+fn is_unserved(completion: &Operation) -> bool {
+    let error = format!("{:?}", completion.error);
+    completion.kind == Kind::Info || error.contains("unavailable") || error.contains("timeout")
+}
