@@ -11,7 +11,9 @@
 //! Partitions are harmless, because nodes talk only to seq-kv. Crashes lose no acknowledged add.
 //! Adds fail while seq-kv is down. If the network duplicates a compare-and-set, the second copy
 //! fails. If its error arrives before the success reply, the node retries and the add counts twice.
-//! Concurrent adds at one node are correct, but they slow each other down.
+//! Concurrent adds at one node are correct, but they slow each other down. A refresh reads the keys
+//! one by one, so the final reads of N nodes can be stale if a message takes longer than
+//! 1.5 s / (N + 1), or longer than 400 ms.
 
 use std::collections::BTreeMap;
 
