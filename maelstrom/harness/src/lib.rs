@@ -45,6 +45,8 @@ pub mod warning;
 pub mod workload;
 
 // The analysis of a recorded run.
+#[doc(hidden)]
+pub mod ending;
 pub mod evaluation;
 pub mod explanation;
 pub mod values;

@@ -114,6 +114,8 @@ pub struct Transit<'a> {
     pub dest: Endpoint<'a>,
     /// The body as JSON.
     pub body: &'a Body,
+    /// The endpoint that wrote the message. It differs from `src` only when a node sends a message in another's name.
+    pub(crate) author: Endpoint<'a>,
 }
 
 /// The sender or the receiver of a message.
@@ -183,6 +185,7 @@ impl<'a> Transit<'a> {
             src: endpoint(src),
             dest: endpoint(dest),
             body,
+            author: endpoint(src),
         }
     }
 }

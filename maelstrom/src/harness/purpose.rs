@@ -82,12 +82,13 @@ impl Purpose {
     }
 
     /// Returns the indices of the failed runs that should be stored. A survey stores the first run with each kind of
-    /// failure.
+    /// failure, and with each kind of warning that proves a bug.
     pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
         let mut seen_kinds = BTreeSet::new();
         let mut has_new_failure_kind = |run: &RunResult| {
             let count_before = seen_kinds.len();
             seen_kinds.extend(run.failure_kinds());
+            seen_kinds.extend(run.bug_warning().map(|bug| bug.kind.name().to_owned()));
             seen_kinds.len() > count_before && run.bug_reason().is_some()
         };
         match self {

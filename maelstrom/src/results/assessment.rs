@@ -6,6 +6,7 @@
 
 use std::slice;
 
+use eddy_harness::ending::Conclusion;
 use eddy_harness::text::counted;
 use eddy_harness::warning::WarningKind;
 
@@ -50,13 +51,7 @@ impl Assessment {
         }
         if let Some(Outcome::Inconclusive(reason) | Outcome::HarnessError(reason)) = runs
             .iter()
-            .filter(|run| !run.is_discarded())
-            .find(|run| {
-                run.verdict().is_none()
-                    || [WarningKind::PossiblyStuck, WarningKind::ScheduleMismatch]
-                        .iter()
-                        .any(|kind| run.warning(*kind).is_some())
-            })
+            .find(|run| run.ending().conclusion() == Conclusion::Inconclusive)
             .map(RunResult::outcome)
         {
             return Assessment::Inconclusive(reason);
@@ -161,6 +156,18 @@ mod tests {
             assert!(!result.is_passing());
         }
         assert!(result_with_warnings([None, Some(WarningKind::LateReply)]).is_passing());
+    }
+
+    #[test]
+    fn one_run_that_crashes_or_ends_unobserved_decides_the_suite() {
+        for (kind, expected) in [
+            (WarningKind::AbortedCheck, "not solved"),
+            (WarningKind::UnfinishedCheck, "inconclusive"),
+            (WarningKind::PossiblyStuck, "inconclusive"),
+        ] {
+            let result = result_with_warnings([None, Some(kind)]);
+            assert_eq!(result.assessment().name(), expected, "{kind}");
+        }
     }
 
     #[test]

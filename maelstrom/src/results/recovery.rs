@@ -1,69 +1,118 @@
-//! Derives a run's outcome from the *recovery check*, which tests whether a cluster returns to full service after its
-//! faults end. The check can find that the cluster is slow, is stuck, or has lost values. It reports each finding as a
-//! `Warning`. The field `Warning::first` describes the first occurrence of the problem.
+//! Puts the ending of a run into words. Most endings depend on the *recovery check*, which tests whether a cluster
+//! returns to full service after its faults end. The check reports each finding as a `Warning`, whose field `first`
+//! describes the first occurrence of the problem.
 
-use eddy_harness::explanation::MISSING_VALUE_ANOMALIES;
+use eddy_harness::ending::{Ending, has_only_missing_values};
 use eddy_harness::warning::{RecoveryStatus, WarningKind};
 
-use super::{Outcome, RunResult};
+use super::{RunResult, first_statement};
 use crate::check::Verdict;
 
 impl RunResult {
     /// Returns whether the run is invalid only because some values arrived after the final reads.
     pub fn has_only_late_values(&self) -> bool {
-        self.has_only_missing_values()
-            && self.bug_warning().is_none()
-            && self.warning(WarningKind::LateValues).is_some()
+        matches!(self.ending(), Ending::Late | Ending::LateInSwarm)
     }
 
-    fn has_only_missing_values(&self) -> bool {
-        let is_missing_value = |name: &String| MISSING_VALUE_ANOMALIES.contains(&name.as_str());
-        !self.anomalies.is_empty() && self.anomalies.iter().all(is_missing_value)
-    }
-
-    /// Returns the run's outcome according to the recovery check. The run must already have a verdict from the
-    /// workload's checker. Returns `None` if the recovery check neither changes nor explains that verdict.
-    pub(super) fn recovery_outcome(&self) -> Option<Outcome> {
-        if self.has_only_late_values() {
-            if self.is_swarm_run {
-                // The run is part of a *swarm*, a search over many randomized runs. A swarm varies the cluster size and
-                // the latency, so no fixed deadline for convergence applies. Late values are therefore not a failure.
-                return Some(Outcome::Passed);
-            }
-            let evidence = &self.warning(WarningKind::LateValues)?.first;
-            return Some(Outcome::Bug(format!(
-                "Slow, which makes the run invalid: {evidence}"
-            )));
+    /// Returns one line that gives the reason for the run's outcome.
+    pub(super) fn describe(&self, ending: Ending) -> String {
+        let evidence = |kind| self.warning(kind).map(|warning| &*warning.first);
+        let explanation = self.main_reason.as_deref().or(self.explanation.as_deref());
+        let bug_evidence = self.bug_warning().map(|warning| &*warning.first);
+        if let (Ending::Stuck | Ending::Anomaly, Some(reason)) = (ending, self.describe_stall()) {
+            return reason;
         }
-        let is_valid = self.verdict()? == Verdict::Valid;
-        let Some(bug_warning) = self.bug_warning() else {
-            let warning = self
-                .warning(WarningKind::PossiblyStuck)
-                .filter(|_| is_valid)?;
-            let finding = self.stall_headline.as_ref().unwrap_or(&warning.first);
-            return Some(Outcome::Inconclusive(format!(
-                "Possibly stuck: {}. Only a swarm or a simulation waits long enough to prove it.",
-                finding.trim_end_matches('.')
-            )));
+        let (headline, detail) = match ending {
+            Ending::Worked | Ending::LateInSwarm => ("Passed", None),
+            Ending::Late => (
+                "Slow, which makes the run invalid",
+                evidence(WarningKind::LateValues),
+            ),
+            Ending::Aborted => ("Aborted", explanation),
+            Ending::AbortedLater => (
+                "Aborted after the history",
+                evidence(WarningKind::AbortedCheck),
+            ),
+            Ending::Stuck | Ending::ProvenBug if self.verdict() == Some(Verdict::Valid) => {
+                ("Valid, but a warning proves a bug", bug_evidence)
+            }
+            Ending::Stuck | Ending::ProvenBug if self.is_valid_in_eddy => {
+                ("A warning proves a bug", bug_evidence)
+            }
+            Ending::Anomaly if self.verdict() == Some(Verdict::Unknown) => (
+                "An anomaly, but no verdict because Maelstrom's checker crashes on this run",
+                explanation,
+            ),
+            Ending::Anomaly
+            | Ending::Stuck
+            | Ending::ProvenBug
+            | Ending::Unserved
+            | Ending::UnservedInSwarm => match self.verdict() {
+                Some(Verdict::Unknown) => ("Unknown verdict", explanation),
+                _ => ("Invalid", explanation),
+            },
+            Ending::DeniedWarning => (
+                "Valid, but --deny-warnings fails it",
+                self.denied_warnings.as_deref(),
+            ),
+            Ending::Unobserved => match evidence(WarningKind::PossiblyStuck) {
+                Some(evidence) => {
+                    let finding = self.stall_headline.as_deref().unwrap_or(evidence);
+                    return format!(
+                        "Possibly stuck: {}. Only a swarm or a simulation waits long enough to prove it.",
+                        finding.trim_end_matches('.')
+                    );
+                }
+                None => (
+                    "No recovery was seen",
+                    evidence(WarningKind::UnfinishedCheck),
+                ),
+            },
+            Ending::ScheduleMismatch => (
+                "The schedule no longer matches the run",
+                evidence(WarningKind::ScheduleMismatch),
+            ),
+            Ending::NotSimulated => {
+                // Keep only the first line. The remaining lines contain advice that applies only to `eddy test -w`.
+                let cause = (self.explanation.as_ref()).and_then(|text| text.lines().next());
+                return format!(
+                    "{} With --bench eddy, the test runs in real time.",
+                    cause.unwrap_or_default()
+                );
+            }
+            Ending::HarnessError => ("The test harness failed", explanation),
+            Ending::CheckerCrash => ("No verdict on Maelstrom", explanation),
+            Ending::Overloaded => ("The machine stalled during the run", None),
         };
+        match detail.and_then(first_statement) {
+            Some(statement) => format!("{headline}: {statement}"),
+            None => headline.to_owned(),
+        }
+    }
+
+    /// Describes a cluster that is stuck or has lost values. Returns `None` if it is neither, or if the run has a better
+    /// explanation.
+    fn describe_stall(&self) -> Option<String> {
+        let bug_warning = self.bug_warning()?;
         let status_label = match bug_warning.kind.recovery_status()? {
             RecoveryStatus::Lost => "Lost",
             _ => "Stuck",
         };
         let finding = self.stall_headline.as_ref().unwrap_or(&bug_warning.first);
-        let reason = match self.problem() {
-            _ if is_valid => format!("{status_label}, although the run is valid: {finding}"),
+        match self.problem() {
+            _ if self.verdict() == Some(Verdict::Valid) => Some(format!(
+                "{status_label}, although the run is valid: {finding}"
+            )),
             // The checker only complains that too few requests succeeded, or misses values for the same reason.
             _ if self.stall_headline.is_some() || !self.has_anomaly() => {
-                format!("{status_label}: {finding}")
+                Some(format!("{status_label}: {finding}"))
             }
-            Some(anomaly) if self.has_only_missing_values() && !self.has_known_cause => {
+            Some(anomaly) if has_only_missing_values(&self.anomalies) && !self.has_known_cause => {
                 let anomaly = anomaly.trim_end_matches('.');
-                format!("Invalid: {anomaly}. {status_label}: {finding}")
+                Some(format!("Invalid: {anomaly}. {status_label}: {finding}"))
             }
-            _ => return None,
-        };
-        Some(Outcome::Bug(reason))
+            _ => None,
+        }
     }
 }
 
@@ -72,7 +121,7 @@ mod tests {
     use eddy_harness::warning::Warning;
 
     use super::*;
-    use crate::results::{RunTermination, SuiteResult};
+    use crate::results::{Outcome, RunTermination, SuiteResult};
 
     fn run_with_warning(anomalies: &[&str], kind: WarningKind, is_in_swarm: bool) -> RunResult {
         // Start from an arbitrary valid run.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use eddy_harness::ending::{self, Conclusion, Ending, Observations};
 use eddy_harness::phases::Recovery;
 use eddy_harness::text::cut_off;
 use eddy_harness::warning::{Warning, WarningKind};
@@ -20,10 +21,6 @@ use crate::history::{History, Kind, Operation};
 /// The maximum number of characters that `first_statement` quotes from an explanation. The test harness's own messages
 /// are always shorter, so only node output is ever truncated.
 const QUOTE_CHARS_MAX: usize = 600;
-
-/// These checker failures mean that too few operations succeeded. They do not show incorrect behavior. `stats` means
-/// that some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
-const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
 
 /// The result of one run on Eddy (this test harness) or on Maelstrom. The result may come from a run that just finished
 /// or from the store. Eddy also has built-in results for its reference solutions.
@@ -96,8 +93,8 @@ pub enum RunTermination {
 /// The conclusion that one run supports about a program. Every variant except `Passed` contains a one-line reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The verdict is valid, and none of the warnings proves a bug. A run in a swarm also passes if its only problem is
-    /// slow delivery: the final reads missed some values, but those values arrived later.
+    /// The verdict is valid, and no warning proves a bug or leaves a doubt. A run in a swarm also passes if its only
+    /// problem is slow delivery: the final reads missed some values, but those values arrived later.
     Passed,
     /// The verdict is not valid, a node crashed, or one of the warnings proves a bug.
     Bug(String),
@@ -107,7 +104,8 @@ pub enum Outcome {
     /// - Maelstrom's checker crashes on a valid history.
     /// - The simulator could not run the program.
     /// - The machine stalled during the run.
-    /// - The cluster made no progress during a short wait in real time.
+    /// - The recovery check ended before it saw the cluster work or fail.
+    /// - The run did not follow its schedule.
     Inconclusive(String),
     /// The harness failed. This does not mean that the program is incorrect.
     HarnessError(String),
@@ -187,8 +185,7 @@ impl RunResult {
 
     /// Returns whether a checker found incorrect behavior. A lack of successful operations is not incorrect behavior.
     pub fn has_anomaly(&self) -> bool {
-        let is_anomaly = |name: &String| !INSUFFICIENT_EVIDENCE_FAILURES.contains(&name.as_str());
-        self.anomalies.iter().any(is_anomaly)
+        ending::has_anomaly(&self.anomalies)
     }
 
     /// Returns the first warning that is proof of a bug, such as a warning about two leaders.
@@ -208,74 +205,37 @@ impl RunResult {
         self.warnings.iter().find(|warning| warning.kind == kind)
     }
 
+    /// Returns how the run ended.
+    pub(crate) fn ending(&self) -> Ending {
+        match &self.termination {
+            RunTermination::Checked(metrics) => Observations {
+                verdict: metrics.verdict,
+                failures: &self.anomalies,
+                warnings: &self.warnings,
+                is_swarm_run: self.is_swarm_run,
+                is_valid_in_eddy: self.is_valid_in_eddy,
+                has_denied_warnings: self.denied_warnings.is_some(),
+            }
+            .ending(),
+            RunTermination::Aborted => Ending::Aborted,
+            RunTermination::NotSimulated => Ending::NotSimulated,
+            RunTermination::HarnessError => Ending::HarnessError,
+            RunTermination::Overloaded => Ending::Overloaded,
+        }
+    }
+
     /// Classifies the run as passed, buggy, inconclusive, or a harness error. All of Eddy's commands use this
     /// classification.
     pub fn outcome(&self) -> Outcome {
-        let reason = |headline: &str, detail: Option<&str>| match detail.and_then(first_statement) {
-            Some(statement) => format!("{headline}: {statement}"),
-            None => headline.to_owned(),
-        };
-        let explanation = self.main_reason.as_deref().or(self.explanation.as_deref());
-        let verdict = match &self.termination {
-            RunTermination::Checked(metrics) => metrics.verdict,
-            RunTermination::Aborted => return Outcome::Bug(reason("Aborted", explanation)),
-            RunTermination::HarnessError => {
-                return Outcome::HarnessError(reason("The test harness failed", explanation));
+        let ending = self.ending();
+        let reason = self.describe(ending);
+        match ending.conclusion() {
+            Conclusion::Passed => Outcome::Passed,
+            Conclusion::Failed => Outcome::Bug(reason),
+            Conclusion::Inconclusive if ending == Ending::HarnessError => {
+                Outcome::HarnessError(reason)
             }
-            RunTermination::Overloaded => {
-                return Outcome::Inconclusive("The machine stalled during the run".to_owned());
-            }
-            RunTermination::NotSimulated => {
-                // Keep only the first line. The remaining lines contain advice that applies only to `eddy test -w`.
-                let cause = self
-                    .explanation
-                    .as_ref()
-                    .and_then(|text| text.lines().next());
-                return Outcome::Inconclusive(format!(
-                    "{} With --bench eddy, the test runs in real time.",
-                    cause.unwrap_or_default()
-                ));
-            }
-        };
-        if let Some(outcome) = self.recovery_outcome() {
-            return outcome;
-        }
-        // A warning can occur many times. `warning.first` describes its first occurrence.
-        let bug_evidence = self.bug_warning().map(|warning| &*warning.first);
-        let mismatch = self
-            .warning(WarningKind::ScheduleMismatch)
-            .filter(|_| !self.has_anomaly());
-        let mismatch = mismatch.map(|warning| &*warning.first);
-        let (headline, detail) = match (verdict, bug_evidence, self.denied_warnings.as_deref()) {
-            (Verdict::Valid, None, None) => return Outcome::Passed,
-            (Verdict::Valid, None, denied_warnings) => {
-                ("Valid, but --deny-warnings fails it", denied_warnings)
-            }
-            (Verdict::Valid, bug_evidence, _) => {
-                ("Valid, but a warning proves a bug", bug_evidence)
-            }
-            (Verdict::Unknown, None, _) if mismatch.is_some() => {
-                let headline = "The schedule no longer matches the run";
-                return Outcome::Inconclusive(reason(headline, mismatch));
-            }
-            (Verdict::Unknown, None, _) if self.is_valid_in_eddy => {
-                return Outcome::Inconclusive(reason("No verdict on Maelstrom", explanation));
-            }
-            (Verdict::Unknown, bug_evidence, _) if self.is_valid_in_eddy => {
-                ("A warning proves a bug", bug_evidence)
-            }
-            (Verdict::Unknown, ..) if self.has_anomaly() => (
-                "An anomaly, but no verdict because Maelstrom's checker crashes on this run",
-                explanation,
-            ),
-            (Verdict::Unknown, ..) => ("Unknown verdict", explanation),
-            (Verdict::Invalid, ..) => ("Invalid", explanation),
-        };
-        let lacks_evidence = verdict != Verdict::Valid && !self.has_anomaly();
-        if self.is_swarm_run && lacks_evidence && bug_evidence.is_none() {
-            Outcome::Inconclusive(reason(headline, detail))
-        } else {
-            Outcome::Bug(reason(headline, detail))
+            Conclusion::Inconclusive | Conclusion::NotCounted => Outcome::Inconclusive(reason),
         }
     }
 

@@ -318,9 +318,10 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
 /// lines directly below it, because the assessment already quotes them. Any node output in the explanation has already
 /// been truncated.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
-    let explanation = match run.warning(WarningKind::Storm) {
-        // A storm after the history aborts only the recovery check.
-        Some(storm) => &storm.first,
+    // A storm or a crash after the history aborts only the recovery check.
+    let abort = (run.warning(WarningKind::Storm)).or(run.warning(WarningKind::AbortedCheck));
+    let explanation = match abort {
+        Some(abort) => &abort.first,
         None => (run.explanation.as_ref())
             .filter(|_| run.bug_reason().is_some() && run.metrics().is_none())?,
     };

@@ -21,7 +21,7 @@ const WARNING_LABELS: [(WarningKind, &str); 6] = [
     (WarningKind::UnavailableMajority, "no failover"),
     (WarningKind::GrowingTraffic, "growing traffic"),
     (WarningKind::EndlessRetry, "endless retries"),
-    (WarningKind::AbortedCheck, "recovery unknown"),
+    (WarningKind::UnfinishedCheck, "recovery unknown"),
 ];
 
 /// The runs whose recovery checks are summarized.

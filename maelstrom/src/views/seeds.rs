@@ -177,8 +177,8 @@ impl Report<'_> {
         table.to_text().trim_end().to_owned()
     }
 
-    /// Returns one line for each kind of warning. Some kinds prove that the nodes have a bug. For those kinds, two more
-    /// lines give an example and the command to replay the run.
+    /// Returns one line for each kind of warning. Some kinds prove that the nodes have a bug. For those kinds, further
+    /// lines give an example, the command to replay the run, and its report.
     fn warning_lines(&self) -> String {
         let mut lines = Vec::new();
         for (kind, runs) in self.group_runs(warning_kinds) {
@@ -192,6 +192,8 @@ impl Report<'_> {
                         .iter()
                         .map(|command| format!("  replay: {command}")),
                 );
+                let report = runs[0].report_path();
+                lines.extend(report.map(|path| format!("  report: {}", path.display())));
             }
         }
         lines.join("\n")

@@ -35,9 +35,9 @@ use warm_up::warm_up;
 pub use refusal::CannotSimulate;
 
 /// The maximum number of lines that a node may write to stdout in one virtual second. Computation takes no virtual
-/// time, so without this limit a node could flood the network forever. In the official Gossip Glomers tests, nodes stay
-/// below 5% of this limit.
-const MAX_LINES_PER_SECOND: u64 = 100_000;
+/// time, so without this limit a node could flood the network forever. In a cluster of up to 25 nodes, valid messages
+/// exhaust the budget of a storm first, which gives the better explanation.
+const MAX_LINES_PER_SECOND: u64 = 500_000;
 
 /// Runs one process for each node, in virtual time. The thread that creates this host is pinned to one core until the
 /// host is dropped.
@@ -255,6 +255,10 @@ impl Node {
 impl Host for SupervisedHost {
     fn now(&self) -> Duration {
         self.now
+    }
+
+    fn is_own_limit(&self, error: &anyhow::Error) -> bool {
+        error.is::<CannotSimulate>()
     }
 
     fn start(&mut self, node: usize) -> Result<()> {

@@ -11,6 +11,27 @@ use crate::trace::LEADER_ROLES;
 use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
 
+/// The fields of a log entry that hold its command or a part of it. Any other field may describe the node instead, like
+/// the time at which the node received the entry.
+const COMMAND_FIELDS: [&str; 16] = [
+    "body",
+    "cmd",
+    "command",
+    "data",
+    "digest",
+    "entry",
+    "hash",
+    "key",
+    "message",
+    "msg",
+    "op",
+    "operation",
+    "payload",
+    "request",
+    "txn",
+    "value",
+];
+
 /// A log entry that `node` reported as committed at time `at`.
 #[derive(Clone)]
 struct CommittedEntry {
@@ -37,10 +58,6 @@ pub(super) struct Consensus {
     committed: BTreeMap<(Option<usize>, u64), CommittedEntry>,
     /// The differences by field. `None` stands for entries that differ as a whole: in their terms, or without terms.
     differences: BTreeMap<Option<String>, Differences>,
-    /// The fields that a node has changed in its own committed entry, such as a flag `applied`.
-    local_fields: BTreeSet<String>,
-    /// The indices that more than one node has reported.
-    shared_indices: BTreeSet<u64>,
     max_log_len: usize,
     /// Whether the indices of some entries are unknown. A node is allowed to omit the start of its log from a report.
     /// It should then put the number of omitted entries in the field `before`. Without that field, the indices are
@@ -61,7 +78,8 @@ impl Audit for Consensus {
         let nodes = &run.settings.nodes;
         self.two_leaders_finding(nodes)
             .into_iter()
-            .chain(self.changed_entry_finding(nodes))
+            .chain(self.entry_finding(WarningKind::CommittedEntryChanged, nodes))
+            .chain(self.entry_finding(WarningKind::DifferingEntryField, nodes))
             .collect()
     }
 }
@@ -105,12 +123,7 @@ impl Consensus {
                 .committed
                 .entry((owner, index))
                 .or_insert_with(make_entry);
-            if old.node != node {
-                self.shared_indices.insert(index);
-            }
             for field in differing_fields(&old.entry, entry) {
-                self.local_fields
-                    .extend(field.clone().filter(|_| old.node == node));
                 let differences = self
                     .differences
                     .entry(field)
@@ -121,15 +134,6 @@ impl Consensus {
                 differences.indices.insert(index);
             }
         }
-    }
-
-    /// Returns whether differences in a field are a bug. They are not if the field describes the node rather than the
-    /// entry, like the time at which the node received it. Such a field differs in most entries.
-    fn is_replicated(&self, field: Option<&String>, differences: &Differences) -> bool {
-        field.is_none_or(|field| {
-            !self.local_fields.contains(field)
-                && 3 * differences.indices.len() <= self.shared_indices.len()
-        })
     }
 
     fn two_leaders_finding(&self, nodes: &[String]) -> Option<Warning> {
@@ -147,16 +151,16 @@ impl Consensus {
         })
     }
 
-    fn changed_entry_finding(&self, nodes: &[String]) -> Option<Warning> {
-        let differences = self.differences.iter().filter(|(field, differences)| {
-            !self.has_unknown_indices && self.is_replicated(field.as_ref(), differences)
+    /// Returns a warning about the differences that call for this kind.
+    fn entry_finding(&self, kind: WarningKind, nodes: &[String]) -> Option<Warning> {
+        let differences = (self.differences.iter()).filter(|(field, _)| {
+            !self.has_unknown_indices && warning_kind(field.as_deref()) == kind
         });
-        let differences = Vec::from_iter(differences.map(|(_, differences)| differences));
-        let (index, old, new) = differences
-            .iter()
-            .map(|it| &it.first)
-            .min_by_key(|(.., new)| new.at)?;
-        let indices = BTreeSet::from_iter(differences.iter().flat_map(|it| &it.indices));
+        let (field, (index, old, new)) = differences
+            .clone()
+            .map(|(field, differences)| (field, &differences.first))
+            .min_by_key(|(_, (.., new))| new.at)?;
+        let indices = BTreeSet::from_iter(differences.flat_map(|(_, it)| &it.indices));
         let [old, new] = [old, new].map(|report| {
             let entry = short_excerpt(&report.entry.to_string());
             format!(
@@ -165,12 +169,23 @@ impl Consensus {
                 format_seconds(report.at)
             )
         });
-        Some(Warning {
-            kind: WarningKind::CommittedEntryChanged,
-            node: None,
-            count: indices.len() as u64,
-            first: format!("committed log entry {} was {old}, and {new}", index + 1),
-        })
+        let mut first = format!("committed log entry {} was {old}, and {new}", index + 1);
+        if let (Some(field), WarningKind::DifferingEntryField) = (field, kind) {
+            first += &format!(
+                ". That is a bug unless {field:?} describes the node. If it is the command, name it \"op\""
+            );
+        }
+        Some(Warning::of_cluster(kind, indices.len() as u64, first))
+    }
+}
+
+/// Returns the kind of warning for entries that differ in a field, or as a whole. Only the field's name decides, so more
+/// differences never get a weaker warning.
+fn warning_kind(field: Option<&str>) -> WarningKind {
+    if field.is_none_or(|field| COMMAND_FIELDS.contains(&&*field.to_lowercase())) {
+        WarningKind::CommittedEntryChanged
+    } else {
+        WarningKind::DifferingEntryField
     }
 }
 

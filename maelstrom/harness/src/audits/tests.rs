@@ -153,24 +153,30 @@ fn replaced_entry_is_reported_only_if_committed() {
 }
 
 #[test]
-fn entries_of_one_term_are_compared_except_in_fields_that_describe_the_node() {
-    let state = |node: usize, third_command: &str| {
-        let commands = ["a", "b", third_command, "d"];
-        let log = commands.map(|command| {
-            serde_json::json!({"term": 1, "command": command, "received": node, "applied": node == 0})
-        });
-        serde_json::json!({"term": 1, "log": log, "committed": 4}).to_string()
+fn entries_that_differ_more_are_never_reported_less() {
+    let state = |node: usize, field: &str, changed_count: usize| {
+        let log = Vec::from_iter((0..6).map(|index| {
+            let value = if index < changed_count { "x" } else { "y" };
+            serde_json::json!({"term": 1, field: value, "applied": node == 0})
+        }));
+        serde_json::json!({"term": 1, "log": log, "committed": 6}).to_string()
     };
-    assert_eq!(
-        state_warnings(&[(0, &state(0, "c")), (1, &state(1, "c"))]),
-        [""; 0]
-    );
-    let warnings = state_warnings(&[(0, &state(0, "c")), (1, &state(1, "x"))]);
-    let expected = "committed-entry-changed: committed log entry 3 was";
-    assert!(
-        matches!(&warnings[..], [only] if only.starts_with(expected)),
-        "{warnings:?}"
-    );
+    for (field, kind) in [
+        ("op", WarningKind::CommittedEntryChanged),
+        ("Command", WarningKind::CommittedEntryChanged),
+        ("received", WarningKind::DifferingEntryField),
+    ] {
+        // The second report comes from the same node or from another.
+        for node in [0, 1] {
+            for changed_count in 0..=6 {
+                let (first, second) = (state(0, field, 0), state(node, field, changed_count));
+                let warnings = state_warnings(&[(0, &first), (node, &second)]);
+                let kinds = Vec::from_iter(warnings.iter().filter_map(|it| it.split(':').next()));
+                let expected = (changed_count > 0).then_some(kind.name());
+                assert_eq!(kinds, expected.as_slice(), "{field}, {changed_count}");
+            }
+        }
+    }
 }
 
 #[test]

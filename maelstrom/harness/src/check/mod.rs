@@ -1,6 +1,7 @@
 //! Re-exports the [checkers](eddy_checkers::check), and adds the analysis of a whole run. That analysis depends on the
 //! run's workload and settings.
 
+mod compat;
 pub mod evidence;
 pub(crate) mod explanation;
 mod guard;

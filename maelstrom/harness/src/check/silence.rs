@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use super::compat::is_untyped_timeout;
 use super::stats::NEVER_OK;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
@@ -13,6 +14,10 @@ use crate::workload::Settings;
 
 /// In a run without a final phase, a node counts as silent only after this many unanswered requests.
 const MIN_UNANSWERED: u64 = 3;
+
+/// Some workloads record every failure as an exception. Maelstrom marks a timeout with this `:type` in the exception's
+/// `:data`.
+pub(crate) const TIMEOUT_EXCEPTION_TYPE: &str = "maelstrom.client/timeout";
 
 /// A record of a node that stopped answering.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -100,11 +105,17 @@ fn outages<'a>(
 
 /// Returns whether the node replied to an operation. An error reply counts as a reply.
 pub(crate) fn is_answered(completion: &Operation) -> bool {
-    let is_timeout = match completion.error.as_deref() {
-        Some(Value::Str(text)) => text.ends_with("timed out waiting for a reply"),
-        error => error.and_then(Value::as_keyword) == Some("net-timeout"),
-    };
-    completion.kind != Kind::Invoke && !is_timeout
+    completion.kind != Kind::Invoke && !is_timeout(completion)
+}
+
+/// Returns whether an operation ended because its client stopped waiting.
+pub(crate) fn is_timeout(completion: &Operation) -> bool {
+    let error = completion.error.as_deref();
+    let exception_type =
+        (completion.exception.as_ref()).and_then(|exception| exception.get("data")?.get("type"));
+    error.and_then(Value::as_keyword) == Some("net-timeout")
+        || exception_type.and_then(Value::as_keyword) == Some(TIMEOUT_EXCEPTION_TYPE)
+        || is_untyped_timeout(completion)
 }
 
 impl Silence {
@@ -200,6 +211,28 @@ mod tests {
                 1,
                 "after the {fault}"
             );
+        }
+    }
+
+    #[test]
+    fn timeout_exception_is_recognized_by_its_type() {
+        for (fields, expected) in [
+            (
+                ":error \"other words\" :exception {:data {:type :maelstrom.client/timeout}}",
+                true,
+            ),
+            (
+                ":error \"indeterminate: error 0: timed out waiting for a reply\"",
+                false,
+            ),
+            // Earlier releases stored no type.
+            (
+                ":error \"indeterminate: timed out waiting for a reply\"",
+                true,
+            ),
+        ] {
+            let history = history(&format!("0 invoke add 3\n0 info add 3 {fields}"));
+            assert_eq!(history.iter().any(is_timeout), expected, "{fields}");
         }
     }
 

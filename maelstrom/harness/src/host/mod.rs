@@ -159,6 +159,12 @@ pub trait Host {
         false
     }
 
+    /// Returns whether an error of this host means that it cannot run the nodes, rather than that they failed.
+    #[doc(hidden)]
+    fn is_own_limit(&self, _error: &anyhow::Error) -> bool {
+        false
+    }
+
     /// Sets the pace, which is the speed of the host's clock relative to real time. A pace of 0 stops the clock. Hosts
     /// with a fixed pace ignore this call.
     fn set_pace(&mut self, _pace: f64) {}

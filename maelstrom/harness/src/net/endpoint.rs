@@ -31,8 +31,6 @@ pub(super) struct Endpoint {
     /// The client operations that may have influenced this endpoint. Killing a node does not clear this field, because
     /// the node may have persisted the effects of those operations.
     pub(super) causal_past: CausalPast,
-    /// The length of the longest chain of messages that has reached this endpoint.
-    pub(super) hops: u64,
 }
 
 /// The state of an endpoint's message pump. The *pump* is the loop that takes messages from the inbox and delivers them

@@ -78,8 +78,6 @@ pub struct Message {
     pub body: Body,
     /// The client operations that may have influenced the sender before it sent this message.
     pub(super) causal_past: CausalPast,
-    /// The length of the longest chain of messages that ends in this one.
-    pub(super) hops: u64,
 }
 
 impl Message {
@@ -91,7 +89,6 @@ impl Message {
             dest,
             body,
             causal_past: CausalPast::default(),
-            hops: 1,
         }
     }
 }

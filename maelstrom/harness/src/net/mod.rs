@@ -158,7 +158,6 @@ impl Net {
             inbox: BinaryHeap::new(),
             pump,
             causal_past: CausalPast::default(),
-            hops: 0,
         });
         id
     }
@@ -183,6 +182,11 @@ impl Net {
         }
     }
 
+    /// Looks up an endpoint by name, even if it has been unregistered.
+    pub(crate) fn id_of(&self, name: &str) -> Option<EndpointId> {
+        self.by_name.get(name).copied()
+    }
+
     /// Returns an endpoint's name.
     pub fn name(&self, id: EndpointId) -> &Rc<str> {
         &self.endpoints[id.index()].name
@@ -198,11 +202,6 @@ impl Net {
         &self.endpoints[id.index()].causal_past
     }
 
-    /// Returns the length of the longest chain of messages that has reached an endpoint.
-    pub(crate) fn hops(&self, id: EndpointId) -> u64 {
-        self.endpoints[id.index()].hops
-    }
-
     /// Records that `author` is about to send a message in the name of `src`. This happens when a node forwards a
     /// request without changing the sender. Every operation that may have influenced `author` then also counts as an
     /// influence on `src` and on the message.
@@ -210,7 +209,6 @@ impl Net {
         if author != src {
             let past = self.causal_past(author).clone();
             self.endpoints[src.index()].causal_past.merge(&past);
-            self.endpoints[src.index()].hops = self.hops(src).max(self.hops(author));
         }
     }
 
@@ -293,7 +291,6 @@ impl Net {
         }
         let message = Message {
             causal_past: past.clone(),
-            hops: self.hops(src) + 1,
             ..Message::new(id, src, dest, body)
         };
         self.next_id += 1;
@@ -539,7 +536,6 @@ impl Net {
             .record(EventKind::Receive, now, &message, traffic_kind);
         let receiver = &mut self.endpoints[id.index()];
         receiver.causal_past.merge(&message.causal_past);
-        receiver.hops = receiver.hops.max(message.hops);
         self.ready_messages.push_back((id, message));
     }
 }

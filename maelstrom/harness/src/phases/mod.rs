@@ -17,6 +17,7 @@ mod plan;
 mod recovery;
 mod resume;
 mod setup;
+mod storm;
 
 #[cfg(test)]
 mod tests;
@@ -28,7 +29,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::audits::{Audits, Visibility};
-use crate::host::Host;
+use crate::host::{Host, TooManyMessages};
 use crate::net::FaultId;
 use crate::observer::{Event, Observer};
 use crate::runner::Runner;
@@ -36,12 +37,13 @@ use crate::seed::ChaCha8Rng;
 
 use load::Commands;
 use recovery::{EarlierPhases, TrafficCounts};
+use storm::StormWatch;
 
-pub use crate::runner::{Storm, StormPolicy};
 pub use outcome::Outcome;
 pub use plan::Plan;
 pub use recovery::{Failover, Outage, Recovery};
 pub use resume::RecordedPrefix;
+pub use storm::{Storm, StormPolicy};
 
 /// Runs the test that `plan` describes. `observer` receives all events up to the end of the history, and
 /// after that only the nodes' log lines and states.
@@ -83,6 +85,8 @@ pub(crate) async fn run_async(
     let audits = runner.observers.attach(audits);
     let traffic = TrafficCounts::new(plan.settings.nodes.len());
     let traffic = runner.observers.attach(traffic);
+    let storms = StormWatch::new(plan.storms, plan.settings.nodes.len(), runner.alarm.clone());
+    let storms = runner.observers.attach(storms);
 
     let mut state = SharedState {
         generator_rng: plan.seed.stream("generator"),
@@ -94,7 +98,8 @@ pub(crate) async fn run_async(
     let mut commands = Commands::attach(&mut runner, &mut plan);
     let failure = record_history(&mut runner, &mut plan, &mut state, commands.as_mut())
         .await
-        .err();
+        .err()
+        .map(|failure| explain_flood(failure, &storms.borrow()));
     let mut outcome = Outcome::take(&mut runner, &mut plan, &state, &audits, failure);
     if !checks_recovery || outcome.failure.is_some() {
         return outcome;
@@ -103,6 +108,10 @@ pub(crate) async fn run_async(
         Ok(model) => {
             runner.announce("Checking that the cluster recovers...");
             caller.borrow_mut().is_history_over = true;
+            if plan.storms == StormPolicy::Warn {
+                // The verdict no longer depends on the run.
+                storms.borrow_mut().policy = StormPolicy::Abort;
+            }
             let earlier = EarlierPhases {
                 healed_at: state.healed_at,
                 held_partition: state.held_partition,
@@ -116,6 +125,13 @@ pub(crate) async fn run_async(
         Err(reason) => outcome.recovery = Err(reason.to_string()),
     }
     outcome
+}
+
+/// Adds the messages that repeat to the error for a run that exceeded its host's limit on messages.
+fn explain_flood(failure: anyhow::Error, storms: &StormWatch) -> anyhow::Error {
+    let flood = failure.downcast_ref::<TooManyMessages>();
+    let storm = flood.and_then(|flood| storms.explain(&flood.to_string()));
+    storm.map_or(failure, Into::into)
 }
 
 /// The observer that was passed to [`run`].

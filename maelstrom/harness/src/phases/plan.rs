@@ -4,12 +4,12 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::{Outage, RecordedPrefix};
+use super::{Outage, RecordedPrefix, StormPolicy};
 use crate::decisions::Kept;
 use crate::generator::{Generator, Invocation, PinnedOperation};
 use crate::nemesis::{Moves, Nemesis};
 use crate::net::{Faults, InFlight, Latency, MessageLog, Net, Recording};
-use crate::runner::{Config, StormPolicy};
+use crate::runner::Config;
 use crate::seed::Seed;
 use crate::service::ServiceOptions;
 use crate::steering::Steering;
@@ -78,7 +78,7 @@ pub struct Plan {
     /// Whether the recovery check waits as long in real time as in virtual time, and also waits for values that the
     /// final reads missed. That can take minutes, and cannot change the verdict.
     pub is_patient: bool,
-    /// What the run does if its messages circle or multiply.
+    /// What the run does if its nodes exhaust their budget of messages.
     pub storms: StormPolicy,
     /// Extra faults for the recovery check to inject, once the cluster has recovered from the run's own faults. Only
     /// a run in virtual time supports them.
@@ -148,7 +148,6 @@ impl Plan {
             init_timeout: self.init_timeout,
             keeps_states: self.keeps_states,
             keeps_log: self.keeps_log,
-            storms: self.storms,
         }
     }
 }

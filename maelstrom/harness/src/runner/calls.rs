@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{Value as Json, json};
 
-use super::Runner;
+use super::{Runner, earliest};
 use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
 use crate::warning::WarningKind;
@@ -34,8 +34,10 @@ pub(crate) struct Calls {
     /// For each node with a pending `init` request, the client that sent the request. Every message from a node causes
     /// a lookup in this map, so that lookup must be fast.
     init_clients: BTreeMap<usize, EndpointId>,
-    /// The client and `msg_id` of each call that timed out. This set is used to recognize late replies.
-    timed_out: BTreeSet<(EndpointId, u64)>,
+    /// The time in the run at which each call timed out, by its client and `msg_id`. The first late reply removes it.
+    timed_out: BTreeMap<(EndpointId, u64), Duration>,
+    /// The earliest timeout among the calls that have received a late reply since a phase last took this value.
+    pub earliest_answered_timeout: Option<Duration>,
     /// The number in the name of the next client, such as 3 for `c3`.
     pub next_client_number: usize,
 }
@@ -71,6 +73,13 @@ impl Calls {
         self.by_deadline.remove(&(call.deadline, client));
         call.deadline = deadline;
         self.by_deadline.insert((deadline, client));
+    }
+
+    /// Records a reply that no client waits for. Returns whether it is *late*: the first reply to a call that timed out.
+    fn note_unexpected_reply(&mut self, client: EndpointId, msg_id: u64) -> bool {
+        let timed_out_at = self.timed_out.remove(&(client, msg_id));
+        self.earliest_answered_timeout = earliest([self.earliest_answered_timeout, timed_out_at]);
+        timed_out_at.is_some()
     }
 
     /// Returns the earliest deadline, and the client whose call has that deadline.
@@ -251,9 +260,8 @@ impl Runner<'_> {
             deadline: now + timeout,
         };
         self.calls.open(client, call);
-        self.storm_watch.requests += 1;
         let dest = EndpointId::of_node(node);
-        self.send(operation, client, dest, body);
+        self.send(operation, client, [client, dest], body);
         // Enabling delivery releases any messages that were queued while the client was idle, so the call must be
         // registered first.
         self.net.set_receiving(now, client, true);
@@ -276,11 +284,21 @@ impl Runner<'_> {
         match self.calls.next_to_expire() {
             Some((deadline, client)) if deadline <= now => {
                 let msg_id = self.calls.by_client[&client].msg_id;
-                self.calls.timed_out.insert((client, msg_id));
+                self.calls.timed_out.insert((client, msg_id), self.now());
                 self.end_call(client, CallOutcome::Timeout)?;
                 Ok(true)
             }
             _ => Ok(false),
+        }
+    }
+
+    /// Records a message to a client that has been closed, because it may be a late reply.
+    pub(super) fn note_reply_to_gone_client(&mut self, name: &str, body: &str) {
+        if let Some(client) = self.net.id_of(name)
+            && let Ok(body) = parse_json(body)
+            && let Some(msg_id) = body["in_reply_to"].as_u64()
+        {
+            self.calls.note_unexpected_reply(client, msg_id);
         }
     }
 
@@ -330,11 +348,11 @@ impl Runner<'_> {
         msg_id: u64,
         body: &Json,
     ) -> Option<(WarningKind, String)> {
-        let timed_out = &mut self.calls.timed_out;
         match body.get("in_reply_to") {
             Some(id) if id.as_u64() == Some(msg_id) => None,
             Some(id) if id.as_u64().is_some_and(|id| id < msg_id) => {
-                let is_late = timed_out.remove(&(client, id.as_u64().unwrap_or_default()));
+                let id = id.as_u64().unwrap_or_default();
+                let is_late = self.calls.note_unexpected_reply(client, id);
                 Some(if is_late {
                     (
                         WarningKind::LateReply,

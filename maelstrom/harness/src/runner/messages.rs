@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+use super::Runner;
 use super::diagnosis::excerpt;
-use super::{Runner, StormPolicy};
 use crate::net::{
     Body, EndpointId, Message, Role, SendError, body_text, is_reply, parse_line, with_escapes,
 };
@@ -20,13 +20,13 @@ const REPEATED_INIT_OK: &str = "init_ok twice. If the second one comes after Mae
     Maelstrom ignores all later output of the node. Do both your library and your handler reply to init?";
 
 impl Runner<'_> {
-    /// Puts a message into the network. If the message belongs to a client operation, `operation` is that operation's
-    /// index in the history.
+    /// Puts a message that `author` wrote into the network. If the message belongs to a client operation, `operation`
+    /// is that operation's index in the history.
     pub(super) fn send(
         &mut self,
         operation: Option<usize>,
-        src: EndpointId,
-        dest: EndpointId,
+        author: EndpointId,
+        [src, dest]: [EndpointId; 2],
         body: Body,
     ) {
         let now = self.host.now();
@@ -37,6 +37,7 @@ impl Runner<'_> {
             src: self.endpoint(src),
             dest: self.endpoint(dest),
             body: &body,
+            author: self.endpoint(author),
         }));
     }
 
@@ -53,11 +54,12 @@ impl Runner<'_> {
             src: self.endpoint(message.src),
             dest: self.endpoint(receiver),
             body: &message.body,
+            author: self.endpoint(message.src),
         }));
         match self.net.role(receiver) {
             Role::Node => self.deliver_to_node(receiver.index(), message),
             Role::Service => match self.services.handle(&message, &self.net) {
-                Ok(reply) => self.send(None, receiver, message.src, body_text(&reply)),
+                Ok(reply) => self.send(None, receiver, [receiver, message.src], body_text(&reply)),
                 Err(text) => self.warn_about(message.src, WarningKind::BadServiceRequest, &text),
             },
             Role::Client => return self.deliver_to_client(receiver, &message),
@@ -77,6 +79,9 @@ impl Runner<'_> {
     /// if it is a reply or comes from a service such as `lin-kv`. The node may need such a message before it can reply
     /// to `init`.
     fn deliver_to_node(&mut self, node: usize, message: Message) {
+        if !self.nodes.states[node].accepts(&message) {
+            return;
+        }
         let is_from_service = self.net.role(message.src) == Role::Service;
         match &mut self.nodes.states[node].restart {
             Some(restart)
@@ -111,13 +116,9 @@ impl Runner<'_> {
     }
 
     /// Parses a line from a node's stdout. If the line is a valid message, sends the message.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the message is part of a storm that aborts the run.
-    pub(super) fn handle_line(&mut self, node: usize, line: &str) -> Result<()> {
+    pub(super) fn handle_line(&mut self, node: usize, line: &str) {
         if line.trim().is_empty() {
-            return Ok(());
+            return;
         }
         let parsed = match parse_line(line) {
             Ok(parsed) => parsed,
@@ -127,7 +128,7 @@ impl Runner<'_> {
                     return self.handle_line(node, &escaped);
                 }
                 self.warn_about_line(node, WarningKind::MalformedLine, &problem, line);
-                return Ok(());
+                return;
             }
         };
         if !parsed.rest.is_empty() {
@@ -147,7 +148,7 @@ impl Runner<'_> {
             );
             // If the first `init_ok` was malformed, the client still waits for this one.
             if self.calls.init_client(node).is_none() {
-                return Ok(());
+                return;
             }
         }
         let (src, dest) = (
@@ -158,10 +159,9 @@ impl Runner<'_> {
             (Ok(src), Ok(dest)) => {
                 self.warn_if_before_init(node, dest, line);
                 // A node that forwards a request may keep the original `src`, so record the actual sender.
-                self.net.record_author(EndpointId::of_node(node), src);
-                let body: Body = parsed.body.into();
-                self.send(None, src, dest, body.clone());
-                return self.watch_for_storm([EndpointId::of_node(node), dest], &body);
+                let author = EndpointId::of_node(node);
+                self.net.record_author(author, src);
+                return self.send(None, author, [src, dest], parsed.body.into());
             }
             (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
                 WarningKind::UnknownSource,
@@ -178,34 +178,13 @@ impl Runner<'_> {
                     "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
                     excerpt(line)
                 );
-                let node = Some(node);
                 self.warnings
-                    .add(WarningKind::ReplyToGoneClient, node, &text);
-                return Ok(());
+                    .add(WarningKind::ReplyToGoneClient, Some(node), &text);
+                self.note_reply_to_gone_client(&name, parsed.body);
+                return;
             }
         };
         self.warn_about_line(node, kind, &problem, line);
-        Ok(())
-    }
-
-    fn watch_for_storm(&mut self, link: [EndpointId; 2], body: &Body) -> Result<()> {
-        if self.storms == StormPolicy::Ignore {
-            return Ok(());
-        }
-        let Some(storm) = self
-            .storm_watch
-            .record(self.host.now(), link, body, &self.net)
-        else {
-            return Ok(());
-        };
-        self.warnings
-            .add(WarningKind::Storm, None, &storm.to_string());
-        if self.storms == StormPolicy::Abort {
-            return Err(storm.into());
-        }
-        self.storms = StormPolicy::Ignore;
-        self.show_warning(&storm.to_string());
-        Ok(())
     }
 
     /// Warns if a node sends a message too early. Until the node has replied to `init`, it may contact only services

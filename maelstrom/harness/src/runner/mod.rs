@@ -18,10 +18,11 @@ mod messages;
 mod nodes;
 mod services;
 mod stderr;
-mod storm;
 mod workers;
 
+use std::cell::Cell;
 use std::future::poll_fn;
+use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -35,18 +36,16 @@ use crate::net::{Net, Role};
 use crate::observer::{Event, Observers};
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::service::ServiceOptions;
-use crate::warning::Warnings;
+use crate::warning::{WarningKind, Warnings};
 use crate::workload::{AnyWorkload, Settings};
 
 use calls::Calls;
 use nodes::Nodes;
 use services::Services;
 use stderr::StderrRecorder;
-use storm::StormWatch;
 use workers::Workers;
 
 pub(crate) use calls::CallOutcome;
-pub use storm::{Storm, StormPolicy};
 pub(crate) use workers::Task;
 
 /// The parts of a run's plan that concern the runner.
@@ -60,8 +59,18 @@ pub(crate) struct Config {
     pub init_timeout: Duration,
     pub keeps_states: bool,
     pub keeps_log: bool,
-    pub storms: StormPolicy,
 }
+
+/// A problem that an observer has found in a node's message, and that cannot wait until the run ends.
+pub(crate) struct Alarm {
+    pub kind: WarningKind,
+    pub error: anyhow::Error,
+    /// Whether the run ends with the error. Otherwise the user is warned, and the run continues.
+    pub aborts: bool,
+}
+
+/// The place where an observer leaves an alarm for the runner.
+pub(crate) type AlarmSlot = Rc<Cell<Option<Alarm>>>;
 
 /// A cluster and its clients.
 pub(crate) struct Runner<'a> {
@@ -79,8 +88,7 @@ pub(crate) struct Runner<'a> {
     pub history: History,
     pub warnings: Warnings,
     pub stderr: StderrRecorder,
-    pub storms: StormPolicy,
-    storm_watch: StormWatch,
+    pub alarm: AlarmSlot,
     /// The time on the host's clock when the history began.
     origin: Duration,
 }
@@ -109,8 +117,7 @@ impl<'a> Runner<'a> {
             history: History::default(),
             warnings: Warnings::default(),
             stderr: StderrRecorder::new(&settings.nodes, config.keeps_states, config.keeps_log),
-            storms: config.storms,
-            storm_watch: StormWatch::default(),
+            alarm: AlarmSlot::default(),
             origin: Duration::ZERO,
             workload,
             settings,
@@ -158,13 +165,27 @@ impl<'a> Runner<'a> {
         self.collect_stderr();
         match event? {
             host::Event::Line { node, line } => {
-                self.handle_line(node, &line)?;
+                self.handle_line(node, &line);
+                self.handle_alarm()?;
                 self.net.check_backlog()
             }
             host::Event::Exited { node, report } => self.handle_exit(node, &report),
             host::Event::Crash { node } => self.update_faults(|cx| kill_and_restart(node, cx)),
             host::Event::TimeReached | host::Event::Woken => Ok(()),
         }
+    }
+
+    fn handle_alarm(&mut self) -> Result<()> {
+        let Some(alarm) = self.alarm.take() else {
+            return Ok(());
+        };
+        let text = alarm.error.to_string();
+        self.warnings.add(alarm.kind, None, &text);
+        if alarm.aborts {
+            return Err(alarm.error);
+        }
+        self.show_warning(&text);
+        Ok(())
     }
 
     /// Runs the event loop until `is_done` holds. Only a reply or a timeout may make it hold.

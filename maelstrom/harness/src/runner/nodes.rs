@@ -43,7 +43,18 @@ pub(super) struct Node {
     pub symptoms: Symptoms,
     /// The client that sent the latest `init`.
     init_client: Option<EndpointId>,
+    /// Whether that `init` is still on its way to the node.
+    awaits_init: bool,
     has_sent_init_ok: bool,
+}
+
+impl Node {
+    /// Returns whether the node's process gets a message that has arrived. Its first message is always `init`. One that
+    /// arrives earlier was on its way to the previous process, and is lost with it.
+    pub fn accepts(&mut self, message: &Message) -> bool {
+        self.awaits_init &= self.init_client != Some(message.src);
+        !self.awaits_init
+    }
 }
 
 /// The state of a restarted node whose setup is not complete yet.
@@ -85,6 +96,7 @@ impl Runner<'_> {
                 held_messages: Vec::new(),
             }),
             init_client: Some(client),
+            awaits_init: true,
             ..Node::default()
         };
         self.call_encoded(client, node, body.into(), 1, Purpose::Init);

@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 use super::Runner;
 use super::calls::{CallOutcome, Purpose};
 use super::diagnosis::excerpt;
+use crate::check::silence::TIMEOUT_EXCEPTION_TYPE;
 use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::history::{Kind, Operation, Process};
@@ -229,7 +230,7 @@ impl Runner<'_> {
                 Completion::exception(invocation, &format!("error {code}: {text}"))
             }
             CallOutcome::Timeout if !rules.handles_errors => {
-                Completion::exception(invocation, "timed out waiting for a reply")
+                Completion::timeout_exception(invocation)
             }
             CallOutcome::Error(code, text) => {
                 let code = ErrorCode::from(code.as_i64().unwrap_or(UNKNOWN_CODE));
@@ -353,14 +354,25 @@ impl Completion {
 
     /// Creates an `info` completion (an unknown outcome) that holds an exception in Maelstrom's format.
     fn exception(invocation: &Invocation, text: &str) -> Completion {
+        Completion::exception_with_data(invocation, text, None)
+    }
+
+    /// Creates the completion of a request that timed out, in a workload whose clients do not handle errors.
+    fn timeout_exception(invocation: &Invocation) -> Completion {
+        let data = Value::map([("type", Value::keyword(TIMEOUT_EXCEPTION_TYPE))]);
+        Completion::exception_with_data(invocation, "timed out waiting for a reply", Some(data))
+    }
+
+    fn exception_with_data(invocation: &Invocation, text: &str, data: Option<Value>) -> Completion {
         let cause = Value::map([
             ("type", Value::Symbol(EXCEPTION_CLASS.into())),
             ("message", Value::from(text)),
         ]);
-        let exception = Value::map([("via", Value::Vector([cause].into()))]);
+        let mut fields = vec![("via", Value::Vector([cause].into()))];
+        fields.extend(data.map(|data| ("data", data)));
         let error = Value::from(format!("indeterminate: {text}"));
         Completion {
-            exception: Some(exception),
+            exception: Some(Value::map(fields)),
             ..Completion::failure(invocation, Kind::Info, error)
         }
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::check::log::ErrorType;
 use crate::check::set_full::SetAnalysis;
 use crate::check::{Analysis, Availability, Results, Verdict};
+use crate::ending::{Conclusion, Ending, Observations};
 use crate::evaluation::{self, DrawPages, RunTrace, RunWriter};
 use crate::history::{History, Kind};
 use crate::host::Host;
@@ -17,7 +18,7 @@ use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
 use crate::store::{RunDirectory, RunRecord, RunSummary};
 use crate::trace::{MessageTable, NodeState, StateLog};
-use crate::warning::Warning;
+use crate::warning::{Warning, WarningKind};
 use crate::workload::{AnyWorkload, Decoder, Settings};
 
 /// A simulated run that has finished and has been checked.
@@ -113,7 +114,43 @@ impl Run {
         self.messages.as_ref().map(|MemoryLog(log)| log.borrow())
     }
 
-    /// Asserts that the run completed and that all checkers accept it. The panic message explains the failure.
+    /// Asserts that the run passes as a run of `eddy test 3c` does, apart from the challenge's limits. The run must be
+    /// valid, and no warning may prove a bug. If the run has a [convergence check](super::Simulation::check_convergence),
+    /// that check must have seen the cluster work.
+    pub fn assert_passed(&self) {
+        let ending = self.ending();
+        if ending.conclusion() == Conclusion::Passed {
+            return;
+        }
+        self.assert_valid();
+        let warnings = Vec::from_iter(self.warnings().iter().map(Warning::to_string));
+        panic!(
+            "seed {}: {}\nthe run is valid, but did not pass ({ending:?}):\n{}",
+            self.seed,
+            self.description,
+            warnings.join("\n")
+        );
+    }
+
+    /// Returns how the run ended.
+    #[doc(hidden)]
+    pub fn ending(&self) -> Ending {
+        if self.failure().is_some() {
+            return Ending::Aborted;
+        }
+        let observations = Observations {
+            verdict: self.verdict(),
+            failures: &self.results.failures(),
+            warnings: self.warnings(),
+            is_swarm_run: false,
+            is_valid_in_eddy: false,
+            has_denied_warnings: false,
+        };
+        observations.ending()
+    }
+
+    /// Asserts that no node crashed, even after the history, and that all checkers accept the run. The panic message
+    /// explains the failure.
     pub fn assert_valid(&self) {
         self.assert_not_aborted();
         self.assert_verdict(self.verdict(), self.results.explanation());
@@ -142,6 +179,13 @@ impl Run {
             panic!(
                 "seed {}: {}\nthe run was aborted: {failure:#}",
                 self.seed, self.description
+            );
+        }
+        let mut warnings = self.warnings().iter();
+        if let Some(crash) = warnings.find(|warning| warning.kind == WarningKind::AbortedCheck) {
+            panic!(
+                "seed {}: {}\nthe run was aborted after its history: {}",
+                self.seed, self.description, crash.first
             );
         }
     }

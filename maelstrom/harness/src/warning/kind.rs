@@ -163,9 +163,9 @@ warning_kinds! {
     ),
     /// Traffic between nodes that keeps growing although there are no requests and no faults.
     GrowingTraffic => ("growing-traffic", "quiet period with growing traffic", "quiet periods with growing traffic"),
-    /// A recovery check that ended without a result, because a node crashed or sent a malformed reply. The recovery
-    /// check follows the run, and tests whether the cluster has recovered from its faults.
-    AbortedCheck => ("aborted-check", "recovery check that aborted", "recovery checks that aborted"),
+    /// A node that crashed or exceeded a limit during the recovery check. That check follows the history, and tests
+    /// whether the cluster has recovered from its faults.
+    AbortedCheck => ("aborted-check", "node failure after the history", "node failures after the history"),
     /// A read that returned a value written on another node, although no chain of messages could have carried the
     /// value. The nodes may be sharing a file, a socket or memory.
     SideChannel => (
@@ -197,7 +197,7 @@ warning_kinds! {
         "run without a listing of committed offsets",
         "runs without a listing of committed offsets"
     ),
-    /// Messages that circle without a pause, or that multiply without bound.
+    /// Nodes that exhausted their budget of messages.
     Storm => ("storm", "message storm", "message storms"),
     /// A cluster that made no progress during a real-time wait, which was too short to prove that it is stuck.
     PossiblyStuck => ("possibly-stuck", "wait without progress", "waits without progress"),
@@ -206,6 +206,14 @@ warning_kinds! {
         "schedule-mismatch",
         "command that does not match the run",
         "commands that do not match the run"
+    ),
+    /// A recovery check that ended before it saw the cluster work or fail.
+    UnfinishedCheck => ("unfinished-check", "unfinished recovery check", "unfinished recovery checks"),
+    /// Committed log entries that differ in a field which may describe the node rather than the entry.
+    DifferingEntryField => (
+        "differing-entry-field",
+        "committed entry that differs in a field",
+        "committed entries that differ in a field"
     ),
 }
 
@@ -283,7 +291,17 @@ impl WarningKind {
                     | WarningKind::UnansweredEcho
                     | WarningKind::UnlistedOffsets
                     | WarningKind::Storm
+                    | WarningKind::AbortedCheck
             )
+    }
+
+    /// Returns whether a warning of this kind means that the recovery check saw the cluster neither work nor fail.
+    #[doc(hidden)]
+    pub fn leaves_doubt(self) -> bool {
+        matches!(
+            self,
+            WarningKind::PossiblyStuck | WarningKind::UnfinishedCheck
+        )
     }
 
     /// Returns what this kind of warning says about the cluster's recovery from faults. Returns `None` if the kind is

@@ -6,7 +6,7 @@ pub enum RecoveryStatus {
     /// Within 10 s, every node was serving requests and returning all acknowledged values. The limit of 10 s matches
     /// the time that Maelstrom allows for recovery.
     Recovered,
-    /// The cluster took longer to recover, or was still making progress when Eddy stopped waiting.
+    /// The cluster took longer to recover.
     Slow,
     /// The cluster made no progress: requests kept failing, or replicas kept differing.
     Stuck,

@@ -11,7 +11,7 @@ const LAYERS: [&str; 9] = [
     "check metrics store workload",
     "audits runner",
     "phases",
-    "evaluation explanation values",
+    "ending evaluation explanation values",
     "simulation",
     "compat lib",
 ];

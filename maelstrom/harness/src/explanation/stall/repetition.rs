@@ -17,7 +17,7 @@ const REPEATS_MIN: usize = 5;
 
 /// The maximum number of exchanges in an explanation. A livelock often has two, such as a rejected append and the
 /// snapshot that follows it.
-const EXLISTED_NAMES_MAX: usize = 3;
+const EXCHANGES_MAX: usize = 3;
 
 /// The number of recent messages that decide how an exchange ends.
 const SAMPLE_SIZE: usize = 4;
@@ -36,7 +36,7 @@ enum Ending {
     Refusing,
     /// The receiver has answered such messages before, but no longer does.
     Ignored,
-    /// The reply is an error, says `false`, or has other fields than the run's first such reply.
+    /// The reply is an error, or differs from the run's first such reply in its fields or by saying `false`.
     Refused,
 }
 
@@ -87,7 +87,7 @@ impl<'a> Repetition<'a> {
             .retain(|it| it.ending > Ending::SameData || !wait.is_client_kind[it.example.kind]);
         let mut kinds = BTreeSet::new();
         repetitions.retain(|it| kinds.insert(it.example.kind));
-        repetitions.truncate(EXLISTED_NAMES_MAX);
+        repetitions.truncate(EXCHANGES_MAX);
         repetitions
     }
 
@@ -168,9 +168,14 @@ fn ending(wait: &Wait<'_>, sample: &[&MessageRow], first_reply: Option<&MessageR
         is_always_the_same
             && first_reply.is_some_and(|first| !data(first).keys().eq(data(reply).keys()))
     };
+    // A flag that was false from the start, as in `"reject":false`, may mean success.
+    let is_new_refusal = |reply: &MessageRow| {
+        wait.kind(reply) == "error"
+            || is_refusal(reply) && first_reply.is_some_and(|first| !is_refusal(first))
+    };
     let is_refused = |row: &&MessageRow| {
         wait.answer(row)
-            .is_some_and(|reply| is_refusal(reply) || is_unusual(reply))
+            .is_some_and(|reply| is_new_refusal(reply) || is_unusual(reply))
     };
     let has_payload = data(sample[0]).values().any(|value| match value {
         Json::Array(items) => !items.is_empty(),

@@ -273,12 +273,10 @@ impl Commands {
         self.release_messages(runner);
     }
 
-    /// Delivers all held messages, and lets time run at full speed.
-    pub fn release_messages(&self, runner: &mut Runner<'_>) {
+    /// Delivers all held messages, and lets time run at full speed. Returns whether any message was held.
+    pub fn release_messages(&self, runner: &mut Runner<'_>) -> bool {
         self.set_pace(runner, 1.0);
-        if let Some(messages) = &self.messages {
-            messages.borrow_mut().release_all();
-        }
+        (self.messages.as_ref()).is_some_and(|messages| messages.borrow_mut().release_all())
     }
 
     fn set_pace(&self, runner: &mut Runner<'_>, pace: f64) {

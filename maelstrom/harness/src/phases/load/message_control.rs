@@ -173,12 +173,15 @@ impl MessageControl {
     }
 
     /// Delivers all held messages. Called at the end of the run's main phase, before recovery and the final operations.
-    pub(super) fn release_all(&mut self) {
+    /// Returns whether any message was held.
+    pub(super) fn release_all(&mut self) -> bool {
+        let has_held_messages = !self.held_ids.is_empty();
         self.pending_actions.clear();
         for id in std::mem::take(&mut self.held_ids) {
             self.apply_action(id, MessageAction::Deliver);
         }
         self.set_hold_all(false);
+        has_held_messages
     }
 }
 

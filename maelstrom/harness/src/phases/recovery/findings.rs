@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use super::RecoveryCheck;
+use super::conditions::RecoveryPeriod;
 use super::refusals::Refusals;
-use super::wait::{Failure, SuccessTiming, WaitOutcome};
-use super::{RecoveryCheck, RecoveryPeriod, is_patient};
+use super::wait::{Failure, Stalled, SuccessTiming, WaitOutcome};
 use crate::phases::heal::RECOVERY_PERIOD;
 use crate::trace::{Stall, Symptom};
 use crate::warning::{RecoveryStatus, WarningKind};
@@ -31,16 +32,16 @@ impl RecoveryCheck<'_, '_> {
                 true
             }
             WaitOutcome::Unfinished => {
-                let time = self.record_unfinished_wait(period);
+                let time = self.runner.now() - period.started_at;
                 let text = format!(
-                    "the cluster was still making progress when Eddy stopped waiting, {} s {}",
+                    "the cluster was making progress, but had not shown every acknowledged value when Eddy stopped waiting, {} s {}",
                     time.as_secs(),
                     period.when
                 );
-                self.report(WarningKind::SlowRecovery, 1, &text);
+                self.report(WarningKind::UnfinishedCheck, 1, &text);
                 false
             }
-            WaitOutcome::Failed(stall_time, failure) => {
+            WaitOutcome::Failed(Stalled(stall_time, failure)) => {
                 self.report_stall(stall_time, &failure, &period.when);
                 false
             }
@@ -62,17 +63,9 @@ impl RecoveryCheck<'_, '_> {
         time
     }
 
-    /// Records that the cluster is still recovering, and returns the time since the start of `period`.
-    pub(super) fn record_unfinished_wait(&mut self, period: &RecoveryPeriod) -> Duration {
-        self.is_unfinished = true;
-        let time = self.runner.now() - period.started_at;
-        self.recovery.time = self.recovery.time.max(time);
-        time
-    }
-
     pub(super) fn report_stall(&mut self, stall_time: Duration, failure: &Failure, when: &str) {
         let warning = failure.describe(stall_time, when, self.node_names());
-        let kind = if is_patient(self.runner, self.plan) {
+        let kind = if self.is_patient {
             warning.kind
         } else {
             WarningKind::PossiblyStuck
@@ -122,6 +115,7 @@ impl RecoveryCheck<'_, '_> {
     /// status.
     pub(super) fn report(&mut self, kind: WarningKind, count: u64, text: &str) {
         self.warnings.add_many(kind, None, count, text);
+        self.is_unfinished |= kind.leaves_doubt();
         if let Some(status) = kind
             .recovery_status()
             .filter(|status| *status > self.recovery.status)

@@ -11,8 +11,9 @@ use anyhow::Result;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
-use super::wait::WaitOutcome;
-use super::{Failover, RecoveryCheck, RecoveryPeriod, STALL_TIMEOUT};
+use super::conditions::RecoveryPeriod;
+use super::wait::Stalled;
+use super::{Failover, RecoveryCheck, STALL_TIMEOUT};
 use crate::nemesis::{Adversary, Blocked, Fault, Partition, kill, restart};
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
@@ -251,9 +252,7 @@ impl RecoveryCheck<'_, '_> {
         let outage = Outage::Partition(Duration::ZERO);
         let description = outage.describe(&self.names_of(&minority));
         self.begin_phase("outage", &format!("in which {description}"));
-        self.await_failover(outage, &minority).await?;
-        self.last_fault_end = Some(self.runner.now());
-        Ok(())
+        self.await_failover(outage, &minority).await
     }
 
     /// Returns the nodes that are cut off from all others in both directions at the end of the history. Returns `None`
@@ -351,10 +350,13 @@ impl RecoveryCheck<'_, '_> {
         // Allow extra time for recovery. With exponential backoff, a node's next retry can be delayed for as long as
         // the partition lasted.
         self.stall_timeout = self.stall_timeout.max(STALL_TIMEOUT + (now - started_at));
+        let length = match (now - started_at).as_secs() {
+            0 => "less than a second".to_owned(),
+            seconds => format!("{seconds} s"),
+        };
         let when_phrase = format!(
-            "after a partition in which {} for {} s",
-            outage.describe(&self.names_of(minority)),
-            (now - started_at).as_secs()
+            "after a partition in which {} for {length}",
+            outage.describe(&self.names_of(minority))
         );
         self.begin_phase("recovery", &when_phrase);
         self.await_recovery(
@@ -376,11 +378,8 @@ impl RecoveryCheck<'_, '_> {
             .await_accepted_writes(&majority, FAILOVER_TIMEOUT)
             .await?
         {
-            WaitOutcome::Succeeded(timing) => {
-                Some(timing.round_started_at + timing.duration - started_at)
-            }
-            WaitOutcome::Unfinished => None,
-            WaitOutcome::Failed(stall_time, failure) => {
+            Ok(timing) => Some(timing.round_started_at + timing.duration - started_at),
+            Err(Stalled(stall_time, failure)) => {
                 let when_phrase = format!("while {}", outage.describe(&minority));
                 // Even a correct Raft stops if its leader can send but not receive, unless it has CheckQuorum.
                 let is_one_way = matches!(outage, Outage::Deaf(_) | Outage::Mute(_));

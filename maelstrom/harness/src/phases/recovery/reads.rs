@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 
-use super::wait::{Failure, RequestResult, SuccessTiming, Wait, WaitOutcome};
-use super::{CheckNotNeeded, RecoveryCheck};
-use crate::warning::Warning;
+use super::RecoveryCheck;
+use super::early_end::EarlyEnd;
+use super::wait::{Failure, RequestResult, Stalled, SuccessTiming, Wait, WaitOutcome};
+use crate::warning::{Warning, WarningKind};
 use crate::workload::read_back::Query;
 
 /// A query, and each node's progress toward answering it completely.
@@ -59,18 +60,13 @@ impl QueryState {
         let reply = result.reply.as_ref();
         // `Query::observe` returns whether the reply is usable.
         if !reply.is_some_and(|reply| self.query.observe(node, reply)) {
-            ensure!(
-                reply.is_none() || result.is_error(),
-                "a node sent a malformed reply"
-            );
             self.failed_requests.insert(node, result);
             return Ok(false);
         }
         self.failed_requests.remove(&node);
-        let deficit = self
-            .query
-            .deficit(node)
-            .context("an answer has a deficit")?;
+        let deficit = self.query.deficit(node).ok_or_else(|| {
+            EarlyEnd::unsupported("the workload's query has no deficit for a reply")
+        })?;
         let is_new_minimum = self
             .lowest_deficit
             .get(&node)
@@ -108,7 +104,7 @@ impl RecoveryCheck<'_, '_> {
                 let duration = self.send_query(state, &mut wait).await?;
                 timing.duration = timing.duration.max(duration);
                 let now = self.runner.now();
-                if wait.stalled_for(now).is_some() || wait.has_reached_time_limit(now) {
+                if wait.stalled_for(now).is_some() || wait.exhausted_after(now).is_some() {
                     break;
                 }
             }
@@ -118,12 +114,10 @@ impl RecoveryCheck<'_, '_> {
                 return Ok(WaitOutcome::Succeeded(timing));
             }
             if let Some(stall_time) = wait.stalled_for(now) {
-                return Ok(WaitOutcome::Failed(
-                    stall_time,
-                    self.diagnose_failure(states)?,
-                ));
+                let failure = self.diagnose_failure(states)?;
+                return Ok(WaitOutcome::Failed(Stalled(stall_time, failure)));
             }
-            if wait.has_reached_time_limit(now) {
+            if wait.exhausted_after(now).is_some() {
                 return Ok(WaitOutcome::Unfinished);
             }
             is_first_round = false;
@@ -149,6 +143,10 @@ impl RecoveryCheck<'_, '_> {
                 wait.record_progress(self.runner.now());
             }
         }
+        let mut failures = state.failed_requests.values();
+        if failures.any(|result| result.reply.is_some() && !result.is_error()) {
+            self.stop_unless_history_is_valid("a node sent a malformed reply")?;
+        }
         Ok(duration.unwrap_or_default())
     }
 
@@ -156,12 +154,14 @@ impl RecoveryCheck<'_, '_> {
     /// because an unresponsive node may hold the values that the other nodes lack.
     fn diagnose_failure(&self, mut states: Vec<QueryState>) -> Result<Failure> {
         let mut discrepancies: Vec<(usize, Warning)> = Vec::new();
+        let mut first_lagging_node = None;
         for state in &mut states {
             let pending = self.pending_nodes(state);
             // A lagging node replies to the query, but lacks some of the data.
             let lagging_node = pending.iter().find(|node| {
                 !state.failed_requests.contains_key(node) && state.query.deficit(**node).is_some()
             });
+            first_lagging_node = first_lagging_node.or(lagging_node.copied());
             let are_redirects_expected = self.model.allows_redirects() && lagging_node.is_some();
             let failures: Vec<RequestResult> = pending
                 .iter()
@@ -181,10 +181,18 @@ impl RecoveryCheck<'_, '_> {
             .iter()
             .map(|(_, discrepancy)| discrepancy.count)
             .sum();
-        let first = discrepancies.into_iter().next();
-        // If no query can name the missing data, abandon this check. The workload's checker will explain the problem
-        // instead.
-        let (node, first) = first.ok_or(CheckNotNeeded("the nodes agree on a wrong value"))?;
-        Ok(Failure::MissingData(node, Warning { count, ..first }))
+        if let Some((node, first)) = discrepancies.into_iter().next() {
+            return Ok(Failure::MissingData(node, Warning { count, ..first }));
+        }
+        // No query can name the missing data, for example because a counter is too high on every node.
+        self.stop_unless_history_is_valid("the nodes agree on a wrong value")?;
+        let node = first_lagging_node
+            .ok_or_else(|| EarlyEnd::unsupported("a query is incomplete, but no node lags"))?;
+        let text = format!(
+            "{} returned a value that does not match the writes",
+            self.node_names()[node]
+        );
+        let warning = Warning::of_cluster(WarningKind::Stuck, 1, text);
+        Ok(Failure::MissingData(node, warning))
     }
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::RecoveryCheck;
+use super::early_end::EarlyEnd;
 use crate::check::silence::is_answered;
 use crate::check::stats::NEVER_OK;
 use crate::edn::Value;
@@ -249,7 +250,8 @@ impl<'h> RecoveryCheck<'h, '_> {
                 }
             }
             if !self.model.has_keys() {
-                let reader = Reader::of_probe(&self.plan.workload, &self.plan.settings, 0)?;
+                let reader = Reader::of_probe(&self.plan.workload, &self.plan.settings, 0)
+                    .map_err(EarlyEnd::unsupported)?;
                 let reads = nodes.iter().map(|node| (*node, reader.request(*node)));
                 for result in self.send_requests(&mut wait, reads.collect(), true).await? {
                     let is_served = result.reply.is_some() && !result.is_error();

@@ -86,9 +86,12 @@ pub(super) enum WaitOutcome {
     Succeeded(SuccessTiming),
     /// The wait reached its total time limit while the cluster was still making progress.
     Unfinished,
-    /// The cluster made no progress for the given duration.
-    Failed(Duration, Failure),
+    /// The cluster stopped making progress.
+    Failed(Stalled),
 }
+
+/// A failure that persisted for the given duration.
+pub(super) struct Stalled(pub Duration, pub Failure);
 
 /// The timing of a successful wait.
 #[derive(Clone, Copy)]
@@ -161,8 +164,6 @@ pub(super) struct Wait {
     /// The wait fails if the cluster makes no progress for this long.
     stall_timeout: Duration,
     request_timeout: Duration,
-    /// The total number of late replies as of the previous round of requests.
-    late_reply_count: u64,
 }
 
 impl Wait {
@@ -178,35 +179,37 @@ impl Wait {
         self.last_progress_at = now;
     }
 
+    /// Records the first reply to a request that had timed out. It counts as progress if the node is working through a
+    /// backlog from before this wait, or if a longer timeout may help. Both can happen only so often, so late replies
+    /// cannot keep a wait alive.
+    fn record_late_reply(&mut self, timed_out_at: Duration, now: Duration) {
+        if timed_out_at <= self.started_at || self.request_timeout < MAX_REQUEST_TIMEOUT {
+            self.record_progress(now);
+        }
+        self.request_timeout = (self.request_timeout * 2).min(MAX_REQUEST_TIMEOUT);
+    }
+
     /// Returns how long the cluster has gone without progress, or `None` if that time is still below `stall_timeout`.
     pub fn stalled_for(&self, now: Duration) -> Option<Duration> {
         Some(now - self.last_progress_at).filter(|stall_time| *stall_time >= self.stall_timeout)
     }
 
-    pub fn has_reached_time_limit(&self, now: Duration) -> bool {
-        now - self.started_at >= self.stall_timeout * WAIT_LIMIT_FACTOR
+    /// Returns how long the wait has lasted, or `None` if that time is still below its total time limit.
+    pub fn exhausted_after(&self, now: Duration) -> Option<Duration> {
+        Some(now - self.started_at).filter(|time| *time >= self.stall_timeout * WAIT_LIMIT_FACTOR)
     }
 }
 
 impl RecoveryCheck<'_, '_> {
-    pub(super) fn begin_wait(&self, stall_timeout: Duration) -> Wait {
+    pub(super) fn begin_wait(&mut self, stall_timeout: Duration) -> Wait {
+        self.runner.calls.earliest_answered_timeout = None;
         let now = self.runner.now();
         Wait {
             started_at: now,
             last_progress_at: now,
             stall_timeout,
             request_timeout: MIN_REQUEST_TIMEOUT.max(self.plan.latency.mean() * 10),
-            late_reply_count: self.late_reply_count(),
         }
-    }
-
-    /// Returns the number of late replies since the recovery check began.
-    fn late_reply_count(&self) -> u64 {
-        let kinds = [WarningKind::LateReply, WarningKind::ReplyToGoneClient];
-        kinds
-            .map(|kind| self.runner.warnings.count(kind))
-            .iter()
-            .sum()
     }
 
     /// Sends each request to its node, concurrently or sequentially, and waits until all requests have completed.
@@ -245,11 +248,8 @@ impl RecoveryCheck<'_, '_> {
                 }
             }));
         }
-        // A late reply counts as progress: the node is slow, or is working through a backlog.
-        let late_reply_count = self.late_reply_count();
-        if std::mem::replace(&mut wait.late_reply_count, late_reply_count) < late_reply_count {
-            wait.request_timeout = (wait.request_timeout * 2).min(MAX_REQUEST_TIMEOUT);
-            wait.record_progress(self.runner.now());
+        if let Some(timed_out_at) = self.runner.calls.earliest_answered_timeout.take() {
+            wait.record_late_reply(timed_out_at, self.runner.now());
         }
         Ok(results)
     }

@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use serde_json::Value as Json;
 
 use super::RecoveryCheck;
-use super::wait::{Failure, RequestResult, SuccessTiming, Wait, WaitOutcome};
+use super::early_end::EarlyEnd;
+use super::wait::{Failure, RequestResult, Stalled, SuccessTiming, Wait};
 use crate::history::{Kind, Operation, Process};
 use crate::workload::Step;
 use crate::workload::read_back::{DependentWrites, Query, Requests};
@@ -28,12 +29,12 @@ pub(super) struct WriteRound {
 
 impl RecoveryCheck<'_, '_> {
     /// Keeps writing to `nodes` until every node has either accepted or redirected a write. The wait fails if there is
-    /// no progress for `stall_timeout`.
+    /// no progress for `stall_timeout`, or if a node has not accepted a single write within the total time limit.
     pub(super) async fn await_accepted_writes(
         &mut self,
         nodes: &[usize],
         stall_timeout: Duration,
-    ) -> Result<WaitOutcome> {
+    ) -> Result<Result<SuccessTiming, Stalled>> {
         let mut wait = self.begin_wait(stall_timeout);
         let mut accepting_nodes = BTreeSet::new();
         let mut first_redirect_timing: Option<SuccessTiming> = None;
@@ -61,7 +62,7 @@ impl RecoveryCheck<'_, '_> {
                 .failed
                 .retain(|result| !accepting_nodes.contains(&result.node));
             if round.failed.is_empty() {
-                return Ok(WaitOutcome::Succeeded(timing));
+                return Ok(Ok(timing));
             }
             // Trust redirects only if they occur in two consecutive rounds. The writes of a round are sent one at a
             // time, so an election may end in the middle of a round. Nodes that refused because there was no leader yet
@@ -69,17 +70,13 @@ impl RecoveryCheck<'_, '_> {
             if !self.may_be_redirects(&round) {
                 first_redirect_timing = None;
             } else if let Some(first) = first_redirect_timing.replace(timing) {
-                return Ok(WaitOutcome::Succeeded(first));
+                return Ok(Ok(first));
             }
-            if let Some(stall_time) = wait
-                .stalled_for(now)
+            if let Some(stall_time) = (wait.stalled_for(now).or(wait.exhausted_after(now)))
                 .filter(|_| first_redirect_timing.is_none())
             {
                 let failure = Failure::RequestsFailed(round.failed);
-                return Ok(WaitOutcome::Failed(stall_time, failure));
-            }
-            if wait.has_reached_time_limit(now) {
-                return Ok(WaitOutcome::Unfinished);
+                return Ok(Err(Stalled(stall_time, failure)));
             }
             is_first_round = false;
             self.pause_between_rounds(&wait).await?;
@@ -120,10 +117,12 @@ impl RecoveryCheck<'_, '_> {
             let invocation = probe
                 .into_iter()
                 .next()
-                .context("the workload's `probe` returns no write")?;
+                .ok_or_else(|| EarlyEnd::unsupported("the workload's `probe` returns no write"))?;
             let mut client = workload.client(settings);
             let Step::Call(request) = client.invoke(&invocation) else {
-                bail!("the workload's write is not a request");
+                bail!(EarlyEnd::unsupported(
+                    "the workload's write is not a request"
+                ));
             };
             requests.push((node, request));
             operations.push((client, invocation));
@@ -146,7 +145,10 @@ impl RecoveryCheck<'_, '_> {
             let (kind, value) = match reply.map(|reply| client.reply(&invocation, reply)) {
                 None => (Kind::Info, invocation.value.clone()),
                 Some(Ok(Step::Ok(value))) => (Kind::Ok, value),
-                Some(_) => bail!("a node sent a malformed reply"),
+                Some(_) => {
+                    self.stop_unless_history_is_valid("a node sent a malformed reply")?;
+                    (Kind::Info, invocation.value.clone())
+                }
             };
             let operation = Operation {
                 value,

@@ -1,6 +1,7 @@
 //! Detects requests that got no echo. The checker ignores an operation with an unknown outcome, so it accepts a node that
 //! drops some of its requests.
 
+use crate::check::silence::is_timeout;
 use crate::history::Kind;
 use crate::observer::{Event, Observer};
 use crate::warning::{Warning, WarningKind, short_excerpt};
@@ -27,12 +28,13 @@ impl Audit for UnansweredEchoes {
         }
         let unanswered = run.history.clients().filter(|op| op.kind == Kind::Info);
         let warnings = unanswered.filter_map(|completion| {
-            let problem = match &*completion.error.as_ref()?.to_prose() {
-                "net-timeout" => "timed out".to_owned(),
-                error => format!(
-                    "failed with {}",
-                    short_excerpt(error.trim_start_matches("indeterminate: "))
-                ),
+            let problem = if is_timeout(completion) {
+                "timed out".to_owned()
+            } else {
+                let message = (completion.exception.as_ref())
+                    .and_then(|exception| exception.get("via")?.as_seq()?.first()?.get("message"));
+                let error = message.or(completion.error.as_deref())?;
+                format!("failed with {}", short_excerpt(&error.to_prose()))
             };
             let first = format!(
                 "{} {problem}, although there was no fault",

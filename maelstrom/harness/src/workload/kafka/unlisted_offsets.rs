@@ -3,6 +3,7 @@
 //! because they send nothing.
 
 use super::SEEK_TO_BEGINNING;
+use crate::check::silence::is_timeout;
 use crate::history::Operation;
 use crate::observer::{Event, Observer};
 use crate::warning::{Warning, WarningKind, short_excerpt};
@@ -62,5 +63,5 @@ fn describe_refusal_or_timeout(completion: &Operation) -> Option<String> {
     if error.as_seq().is_some() {
         return Some(format!("failed with {}", short_excerpt(&error.to_prose())));
     }
-    (error.as_keyword() == Some("net-timeout")).then(|| "timed out".to_owned())
+    is_timeout(completion).then(|| "timed out".to_owned())
 }

@@ -78,7 +78,7 @@ pub trait Query {
     fn deficit(&self, node: usize) -> Option<u64>;
 
     /// Describes the data that is missing on `node`. `names` holds the names of all nodes. Returns `None` if the node's
-    /// reply is wrong in a way that only the workload's checker can explain.
+    /// reply is wrong in a way that the workload's checker explains better.
     fn discrepancy(&self, node: usize, names: &[String]) -> Option<Warning>;
 }
 

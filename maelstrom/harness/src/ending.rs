@@ -1,0 +1,224 @@
+//! The ways in which a run can end, and what each says about the program. The command line and the Rust API both use
+//! this module, and `docs/eddy.md` has the same table.
+//!
+//! One rule applies to every ending. A pass needs an observation. A failure needs a contradiction or an exhausted
+//! budget. Anything else is inconclusive. A pattern may explain a result, and never decides one.
+
+use std::collections::BTreeSet;
+
+use crate::check::Verdict;
+use crate::explanation::MISSING_VALUE_ANOMALIES;
+use crate::warning::{Warning, WarningKind};
+
+/// These checker failures mean that too few operations succeeded. They do not show incorrect behavior. `stats` means
+/// that some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
+const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
+
+/// How a run ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// The history is valid, and the recovery check, if the run has one, saw the cluster work.
+    Worked,
+    /// The final reads of a swarm run missed values, which the recovery check then saw. A swarm varies the cluster size
+    /// and the latency, so no deadline applies.
+    LateInSwarm,
+    /// The final reads missed values that arrived after Maelstrom's deadline.
+    Late,
+    /// A checker found incorrect behavior.
+    Anomaly,
+    /// A node crashed, did not start or exceeded a limit before the history was complete.
+    Aborted,
+    /// A node crashed or exceeded a limit after the history.
+    AbortedLater,
+    /// The cluster made no progress for as long as the recovery check waits, or lost a value.
+    Stuck,
+    /// Another warning proves a bug.
+    ProvenBug,
+    /// Too few requests succeeded for a valid verdict.
+    Unserved,
+    /// The run has a warning, and the user asked for none.
+    DeniedWarning,
+    /// The recovery check ended before it saw the cluster work or fail.
+    Unobserved,
+    /// The run did not follow its schedule.
+    ScheduleMismatch,
+    /// The simulator could not run the program.
+    NotSimulated,
+    /// The harness could not complete the run.
+    HarnessError,
+    /// Too few requests of a swarm run succeeded. Its faults can cause that in a correct cluster.
+    UnservedInSwarm,
+    /// Maelstrom's checker crashes on a history that Eddy's checker accepts.
+    CheckerCrash,
+    /// The machine stalled during a real-time run that did not pass.
+    Overloaded,
+}
+
+/// What one run says about a program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Conclusion {
+    /// The program was seen to work.
+    Passed,
+    /// The program has a bug.
+    Failed,
+    /// The run leaves a doubt that other runs cannot remove.
+    Inconclusive,
+    /// The run says nothing, so the other runs decide.
+    NotCounted,
+}
+
+/// What is known about a run that has a verdict.
+#[derive(Clone, Copy, Debug)]
+pub struct Observations<'a> {
+    /// The verdict of the checkers.
+    pub verdict: Verdict,
+    /// The names of the checkers' failures.
+    pub failures: &'a BTreeSet<String>,
+    /// The warnings of all phases.
+    pub warnings: &'a [Warning],
+    /// Whether the run is part of a swarm.
+    pub is_swarm_run: bool,
+    /// Whether the verdict is unknown only because Maelstrom's checker crashes.
+    pub is_valid_in_eddy: bool,
+    /// Whether the run has warnings that the user treats as errors.
+    pub has_denied_warnings: bool,
+}
+
+impl Ending {
+    /// Returns what this ending says about the program.
+    pub fn conclusion(self) -> Conclusion {
+        match self {
+            Ending::Worked | Ending::LateInSwarm => Conclusion::Passed,
+            Ending::Late
+            | Ending::Anomaly
+            | Ending::Aborted
+            | Ending::AbortedLater
+            | Ending::Stuck
+            | Ending::ProvenBug
+            | Ending::Unserved
+            | Ending::DeniedWarning => Conclusion::Failed,
+            Ending::Unobserved
+            | Ending::ScheduleMismatch
+            | Ending::NotSimulated
+            | Ending::HarnessError => Conclusion::Inconclusive,
+            Ending::UnservedInSwarm | Ending::CheckerCrash | Ending::Overloaded => {
+                Conclusion::NotCounted
+            }
+        }
+    }
+}
+
+impl Observations<'_> {
+    /// Returns how the run ended. Proof of a bug takes precedence over a doubt, and a doubt over a pass.
+    pub fn ending(&self) -> Ending {
+        let bug = self.proven_bug();
+        let is_unobserved = (self.warnings.iter()).any(|warning| warning.kind.leaves_doubt());
+        if bug.is_none() && has_only_missing_values(self.failures) {
+            match (self.is_swarm_run, self.has_warning(WarningKind::LateValues)) {
+                (true, _) if is_unobserved => return Ending::Unobserved,
+                (true, true) => return Ending::LateInSwarm,
+                (false, true) => return Ending::Late,
+                (_, false) => {}
+            }
+        }
+        if has_anomaly(self.failures) {
+            return Ending::Anomaly;
+        }
+        if let Some(ending) = bug {
+            return ending;
+        }
+        match self.verdict {
+            _ if self.has_warning(WarningKind::ScheduleMismatch) => Ending::ScheduleMismatch,
+            Verdict::Invalid | Verdict::Unknown if !self.is_swarm_run && !self.is_valid_in_eddy => {
+                Ending::Unserved
+            }
+            _ if is_unobserved => Ending::Unobserved,
+            Verdict::Valid if self.has_denied_warnings => Ending::DeniedWarning,
+            Verdict::Valid => Ending::Worked,
+            Verdict::Unknown if self.is_valid_in_eddy => Ending::CheckerCrash,
+            Verdict::Invalid | Verdict::Unknown => Ending::UnservedInSwarm,
+        }
+    }
+
+    fn proven_bug(&self) -> Option<Ending> {
+        let kinds = self.warnings.iter().map(|warning| warning.kind);
+        let mut bugs = kinds.filter(|kind| kind.proves_bug());
+        if self.has_warning(WarningKind::AbortedCheck) {
+            Some(Ending::AbortedLater)
+        } else if bugs.clone().any(|kind| kind.recovery_status().is_some()) {
+            Some(Ending::Stuck)
+        } else {
+            bugs.next().map(|_| Ending::ProvenBug)
+        }
+    }
+
+    fn has_warning(&self, kind: WarningKind) -> bool {
+        self.warnings.iter().any(|warning| warning.kind == kind)
+    }
+}
+
+/// Returns whether one of the checkers' failures is incorrect behavior, rather than a lack of successful operations.
+pub fn has_anomaly(failures: &BTreeSet<String>) -> bool {
+    let is_anomaly = |name: &String| !INSUFFICIENT_EVIDENCE_FAILURES.contains(&name.as_str());
+    failures.iter().any(is_anomaly)
+}
+
+/// Returns whether the checkers failed only because the final reads missed values.
+pub fn has_only_missing_values(failures: &BTreeSet<String>) -> bool {
+    let is_missing_value = |name: &String| MISSING_VALUE_ANOMALIES.contains(&name.as_str());
+    !failures.is_empty() && failures.iter().all(is_missing_value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn conclusion(failure: Option<&str>, kinds: &[WarningKind], is_swarm_run: bool) -> Conclusion {
+        let warnings = kinds
+            .iter()
+            .map(|kind| Warning::of_cluster(*kind, 1, String::new()));
+        let observations = Observations {
+            verdict: failure.map_or(Verdict::Valid, |_| Verdict::Invalid),
+            failures: &failure.into_iter().map(str::to_owned).collect(),
+            warnings: &Vec::from_iter(warnings),
+            is_swarm_run,
+            is_valid_in_eddy: false,
+            has_denied_warnings: false,
+        };
+        observations.ending().conclusion()
+    }
+
+    #[test]
+    fn missing_values_pass_a_swarm_only_once_they_were_seen() {
+        use WarningKind::{LateValues, UnfinishedCheck};
+        for (kinds, in_swarm) in [
+            (&[][..], Conclusion::Failed),
+            (&[LateValues], Conclusion::Passed),
+            (&[UnfinishedCheck], Conclusion::Inconclusive),
+            (&[LateValues, UnfinishedCheck], Conclusion::Inconclusive),
+        ] {
+            assert_eq!(conclusion(Some("lost"), kinds, true), in_swarm, "{kinds:?}");
+            assert_eq!(conclusion(Some("lost"), kinds, false), Conclusion::Failed);
+        }
+    }
+
+    #[test]
+    fn no_other_warning_outweighs_a_proof_or_a_doubt() {
+        for failure in [None, Some("lost"), Some("stats")] {
+            for (other, is_swarm_run) in
+                WarningKind::all().flat_map(|kind| [(kind, true), (kind, false)])
+            {
+                let with = |kind| conclusion(failure, &[kind, other], is_swarm_run);
+                for proof in WarningKind::all().filter(|kind| kind.proves_bug()) {
+                    assert_eq!(with(proof), Conclusion::Failed, "{proof} and {other}");
+                }
+                for doubt in [WarningKind::UnfinishedCheck, WarningKind::PossiblyStuck] {
+                    assert!(
+                        matches!(with(doubt), Conclusion::Failed | Conclusion::Inconclusive),
+                        "{doubt} and {other}"
+                    );
+                }
+            }
+        }
+    }
+}

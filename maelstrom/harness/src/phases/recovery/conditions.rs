@@ -1,0 +1,95 @@
+//! Waits for the three conditions of a recovered cluster: old writes are readable, new writes are accepted, and the new
+//! writes are readable.
+
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::RecoveryCheck;
+use super::wait::WaitOutcome;
+use crate::workload::DataModel;
+use crate::workload::read_back::Query;
+
+/// How long the check waits between adding elements to a set and first reading them back. Most solutions propagate an
+/// element within this time, so the delay avoids repeated reads. Reading large sets is the main cost of the check.
+const PROPAGATION_TIME: Duration = Duration::from_secs(1);
+
+/// A period in which the cluster is expected to recover, usually from a fault that has just ended.
+pub(super) struct RecoveryPeriod {
+    /// The recovery time is measured from this instant.
+    pub started_at: Duration,
+    /// The phrase that warnings use for this period, such as `after n1 was restarted`.
+    pub when: String,
+}
+
+impl RecoveryPeriod {
+    pub fn new(started_at: Duration, when: impl Into<String>) -> RecoveryPeriod {
+        let when = when.into();
+        RecoveryPeriod { started_at, when }
+    }
+}
+
+impl RecoveryCheck<'_, '_> {
+    /// Waits for the three conditions. The first holds once every node has fully answered `queries`.
+    pub(super) async fn await_recovery(
+        &mut self,
+        period: &RecoveryPeriod,
+        queries: Vec<Box<dyn Query>>,
+    ) -> Result<()> {
+        // Each wait sends rounds of requests until a round succeeds. If the very first round succeeds, the cluster may
+        // have recovered long before that round. The round's timing then says nothing about the recovery time. The
+        // exception is a first round that began as soon as the fault ended.
+        let is_informative = |wait_outcome: &WaitOutcome| match wait_outcome {
+            WaitOutcome::Succeeded(timing) => {
+                !timing.is_first_round || timing.round_started_at <= period.started_at
+            }
+            _ => true,
+        };
+        let read_outcome = self.await_complete_answers(queries).await?;
+        if !matches!(read_outcome, WaitOutcome::Succeeded(_)) {
+            self.record_wait_outcome(period, read_outcome);
+            return Ok(());
+        }
+        let first_new_key = self.ledger.next_key();
+        let write_outcome = self
+            .await_accepted_writes(&self.nodes.clone(), self.stall_timeout)
+            .await?
+            .map_or_else(WaitOutcome::Failed, WaitOutcome::Succeeded);
+        // Full service returns with the later of the two waits.
+        if let Some(last_outcome) = [write_outcome, read_outcome]
+            .into_iter()
+            .find(is_informative)
+            && !self.record_wait_outcome(period, last_outcome)
+        {
+            return Ok(());
+        }
+
+        // In a real-time run, do not read back new writes to a set or a counter. Waiting for gossip to spread them
+        // would take too long.
+        if self.runner.host.is_real_time() && !self.model.has_keys() {
+            return Ok(());
+        }
+        let mut queries = self.queries(first_new_key)?;
+        let is_replicated = self.nodes.len() > 1;
+        if is_replicated && self.runner.nodes.kills == 0 {
+            let writes = self.prepare_dependent_writes().await?;
+            queries.extend(self.make_dependent_writes(writes).await?);
+        }
+        if is_replicated && self.model == DataModel::Set {
+            self.runner
+                .idle_until(self.runner.now() + PROPAGATION_TIME)
+                .await?;
+        }
+        // Record the outcome only if the wait failed. The time that a new write takes to propagate is latency, not
+        // recovery time.
+        let propagation_outcome = self.await_complete_answers(queries).await?;
+        if !matches!(propagation_outcome, WaitOutcome::Succeeded(_)) {
+            let when = format!("after new writes, made {}", period.when);
+            self.record_wait_outcome(
+                &RecoveryPeriod::new(period.started_at, when),
+                propagation_outcome,
+            );
+        }
+        Ok(())
+    }
+}

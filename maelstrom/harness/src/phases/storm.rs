@@ -1,0 +1,242 @@
+//! Ends a run whose nodes exhaust their budget of messages, which is called a *storm*.
+//!
+//! The budget is a token bucket that all nodes share. Each message that a node writes takes a token, and time and
+//! client requests refill the bucket. Nothing else decides. The messages that repeat only explain the storm.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::time::Duration;
+
+use serde_json::Value as Json;
+
+use crate::limits::Limit;
+use crate::net::{Body, EndpointId, Role};
+use crate::observer::{Endpoint, Event, Observer};
+use crate::runner::{Alarm, AlarmSlot};
+use crate::text::shortened;
+use crate::warning::{WarningKind, format_seconds};
+
+/// The bucket holds this many messages, plus one second's refill. A larger reserve admits larger bursts, but a storm
+/// then takes longer to simulate.
+const RESERVE: u64 = 50_000;
+
+/// The refill for each node and second. Two simulated nodes that answer each other without any latency send 5,000
+/// messages per second each, which is wasteful but bounded. A higher rate lets such runs take minutes.
+const MESSAGES_PER_NODE_SECOND: u64 = 8_000;
+
+/// The refill for each client request, so that the budget grows with the load. Fly.io's limits allow at most 30.
+const MESSAGES_PER_REQUEST: u64 = 100;
+
+/// The explanation examines the latest messages, up to this total size.
+const RECENT_BYTES_MAX: usize = 1 << 20;
+
+const LISTED_FLOWS_MAX: usize = 5;
+
+const BODY_CHARS_MAX: usize = 140;
+
+/// What a run does about a storm.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StormPolicy {
+    /// The run does not look for storms.
+    Ignore,
+    /// The run continues with a warning, so that it gets Maelstrom's verdict.
+    Warn,
+    /// The run aborts with the error [`Storm`].
+    Abort,
+}
+
+/// The error for a run whose nodes exhausted their budget of messages. The first line of its text states the problem,
+/// and the other lines show the messages that repeat.
+#[derive(Debug)]
+pub struct Storm {
+    statement: String,
+    flows: Vec<String>,
+}
+
+impl fmt::Display for Storm {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}\nThe messages that repeat:", self.statement)?;
+        self.flows
+            .iter()
+            .try_for_each(|flow| write!(f, "\n  {flow}"))
+    }
+}
+
+impl std::error::Error for Storm {}
+
+/// The node that wrote a message, and the message's receiver.
+type Link = [EndpointId; 2];
+
+/// Charges the nodes' messages to the budget, and raises an alarm when it is exhausted.
+pub(super) struct StormWatch {
+    pub policy: StormPolicy,
+    alarm: AlarmSlot,
+    refill_per_second: u64,
+    tokens: f64,
+    refilled_at: Duration,
+    recent: VecDeque<(Link, Body)>,
+    recent_bytes: usize,
+    /// The names of the endpoints that have appeared in `recent`, by their index.
+    names: Vec<Option<String>>,
+}
+
+impl Observer for StormWatch {
+    fn observe(&mut self, event: Event<'_>) {
+        let Event::Sent(sent) = event else {
+            return;
+        };
+        if self.policy == StormPolicy::Ignore {
+            return;
+        }
+        let elapsed = sent.at.saturating_sub(self.refilled_at);
+        self.refilled_at = sent.at;
+        self.refill(elapsed.as_secs_f64() * self.refill_per_second as f64);
+        match sent.author.role {
+            Role::Client => self.refill(MESSAGES_PER_REQUEST as f64),
+            Role::Service => {}
+            Role::Node => {
+                self.remember([sent.author, sent.dest], sent.body);
+                self.tokens -= 1.0;
+                if self.tokens < 0.0 {
+                    self.raise_alarm(sent.at);
+                }
+            }
+        }
+    }
+}
+
+impl StormWatch {
+    pub fn new(policy: StormPolicy, node_count: usize, alarm: AlarmSlot) -> StormWatch {
+        let refill_per_second = MESSAGES_PER_NODE_SECOND * node_count as u64;
+        StormWatch {
+            policy,
+            alarm,
+            refill_per_second,
+            tokens: (RESERVE + refill_per_second) as f64,
+            refilled_at: Duration::ZERO,
+            recent: VecDeque::new(),
+            recent_bytes: 0,
+            names: Vec::new(),
+        }
+    }
+
+    fn capacity(&self) -> u64 {
+        RESERVE + self.refill_per_second
+    }
+
+    fn refill(&mut self, tokens: f64) {
+        self.tokens = (self.tokens + tokens).min(self.capacity() as f64);
+    }
+
+    fn remember(&mut self, ends: [Endpoint<'_>; 2], body: &Body) {
+        for end in ends {
+            let index = end.id.index();
+            self.names.resize(self.names.len().max(index + 1), None);
+            self.names[index].get_or_insert_with(|| end.name.to_owned());
+        }
+        while self.recent_bytes + body.len() > RECENT_BYTES_MAX
+            && let Some((_, oldest)) = self.recent.pop_front()
+        {
+            self.recent_bytes -= oldest.len();
+        }
+        self.recent_bytes += body.len();
+        self.recent
+            .push_back((ends.map(|end| end.id), body.clone()));
+    }
+
+    fn raise_alarm(&mut self, at: Duration) {
+        let statement = format!(
+            "A message storm: at {}, the nodes had used up their budget of {} messages plus {} per second and \
+             {MESSAGES_PER_REQUEST} per request.",
+            format_seconds(at),
+            Limit::Count(self.capacity()),
+            Limit::Count(self.refill_per_second)
+        );
+        self.alarm.set(self.explain(&statement).map(|storm| Alarm {
+            kind: WarningKind::Storm,
+            error: storm.into(),
+            aborts: self.policy == StormPolicy::Abort,
+        }));
+        self.policy = StormPolicy::Ignore;
+    }
+
+    /// Adds the most frequent of the latest messages to a statement about too many messages. Returns `None` if no
+    /// message was observed.
+    pub fn explain(&self, statement: &str) -> Option<Storm> {
+        let flows = Flow::most_frequent(&self.recent);
+        let name = |id: EndpointId| self.names[id.index()].as_deref().unwrap_or_default();
+        let busiest = flows.first()?;
+        let [sender, receiver] = busiest.link;
+        let what = match busiest.most_copies() {
+            1 => format!("{} different messages", Limit::Count(busiest.count)),
+            copies => format!("the same message {} times", Limit::Count(copies)),
+        };
+        let statement = format!(
+            "{statement} Among the last {}, {} sent {} {what}.",
+            Limit::Count(self.recent.len() as u64),
+            name(sender),
+            if sender == receiver {
+                "itself"
+            } else {
+                name(receiver)
+            }
+        );
+        let describe = |flow: &Flow<'_>| {
+            let [from, to] = flow.link.map(name);
+            let unit = if flow.copies.len() == 1 {
+                "times"
+            } else {
+                "of this type"
+            };
+            let (count, body) = (
+                Limit::Count(flow.count),
+                shortened(flow.latest, BODY_CHARS_MAX),
+            );
+            format!("{from} → {to}, {count} {unit}: {body}")
+        };
+        let flows = flows.iter().map(describe).collect();
+        Some(Storm { statement, flows })
+    }
+}
+
+/// The messages of one type on one link.
+struct Flow<'a> {
+    link: Link,
+    count: u64,
+    /// The number of copies of each body. Copies differ only in `msg_id` and `in_reply_to`.
+    copies: BTreeMap<String, u64>,
+    latest: &'a Body,
+}
+
+impl<'a> Flow<'a> {
+    /// Returns the largest flows first. Omits bystanders, which have less than half of the average size.
+    fn most_frequent(messages: &'a VecDeque<(Link, Body)>) -> Vec<Flow<'a>> {
+        let mut flows = BTreeMap::new();
+        for (link, body) in messages.iter().rev() {
+            let mut content: Json = body.parse().unwrap_or_default();
+            if let Some(fields) = content.as_object_mut() {
+                fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
+            }
+            let flow = flows.entry((*link, content["type"].to_string()));
+            let flow = flow.or_insert_with(|| Flow {
+                link: *link,
+                count: 0,
+                copies: BTreeMap::new(),
+                latest: body,
+            });
+            flow.count += 1;
+            *flow.copies.entry(content.to_string()).or_default() += 1;
+        }
+        let average_count = (messages.len() / flows.len().max(1)) as u64;
+        let mut flows = Vec::from_iter(flows.into_values());
+        flows.retain(|flow| 2 * flow.count >= average_count);
+        flows.sort_by_key(|flow| Reverse(flow.count));
+        flows.truncate(LISTED_FLOWS_MAX);
+        flows
+    }
+
+    fn most_copies(&self) -> u64 {
+        self.copies.values().copied().max().unwrap_or_default()
+    }
+}
