@@ -32,6 +32,8 @@ pub fn explain_simulation_only_failure(
         // Nodes that wait for each other do so under any clock.
         && result.warning(WarningKind::Deadlock).is_none();
     let symptom = match result.termination {
+        // A storm is the nodes' doing, and takes seconds to simulate again.
+        _ if result.warning(WarningKind::Storm).is_some() => return None,
         RunTermination::Aborted => "aborts",
         RunTermination::Checked(_) if has_stalled => "stalls",
         _ => return None,

@@ -216,6 +216,29 @@ for line in sys.stdin:
 }
 
 #[test]
+fn crash_after_the_history_is_not_solved_and_its_run_is_stored() {
+    if !can_simulate() {
+        return;
+    }
+    // The history has no write after its first seconds, so only the recovery check meets the crash.
+    let crashing_node = GOSSIP_NODE.replace(
+        "values.add(body[\"message\"])",
+        "values.add(body[\"message\"]); due < started + 8 or sys.exit(1)",
+    );
+    let crashing_node = format!("import time; started = time.monotonic(){crashing_node}");
+    let options =
+        "--node-count 2 --rate 10 --time-limit 2 --bin /usr/bin/env -- python3 -S node.py 1";
+    // With `-w`, the exit code is Maelstrom's.
+    for (command, exit_code) in [("3b --swarm --seed 2", 1), ("-w broadcast --seeds 2", 0)] {
+        let dir = create_test_directory();
+        fs::write(dir.path().join("node.py"), &crashing_node).unwrap();
+        run_eddy(&dir, &format!("test {command} {options}"), exit_code);
+        let results = fs::read_to_string(dir.path().join("store/latest/results.json")).unwrap();
+        assert!(results.contains("\"aborted-check\""), "{results}");
+    }
+}
+
+#[test]
 fn swarm_reports_the_recovery_time_and_the_failovers() {
     if !can_simulate() {
         return;

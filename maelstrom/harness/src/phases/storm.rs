@@ -187,7 +187,7 @@ impl StormWatch {
             let unit = if flow.copies.len() == 1 {
                 "times"
             } else {
-                "of this type"
+                "like this"
             };
             let (count, body) = (
                 Limit::Count(flow.count),

@@ -79,15 +79,6 @@ impl Warnings {
         *total
     }
 
-    /// Returns the number of warnings of a kind, over all nodes.
-    pub(crate) fn count(&self, kind: WarningKind) -> u64 {
-        let matching_entries = self
-            .0
-            .iter()
-            .filter(|((entry_kind, _), _)| *entry_kind == kind);
-        matching_entries.map(|(_, (count, _))| count).sum()
-    }
-
     /// Adds warnings that name their nodes. `nodes` holds the names of all nodes.
     pub(crate) fn extend(&mut self, warnings: Vec<Warning>, nodes: &[String]) {
         for warning in warnings {

@@ -1,9 +1,12 @@
 //! Integration tests of the harness, through its public API.
 
 mod adversary;
+mod endings;
 mod explore;
 mod layers;
+mod real_time;
 mod recovery;
+mod restarts;
 mod side_channels;
 mod simulation;
 mod stalls;

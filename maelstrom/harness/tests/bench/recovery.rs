@@ -6,15 +6,18 @@
 //! *outages*. These are further faults, which are injected after the check to see how the cluster recovers from them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
 use eddy_harness::check::Verdict;
+use eddy_harness::ending::Ending;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{
     Load, Outage, RecoveryStatus, Run, Simulation, WarningKind, ms, secs,
 };
+use eddy_harness::steering::Schedule;
 use eddy_harness::workload;
 use glomers::prelude::*;
 
@@ -65,6 +68,8 @@ enum SetBehavior {
     RefusesMostReads,
     /// Like `Gossip`, but a node panics if it receives a write after more than 10 s of uptime.
     PanicsLater,
+    /// Like `Gossip`, but a read shows only one element for each 20 s of uptime.
+    Trickles,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -164,6 +169,10 @@ impl Node for SetNode {
                 match self.behavior {
                     SetBehavior::OnlyFirstNodeServesReads if cx.id() != "n0" => refusal(),
                     SetBehavior::RefusesMostReads if !read_count.is_multiple_of(5) => refusal(),
+                    SetBehavior::Trickles => {
+                        let count = self.started_at.elapsed().as_secs() as usize / 20;
+                        json!({ "type": "read_ok", "value": Vec::from_iter(elements.iter().take(count)) })
+                    }
                     _ => json!({ "type": "read_ok", "value": *elements }),
                 }
             }
@@ -252,12 +261,38 @@ fn replica_that_refuses_reads_is_reported_as_stuck() {
 }
 
 #[test]
-fn crash_after_the_run_causes_a_warning_but_does_not_change_the_verdict() {
+fn crash_after_the_history_fails_the_run_but_does_not_change_the_verdict() {
     let run = g_set_cluster(SetBehavior::PanicsLater).run(g_set_load());
-    run.assert_valid();
+    assert_eq!(run.verdict(), Verdict::Valid);
+    assert_eq!(run.ending(), Ending::AbortedLater);
     assert_eq!(run.try_recovery(), None);
     let message = warning_text(&run, WarningKind::AbortedCheck).unwrap();
     assert!(message.contains("too old"), "{message}");
+    assert!(catch_unwind(AssertUnwindSafe(|| run.assert_valid())).is_err());
+}
+
+#[test]
+fn wait_that_ends_while_values_still_arrive_is_not_a_pass() {
+    let run = g_set_cluster(SetBehavior::Trickles).run(g_set_load());
+    assert!(warning_text(&run, WarningKind::UnfinishedCheck).is_some());
+    assert_eq!(recovery_warning_kinds(&run), []);
+    assert_eq!(run.try_recovery(), None);
+}
+
+#[test]
+fn fault_that_outlasts_the_history_ends_when_the_check_heals_it() {
+    // The last request is at about 2 s, but the run and its cut last until 45 s.
+    let schedule = r#"{"at":1,"do":"cut","groups":[["n0"],["n1"]],"one_way":true}
+                      {"at":2,"do":"traffic","rate":0}
+                      {"at":44,"do":"traffic","rate":0}"#;
+    let names = ["n0", "n1"].map(str::to_owned);
+    let run = kv_cluster(1, ServingPolicy::RefusesUntil(ms(45_200)))
+        .commands(Schedule::parse(schedule, &names).unwrap())
+        .run(kv_load(45));
+    assert!(run.history().end() < secs(3));
+    let recovery = run.recovery();
+    assert!(recovery.measured_time.is_some(), "{recovery:?}");
+    recovery.assert_within(secs(2));
 }
 
 #[test]
@@ -335,6 +370,8 @@ enum ServingPolicy {
     PingsPeers(Duration),
     /// A node serves a request only if n0 answers a ping. No other node takes over if n0 fails.
     NeedsLeader,
+    /// Like `NeedsLeader`, but a node refuses only after this long.
+    NeedsLeaderAndRefusesAfter(Duration),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -376,6 +413,7 @@ impl KvNode {
                 is_reachable("n0", timeout).await && is_reachable("n1", timeout).await
             }
             ServingPolicy::NeedsLeader => is_reachable("n0", ms(300)).await,
+            ServingPolicy::NeedsLeaderAndRefusesAfter(delay) => is_reachable("n0", delay).await,
         }
     }
 }
@@ -515,4 +553,22 @@ fn lack_of_failover_is_only_a_warning() {
     }
     // The seeds must cover both a crash of the leader and a crash of another node.
     assert_eq!(leader_crash_cases.len(), 2);
+}
+
+#[test]
+fn late_refusals_do_not_excuse_a_missing_failover() {
+    for delay in [ms(300), secs(3), secs(14), secs(35)] {
+        let cluster = kv_cluster(1, ServingPolicy::NeedsLeaderAndRefusesAfter(delay));
+        let run = cluster.require_failover().run(kv_load(2));
+        assert_eq!(run.ending(), Ending::Stuck, "{delay:?}");
+    }
+}
+
+#[test]
+fn outages_include_the_nodes_without_clients() {
+    let run = g_set_cluster(SetBehavior::Gossip(secs(1)))
+        .outages([Outage::Partition(secs(2))])
+        .run(g_set_load().concurrency(2));
+    // The two nodes with clients alone have no majority that could fail over.
+    assert_eq!(run.recovery().failovers.len(), 1);
 }

@@ -19,6 +19,8 @@ enum Flaw {
     GivesUp,
     /// After 5 s, followers refuse their clients although the fetches succeed.
     Invisible,
+    /// Like `Invisible`, and every successful fetch says `"reject":false` instead of `"ok":true`.
+    InvisibleWithFalseFlag,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -50,7 +52,7 @@ async fn fetch_forever(state: Rc<State>, cx: Context) {
             .call_within::<Value>(timeout, "n0", &Request::Fetch { elements })
             .await
         {
-            Ok(reply) if reply["ok"] == true => {
+            Ok(reply) if reply["elements"].is_array() => {
                 let elements = reply["elements"].as_array().unwrap().iter();
                 state
                     .elements
@@ -77,7 +79,7 @@ impl Node for Replica {
         match state.flaw {
             _ if cx.id() == "n0" => {}
             Flaw::Rejects if is_behind => return Ok(refusal),
-            Flaw::Invisible if is_old => return Ok(refusal),
+            Flaw::Invisible | Flaw::InvisibleWithFalseFlag if is_old => return Ok(refusal),
             Flaw::WaitsForever if is_behind => std::future::pending().await,
             _ => {}
         }
@@ -93,7 +95,11 @@ impl Node for Replica {
             }
             Request::Fetch { elements: theirs } => {
                 elements.extend(theirs);
-                json!({ "type": "fetch_ok", "ok": true, "elements": *elements })
+                let (flag, value) = match state.flaw {
+                    Flaw::InvisibleWithFalseFlag => ("reject", false),
+                    _ => ("ok", true),
+                };
+                json!({ "type": "fetch_ok", flag: value, "elements": *elements })
             }
         })
     }
@@ -143,6 +149,7 @@ fn each_flaw_gets_its_cause() {
             "n1 never repeated a fetch to n0",
         ),
         (Flaw::Invisible, None, "n1 refused every read"),
+        (Flaw::InvisibleWithFalseFlag, None, "n1 refused every read"),
     ] {
         let explanation = explain(&simulate(flaw));
         assert_eq!(explanation.cause_name, cause, "{explanation:#?}");

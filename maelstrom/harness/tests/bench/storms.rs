@@ -1,9 +1,10 @@
-//! Tests that a run ends if its messages circle or multiply, and that it continues under heavy traffic that does not.
+//! Tests that a run ends if its nodes exhaust their budget of messages, and that it continues under heavy traffic.
 
 use std::collections::BTreeSet;
 
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
+use eddy_harness::phases::Storm;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload::GSet;
 use glomers::prelude::*;
@@ -19,6 +20,8 @@ enum Traffic {
     RetriesOften,
     /// The node sends 11,000 copies at once.
     Burst,
+    /// The node sends the element once, and two nodes then acknowledge each other's acknowledgements.
+    AcknowledgesForever,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -27,6 +30,7 @@ enum Request {
     Add { element: i64 },
     Read,
     Merge { element: i64 },
+    Ack,
 }
 
 struct Flooder {
@@ -58,6 +62,12 @@ impl Node for Flooder {
     type Reply = Value;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Value> {
+        if let (Traffic::AcknowledgesForever, Request::Merge { .. } | Request::Ack) =
+            (self.traffic, &request)
+        {
+            cx.send(cx.sender(), &Request::Ack);
+            return Ok(Value::Null);
+        }
         let (Request::Add { element } | Request::Merge { element }) = request else {
             return Ok(json!({ "type": "read_ok", "value": *self.elements.borrow() }));
         };
@@ -70,6 +80,7 @@ impl Node for Flooder {
             match self.traffic {
                 Traffic::ForwardsAlways => cx.send(peer, &message),
                 _ if !is_from_client => {}
+                Traffic::AcknowledgesForever => cx.send(peer, &message),
                 Traffic::Burst => (0..11_000).for_each(|_| cx.send(peer, &message)),
                 traffic => retry(cx, peer.clone(), message.clone(), traffic),
             }
@@ -92,34 +103,44 @@ fn load(seconds: u64) -> Load {
     Load::of(GSet).rate(4.0).time_limit(secs(seconds))
 }
 
+/// Asserts that a storm soon aborted the run, and that every message in its explanation has the given type.
 #[track_caller]
-fn assert_storm(run: &Run, texts: &[&str]) {
-    let failure = run.failure().expect("the run aborts").to_string();
-    for text in ["A message storm", "\"type\":\"merge\""]
-        .iter()
-        .chain(texts)
-    {
-        assert!(failure.contains(text), "{failure}");
+fn assert_storm(run: &Run, message_type: &str) {
+    let failure = run.failure().expect("the run aborts");
+    assert!(failure.is::<Storm>(), "{failure}");
+    let text = failure.to_string();
+    let bodies = Vec::from_iter(
+        text.lines()
+            .filter_map(|line| Some(&line[line.find('{')?..])),
+    );
+    assert!(!bodies.is_empty(), "{text}");
+    for body in bodies {
+        assert_eq!(body.parse::<Value>().unwrap()["type"], message_type);
     }
+    let sent = run.journal().all().sent;
+    assert!(sent < 400_000, "{sent}");
 }
 
 #[test]
 fn forwarding_known_values_is_a_storm_at_any_latency() {
     for latency_ms in [1, 100] {
         let run = cluster(Traffic::ForwardsAlways, latency_ms).run(load(20));
-        assert_storm(&run, &["the same message"]);
-        assert!(
-            run.journal().all().sent < 100_000,
-            "{:?}",
-            run.journal().all()
-        );
+        assert_storm(&run, "merge");
     }
 }
 
 #[test]
 fn retries_that_multiply_are_a_storm() {
     let partitioned = cluster(Traffic::SplitsRetries, 1).nemesis(Partition::one().always());
-    assert_storm(&partitioned.run(load(20)), &["doubles every"]);
+    assert_storm(&partitioned.run(load(20)), "merge");
+}
+
+#[test]
+fn storm_of_acknowledgements_does_not_blame_the_request() {
+    assert_storm(
+        &cluster(Traffic::AcknowledgesForever, 1).run(load(20)),
+        "ack",
+    );
 }
 
 #[test]
