@@ -12,6 +12,7 @@ use eddy_checkers::notation::history;
 use super::*;
 use crate::net::Role;
 use crate::observer::Transit;
+use crate::warning::WarningKind;
 use crate::workload::{
     Echo, GCounter, GSet, Kafka, LinKv, PnCounter, TxnListAppend, TxnRwRegister,
 };
