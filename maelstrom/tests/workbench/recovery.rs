@@ -135,7 +135,7 @@ fn failure_in_an_outage_is_recorded_explained_shrunk_and_replayed() {
     let options = "--swarm --seed 3 --shrink --node-count 3 --time-limit 1 --bin /usr/bin/env";
     let shrunk = run_eddy(&dir, &format!("test 3c {options} -- python3 -S node.py"), 1);
     assert!(
-        shrunk.contains("to 2 operations and 1 fault on 2 nodes"),
+        shrunk.contains("to 1 operation and 1 fault on 2 nodes"),
         "{shrunk}"
     );
 
