@@ -46,6 +46,9 @@ const QUOTE_ENDS: [&str; 3] = [
     "\tat ",
 ];
 
+/// Maelstrom logs this before it kills a node and removes it from the network.
+const TEARDOWN_LINE: &str = "maelstrom.db: Tearing down";
+
 /// The most lines that are read from a quotation of a node's output. Maelstrom prints a message with one line per field.
 const MAX_QUOTED_LINES: usize = 20;
 
@@ -146,7 +149,10 @@ pub(super) fn warnings(log: &Path) -> Vec<Warning> {
 fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
     let mut warnings: Vec<Warning> = Vec::new();
     let mut previous_line = String::new();
-    let mut lines = lines.peekable();
+    // The teardown itself causes errors: a killed node leaves half a line, and its peers still send it messages.
+    let mut lines = lines
+        .take_while(|line| !line.contains(TEARDOWN_LINE))
+        .peekable();
     while let Some(line) = lines.next() {
         // Maelstrom logs an error on two lines. The first line is like `[n1 stdout] maelstrom.process: Error!`, and the
         // second line holds the exception.
@@ -162,6 +168,8 @@ fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
             let error = strip_class_name(&line).trim_start_matches("Assert failed: ");
             let kind = match error {
                 _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
+                // The destination passed Maelstrom's validation, and then disappeared. Only a client can do that.
+                _ if error.starts_with("No such node in network") => WarningKind::ReplyToGoneClient,
                 _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
                 _ if error.contains("\"init_ok\"") => WarningKind::RepeatedInitOk,
                 _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
@@ -300,6 +308,29 @@ mod tests {
             warnings[0].first.ends_with("JSON: `got a request`"),
             "{warnings:?}"
         );
+    }
+
+    #[test]
+    fn races_within_maelstrom_prove_no_bug() {
+        let teardown = "INFO\t[jepsen node n0] maelstrom.db: Tearing down n0\n";
+        let proves_bug = |earlier_lines: &str, error: &str| {
+            let log =
+                format!("{earlier_lines}WARN\t[n1 stdout] maelstrom.process: Error!\n{error}\n");
+            warnings_from_lines(log.lines().map(str::to_owned))
+                .iter()
+                .any(|warning| warning.kind.proves_bug())
+        };
+        for error in [
+            "java.lang.AssertionError: Assert failed: Invalid dest for message {:src \"n1\", :dest \"n0\"}",
+            "clojure.lang.ExceptionInfo: Node n1 printed a line to STDOUT which was not well-formed JSON:\n{\"sr",
+        ] {
+            assert!(proves_bug("", error), "{error}");
+            assert!(!proves_bug(teardown, error), "{error}");
+        }
+        let removed =
+            |name| format!("clojure.lang.ExceptionInfo: No such node in network: \"{name}\"");
+        assert!(!proves_bug(teardown, &removed("n0")));
+        assert!(!proves_bug("", &removed("c7")));
     }
 
     #[test]
