@@ -85,6 +85,14 @@ pub enum Event<'a> {
     },
     /// A node wrote a line to stderr that is not a state.
     Logged(&'a LogLine),
+    /// A node wrote a message to a client that no longer exists. The message does not enter the network.
+    #[doc(hidden)]
+    SentToGoneClient {
+        /// The name of the client.
+        client: &'a str,
+        /// The body as JSON.
+        body: &'a str,
+    },
 }
 
 /// The end of an operation.

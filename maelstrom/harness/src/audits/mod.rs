@@ -21,6 +21,8 @@ use crate::observer::{Event, Observer};
 use crate::warning::{Warning, Warnings};
 use crate::workload::{AnyWorkload, Audit, CompletedRun, Settings, Workload};
 
+use exchanges::requests::Requests;
+
 /// Returns the warnings that can be derived from the history alone. Use this function for a run whose messages are not
 /// available.
 pub fn audit_history(
@@ -68,6 +70,11 @@ impl Audits {
             Box::new(silence::SilentNodes),
             Box::new(writes::UnreadableWrites),
         ];
+        // A command can hold back or drop any message, which is not recorded as a fault.
+        if visibility == Visibility::Everything {
+            let timeout = workload.rules(settings).timeout;
+            audits.push(Box::new(Requests::new(&settings.nodes, timeout)));
+        }
         if visibility == Visibility::Everything && settings.nodes.len() > 1 {
             audits.push(Box::new(side_channel::SideChannels::new(workload.clone())));
         }

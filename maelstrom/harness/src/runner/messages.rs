@@ -174,6 +174,10 @@ impl Runner<'_> {
             // The destination is a client that has been closed, for example after a timeout. Such late replies are
             // common, so count the warning but do not print it.
             (_, Err(SendError::Gone(name))) => {
+                self.observers.notify(Event::SentToGoneClient {
+                    client: &name,
+                    body: parsed.body,
+                });
                 let text = format!(
                     "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
                     excerpt(line)

@@ -215,6 +215,11 @@ warning_kinds! {
         "committed entry that differs in a field",
         "committed entries that differ in a field"
     ),
+    /// A client's request that never got a reply, not even a late one, although no fault was active.
+    UnansweredRequest => ("unanswered-request", "unanswered request", "unanswered requests"),
+    /// A client's request that got error 13 (`crash`) although no fault was active. Runtimes send this error if a
+    /// handler panics.
+    CrashedRequest => ("crashed-request", "request that failed with error 13", "requests that failed with error 13"),
 }
 
 impl WarningKind {

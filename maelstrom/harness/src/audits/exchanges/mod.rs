@@ -1,6 +1,7 @@
-//! Follows the requests and replies between nodes, to detect deadlocks and endless retries.
+//! Follows requests and their replies, to detect deadlocks, endless retries and unanswered clients.
 
 mod deadlock;
+pub(super) mod requests;
 mod retries;
 
 use std::sync::LazyLock;

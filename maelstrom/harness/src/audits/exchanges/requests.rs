@@ -1,0 +1,322 @@
+//! Accounts for every client request, and warns about those that a healthy cluster never answered or answered with the
+//! error `crash`.
+//!
+//! Neither proves a bug, because the protocol allows both. The checkers ignore such requests, so a handler that hangs
+//! or panics now and then would otherwise go unnoticed.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::BuildHasher;
+use std::time::Duration;
+
+use foldhash::fast::FixedState;
+use glomers::ErrorCode;
+use serde_json::Value as Json;
+
+use super::{IN_REPLY_TO, IdField, MSG_ID};
+use crate::net::{Body, EndpointId, Role};
+use crate::observer::{Endpoint, Event, Observer, Transit};
+use crate::text::{counted, is_message_echo};
+use crate::trace::LogLine;
+use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
+use crate::workload::{Audit, CompletedRun};
+
+/// The number of a node's steps that a warning shows after a request. This affects only the text.
+const SHOWN_STEPS: usize = 6;
+
+/// The name of a client, and the `msg_id` of its request.
+type RequestId = (String, u64);
+
+/// A request that reached a node, and that has no reply yet or got the error `crash`.
+struct Request {
+    node: usize,
+    delivered_at: Duration,
+    body: Body,
+    /// The kind of warning that the request causes if nothing else happens to it.
+    problem: WarningKind,
+    /// What the node did next, for this request or for any other reason.
+    steps: Vec<Step>,
+}
+
+struct Step {
+    at: Duration,
+    action: Action,
+    /// For a sent message, its entry in `Requests::send_counts` when the request timed out.
+    send_count_at_timeout: Option<u64>,
+}
+
+enum Action {
+    Sent { dest: String, body: Body },
+    Received { src: String, body: Body },
+    Logged(String),
+}
+
+pub(in crate::audits) struct Requests {
+    node_names: Vec<String>,
+    /// How long a client waits for a reply.
+    timeout: Duration,
+    /// The `msg_id` of each client's latest request.
+    latest_ids: BTreeMap<EndpointId, u64>,
+    open: BTreeMap<RequestId, Request>,
+    /// The requests that have not timed out yet, oldest first, with their deadlines. Some have been answered since.
+    deadlines: VecDeque<(Duration, RequestId)>,
+    /// For each node, the requests that have room for more steps.
+    recent: Vec<Vec<RequestId>>,
+    /// Counts the messages that equal a step of a request that timed out, by [`fingerprint`].
+    send_counts: foldhash::HashMap<u64, u64>,
+}
+
+impl Observer for Requests {
+    fn observe(&mut self, event: Event<'_>) {
+        match event {
+            Event::Sent(sent) if sent.src.role == Role::Node => self.record_sent(sent),
+            Event::Delivered(delivered) if delivered.dest.role == Role::Node => {
+                self.record_delivery(delivered);
+            }
+            Event::SentToGoneClient { client, body } => self.record_reply(client, body),
+            Event::Logged(line) => self.record_log_line(line),
+            _ => {}
+        }
+    }
+}
+
+impl Audit for Requests {
+    fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
+        let is_unexcused = |request: &&Request| {
+            // A node needs time to notice that a fault has ended, so a recent fault is an excuse too.
+            let from = request.delivered_at.saturating_sub(self.timeout);
+            let deadline = request.delivered_at + self.timeout;
+            let has_ended =
+                request.problem == WarningKind::CrashedRequest || deadline <= run.ended_at;
+            has_ended
+                && !run
+                    .faults
+                    .iter()
+                    .any(|fault| fault.overlaps(from, deadline))
+        };
+        let warning = |kind: WarningKind| {
+            let requests: Vec<&Request> = self
+                .open
+                .values()
+                .filter(|request| request.problem == kind)
+                .filter(is_unexcused)
+                .collect();
+            let first = requests.iter().min_by_key(|request| request.delivered_at)?;
+            Some(Warning::of_cluster(
+                kind,
+                requests.len() as u64,
+                self.describe(first),
+            ))
+        };
+        [WarningKind::UnansweredRequest, WarningKind::CrashedRequest]
+            .into_iter()
+            .filter_map(warning)
+            .collect()
+    }
+}
+
+impl Requests {
+    pub fn new(node_names: &[String], timeout: Duration) -> Requests {
+        Requests {
+            node_names: node_names.to_vec(),
+            timeout,
+            latest_ids: BTreeMap::new(),
+            open: BTreeMap::new(),
+            deadlines: VecDeque::new(),
+            recent: vec![Vec::new(); node_names.len()],
+            send_counts: foldhash::HashMap::default(),
+        }
+    }
+
+    fn record_delivery(&mut self, delivered: Transit<'_>) {
+        let Transit {
+            at,
+            src,
+            dest,
+            body,
+            ..
+        } = delivered;
+        let node = dest.id.index();
+        self.expire_requests(at);
+        self.add_step(node, at, || Action::Received {
+            src: src.name.to_owned(),
+            body: body.clone(),
+        });
+        if let Some(id) = self.new_request_id(src, body) {
+            let request = Request {
+                node,
+                delivered_at: at,
+                body: body.clone(),
+                problem: WarningKind::UnansweredRequest,
+                steps: Vec::new(),
+            };
+            self.deadlines.push_back((at + self.timeout, id.clone()));
+            self.recent[node].push(id.clone());
+            self.open.insert(id, request);
+        }
+    }
+
+    /// Returns the ID of a message if it is a client's new request. A node may forward a request under the client's
+    /// name, so the same request can be delivered again.
+    fn new_request_id(&mut self, src: Endpoint<'_>, body: &str) -> Option<RequestId> {
+        if src.role != Role::Client {
+            return None;
+        }
+        let msg_id = IdField::find(body, &MSG_ID)?.value;
+        let latest_id = self.latest_ids.entry(src.id).or_default();
+        (msg_id > *latest_id).then(|| {
+            *latest_id = msg_id;
+            (src.name.to_owned(), msg_id)
+        })
+    }
+
+    fn record_sent(&mut self, sent: Transit<'_>) {
+        let Transit {
+            at,
+            src,
+            dest,
+            body,
+            ..
+        } = sent;
+        let node = src.id.index();
+        self.expire_requests(at);
+        if dest.role == Role::Client {
+            self.record_reply(dest.name, body);
+        } else if !self.send_counts.is_empty()
+            && let Some(count) = self
+                .send_counts
+                .get_mut(&fingerprint(node, dest.name, body))
+        {
+            *count += 1;
+        }
+        self.add_step(node, at, || Action::Sent {
+            dest: dest.name.to_owned(),
+            body: body.clone(),
+        });
+    }
+
+    /// Records a message to a client. A reply counts even if the client no longer waits for it.
+    fn record_reply(&mut self, client: &str, body: &str) {
+        let msg_id = IdField::find(body, &IN_REPLY_TO)
+            .map(|field| field.value)
+            .or_else(|| serde_json::from_str::<Json>(body).ok()?["in_reply_to"].as_u64());
+        let Some(id) = msg_id.map(|msg_id| (client.to_owned(), msg_id)) else {
+            return;
+        };
+        if !is_crash(body) {
+            self.open.remove(&id);
+        } else if let Some(request) = self.open.get_mut(&id) {
+            request.problem = WarningKind::CrashedRequest;
+        }
+    }
+
+    fn record_log_line(&mut self, line: &LogLine) {
+        let node = self.node_names.iter().position(|name| *name == line.node);
+        if let Some(node) = node.filter(|node| !self.recent[*node].is_empty())
+            && let Ok(at_us) = line.at_us.try_into()
+            && !line.text.trim().is_empty()
+            && !is_message_echo(&line.text)
+        {
+            let at = Duration::from_micros(at_us);
+            self.add_step(node, at, || Action::Logged(line.text.clone()));
+        }
+    }
+
+    /// Adds a step to the node's open requests that have room for it.
+    fn add_step(&mut self, node: usize, at: Duration, action: impl Fn() -> Action) {
+        self.recent[node].retain(|id| {
+            self.open.get_mut(id).is_some_and(|request| {
+                request.steps.push(Step {
+                    at,
+                    action: action(),
+                    send_count_at_timeout: None,
+                });
+                request.steps.len() < SHOWN_STEPS
+            })
+        });
+    }
+
+    /// Starts to count how often the steps of the requests that have just timed out are repeated.
+    fn expire_requests(&mut self, now: Duration) {
+        while let Some((deadline, id)) = self.deadlines.front()
+            && *deadline <= now
+        {
+            if let Some(request) = self.open.get_mut(id)
+                && request.problem == WarningKind::UnansweredRequest
+            {
+                for step in &mut request.steps {
+                    if let Action::Sent { dest, body } = &step.action {
+                        let key = fingerprint(request.node, dest, body);
+                        step.send_count_at_timeout =
+                            Some(*self.send_counts.entry(key).or_default());
+                    }
+                }
+            }
+            self.deadlines.pop_front();
+        }
+    }
+
+    /// Describes a request in one line, followed by one line for each of its steps.
+    fn describe(&self, request: &Request) -> String {
+        let name = &self.node_names[request.node];
+        let received = format!(
+            "{name} received {} at {}",
+            short_excerpt(&request.body),
+            format_seconds(request.delivered_at)
+        );
+        if request.steps.is_empty() {
+            return format!("{received}, and did nothing after that.");
+        }
+        let steps: String = request
+            .steps
+            .iter()
+            .map(|step| {
+                format!(
+                    "\n  {}  {}",
+                    format_seconds(step.at),
+                    self.describe_step(request.node, step)
+                )
+            })
+            .collect();
+        format!("{received}. What {name} did next:{steps}")
+    }
+
+    fn describe_step(&self, node: usize, step: &Step) -> String {
+        let name = &self.node_names[node];
+        match &step.action {
+            Action::Received { src, body } => format!("{src} → {name}  {}", short_excerpt(body)),
+            Action::Logged(text) => format!("{name} logged: {}", short_excerpt(text)),
+            Action::Sent { dest, body } => {
+                let repeats = step
+                    .send_count_at_timeout
+                    .map(|count| self.send_counts[&fingerprint(node, dest, body)] - count)
+                    .filter(|count| *count > 0)
+                    .map(|count| {
+                        let times = counted(count as usize, "more time");
+                        format!(
+                            "\n           After the client's timeout, {name} sent this {times}."
+                        )
+                    });
+                format!(
+                    "{name} → {dest}  {}{}",
+                    short_excerpt(body),
+                    repeats.unwrap_or_default()
+                )
+            }
+        }
+    }
+}
+
+/// Returns whether a reply is the error `crash`. The text search avoids parsing every reply.
+fn is_crash(body: &str) -> bool {
+    body.contains("\"error\"")
+        && serde_json::from_str::<Json>(body).is_ok_and(|reply| {
+            reply["type"] == "error"
+                && reply["code"].as_i64().map(ErrorCode::from) == Some(ErrorCode::Crash)
+        })
+}
+
+/// Returns a hash that is equal for messages that differ only in their `msg_id`.
+fn fingerprint(node: usize, dest: &str, body: &str) -> u64 {
+    let text = IdField::find(body, &MSG_ID).map_or([body, ""], |id| id.surrounding_text);
+    FixedState::default().hash_one((node, dest, text))
+}
