@@ -29,6 +29,26 @@ impl Nemesis {
         }
         total
     }
+
+    /// Predicts for how long the network will have been split when a run with this seed reaches its time limit. The
+    /// network is *split* if some node cannot reach another, not even through other nodes.
+    #[doc(hidden)]
+    pub fn time_split_at_end(
+        mut self,
+        nodes: &[String],
+        seed: Seed,
+        time_limit: Duration,
+    ) -> Duration {
+        let mut rng = seed.stream(RNG_STREAM);
+        let mut cx = FaultContext::detached(nodes, &mut rng);
+        let mut split_at = None;
+        while let Some(at) = self.next_at().filter(|at| *at < time_limit) {
+            self.act(at, &mut cx);
+            let is_split = cx.faults.borrow().is_split(nodes.len());
+            split_at = is_split.then(|| split_at.unwrap_or(at));
+        }
+        time_limit - split_at.unwrap_or(time_limit)
+    }
 }
 
 #[cfg(test)]
@@ -53,6 +73,22 @@ mod tests {
             [time_partitioned(2), time_partitioned(4)],
             [Duration::ZERO, seconds(7)]
         );
+    }
+
+    #[test]
+    fn only_a_partition_that_disconnects_nodes_until_the_end_is_a_split() {
+        let seconds = Duration::from_secs;
+        for (kind, healed_at, expected) in [
+            (PartitionKind::One, 30, 7),
+            (PartitionKind::One, 9, 0),
+            (PartitionKind::MinorityThird, 30, 0),
+            (PartitionKind::MajoritiesRing, 30, 0),
+        ] {
+            let schedule = Partition::of([kind]).between(seconds(3), seconds(healed_at));
+            let time =
+                Nemesis::new(vec![schedule]).time_split_at_end(&nodes(3), Seed(1), seconds(10));
+            assert_eq!(time, seconds(expected), "{kind:?} until {healed_at} s");
+        }
     }
 
     #[test]

@@ -199,6 +199,25 @@ impl Faults {
             .any(|senders| !senders.is_empty())
     }
 
+    /// Returns whether some node cannot reach another, not even through other nodes.
+    pub(crate) fn is_split(&self, node_count: usize) -> bool {
+        let is_open = |from: usize, to: usize| {
+            let [from, to] = [from, to].map(EndpointId::of_node);
+            let mut blocked_senders = self.cuts.values().filter_map(|blocked| blocked.get(&to));
+            !blocked_senders.any(|senders| senders.contains(&from))
+        };
+        let reaches_all = |has_link: &dyn Fn(usize, usize) -> bool| {
+            let mut unreached: Vec<usize> = (1..node_count).collect();
+            let mut frontier = vec![0];
+            while let Some(node) = frontier.pop() {
+                frontier.extend(unreached.extract_if(.., |other| has_link(node, *other)));
+            }
+            unreached.is_empty()
+        };
+        // All nodes reach each other if node 0 reaches all of them, and all of them reach node 0.
+        !(reaches_all(&is_open) && reaches_all(&|to, from| is_open(from, to)))
+    }
+
     /// Returns whether any link fault is active.
     pub(super) fn has_link_faults(&self) -> bool {
         !self.link_faults.is_empty()
