@@ -31,8 +31,8 @@ pub fn usage_error(problem: impl fmt::Display) -> anyhow::Error {
 
 /// Returns the exit code for the results of several test suites.
 ///
-/// The code is [`EXIT_CRASH`] if any suite did not finish. Otherwise it is 1 if any suite failed, and 0 if all suites
-/// passed. A suite that failed only because the machine was overloaded counts as passed.
+/// The code is [`EXIT_CRASH`] if any suite did not finish. Otherwise it is 0 if all suites passed, and 1 if any
+/// failed, is inconclusive or was skipped. A suite that failed only because the machine was overloaded counts as passed.
 pub fn exit_code(results: &[SuiteResult]) -> u8 {
     if results.iter().any(SuiteResult::is_incomplete) {
         EXIT_CRASH
@@ -42,6 +42,26 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
                 .iter()
                 .all(|result| result.is_passing() || result.is_excused_by_overload()),
         )
+    }
+}
+
+/// Returns the exit code of `eddy suite`.
+///
+/// Unlike in [`exit_code`], a node's crash gives [`EXIT_CRASH`], as in Maelstrom. A group such as `kafka` includes
+/// suites that Maelstrom cannot run, so a skipped suite is ignored unless all suites were skipped.
+pub fn suite_exit_code(results: &[SuiteResult]) -> u8 {
+    let executed: Vec<SuiteResult> = results
+        .iter()
+        .filter(|result| result.skip_reason.is_none())
+        .cloned()
+        .collect();
+    let mut runs = executed.iter().flat_map(|result| &result.runs);
+    if runs.any(|run| run.verdict().is_none()) {
+        EXIT_CRASH
+    } else if executed.is_empty() {
+        exit_code(results)
+    } else {
+        exit_code(&executed)
     }
 }
 

@@ -216,6 +216,7 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         "preempt",
         "require_failover",
         "shrunk",
+        "vary",
     ];
     unsupported_options
         .into_iter()
@@ -253,8 +254,10 @@ fn reject_unsupported_options(
     config: &TestConfig,
     reporting: &Reporting,
 ) -> Result<(), &'static str> {
-    if config.seeds.is_some() || config.swarm || config.shrunk.is_some() {
-        return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");
+    if config.seeds.is_some() || config.swarm || config.shrunk.is_some() || config.vary {
+        return Err(
+            "--seeds, --swarm, --shrunk and --vary are options of eddy test, not of eddy live",
+        );
     }
     if config.require_failover {
         return Err("--require-failover is an option of eddy test, not of eddy live");

@@ -19,7 +19,7 @@ use super::console::print;
 use super::harness_options::HarnessOptions;
 use super::usage_error;
 use crate::Workbench;
-use crate::exit::{EXIT_CRASH, exit_code};
+use crate::exit::suite_exit_code;
 use crate::harness::{HarnessChoice, Purpose, RunPreferences, Storage, Task};
 use crate::history::read_text;
 use crate::programs::expand_home;
@@ -37,7 +37,7 @@ Examples:
   eddy suite all --bench both -- --time-limit 10
   eddy suite --file my-suites.toml
 
-Exit codes: 0 every suite is met, 1 a suite is not met, 254 bad arguments, 255 a run aborted.";
+Exit codes: 0 every suite is met, 1 a suite is not met or all are skipped, 254 bad arguments, 255 a run aborted.";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -150,13 +150,14 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         may_take_minutes: true,
         ..options.harness.run_preferences(benches)
     };
-    let harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
+    let mut harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
     check_programs_exist(options, &tasks).map_err(usage_error)?;
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
     print(&format!("{}\n", harness.announcement));
     let start_time = ZonedDateTime::now();
+    harness.vary_replays()?;
     let results = run_and_print(&harness)?;
     let json_path = json::write(options.json.as_deref(), &results)?;
     junit::write(
@@ -169,12 +170,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         print(&format!("\n{note}\n"));
     }
     print(&suites::links(&results, &json_path, options.file.is_none()));
-    let mut runs = results.iter().flat_map(|result| &result.runs);
-    Ok(if runs.any(|run| run.verdict().is_none()) {
-        EXIT_CRASH
-    } else {
-        exit_code(&results)
-    })
+    Ok(suite_exit_code(&results))
 }
 
 /// Runs the suites and prints a table of the results. If any suite uses Maelstrom, each row is printed as soon as its

@@ -127,6 +127,15 @@ impl HarnessChoice {
         })
     }
 
+    /// Calls [`Job::vary_replay`] for each job.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the user interrupts a search.
+    pub fn vary_replays(&mut self) -> Result<()> {
+        self.jobs.iter_mut().try_for_each(Job::vary_replay)
+    }
+
     /// Returns a warning for each option that all of the jobs ignore.
     pub fn ineffective_options(&self) -> Vec<String> {
         self.jobs

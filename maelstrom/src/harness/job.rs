@@ -18,7 +18,7 @@ use crate::results::{Bench, MachineLoad, Metric, RunResult, RunTermination, Suit
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::ShardResult;
-use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed};
+use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed, with_flag};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -163,6 +163,36 @@ impl Job {
         match &self.purpose {
             Purpose::Search(strategies) => strategies.test_for_seed(seed).1,
             _ => self.spec.clone(),
+        }
+    }
+
+    /// If the job replays a failure that a change to the program has merely hidden, replaces the job's run with a
+    /// [variation](run::find_failing_variation) that still fails.
+    pub(super) fn vary_replay(&mut self) -> Result<()> {
+        let Some(seed) = self.seeds().next().filter(|_| self.seeds.count() == 1) else {
+            return Ok(());
+        };
+        if let Some(reduction) = run::find_failing_variation(&self.test_for_seed(seed), seed)? {
+            self.spec = self.spec.reduced(&reduction);
+            if let Purpose::Search(strategies) = &mut self.purpose {
+                strategies.reduce(&reduction);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds `--vary` to the replay command of a simulated failure that is not stored. Without the stored run, the
+    /// replay cannot know that an earlier build failed.
+    pub(super) fn mark_unstored_failure(&self, run: &mut RunResult) {
+        // The replay has no message limit, so it may pass although nothing has changed.
+        let may_have_flooded = self.spec.message_limit.is_some() && run.verdict().is_none();
+        if self.bench == Bench::Simulated
+            && !may_have_flooded
+            && run.directory.is_none()
+            && run.bug_reason().is_some()
+            && let Some(command) = &mut run.replay_command
+        {
+            *command = with_flag(command, "--vary");
         }
     }
 
@@ -338,12 +368,13 @@ mod tests {
     #[test]
     fn weak_seeds_are_skipped_unless_listed_explicitly() {
         // A seed is *weak* if its run is a poor test of partitions, because the network is almost never or almost
-        // always partitioned. In challenge 3c, for example, seeds 3 to 5 are weak.
+        // always partitioned. In challenge 3c, for example, seeds 3 to 5 are weak, and seed 6 is the first whose load
+        // ends during a partition.
         let seeds = |options| seeds("3c", options, None).unwrap();
-        assert_eq!(seeds(""), [1, 2, 6, 7, 8, 9, 10, 11, 12, 18]);
-        assert_eq!(seeds("--seeds 3"), [1, 2, 6]);
-        assert_eq!(seeds("--test-count 3"), [1, 2, 6]);
-        assert_eq!(seeds("--test-count 1"), [1]);
+        assert_eq!(seeds(""), [6, 1, 2, 7, 8, 9, 10, 11, 12, 18]);
+        assert_eq!(seeds("--seeds 3"), [6, 1, 2]);
+        assert_eq!(seeds("--test-count 3"), [6, 1, 2]);
+        assert_eq!(seeds("--test-count 1"), [6]);
         assert_eq!(seeds("--seeds 2..4"), [2, 3, 4]);
         assert_eq!(seeds("--seed 3"), [3]);
         // This huge interval makes every seed weak. In that case, no seeds are skipped.

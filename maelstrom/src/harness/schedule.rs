@@ -239,6 +239,9 @@ impl Series<'_> {
                 .filter(|_| !self.is_finished)
                 .cloned(),
         );
+        for run in &mut runs {
+            job.mark_unstored_failure(run);
+        }
         SuiteResult {
             skip_reason: job.skip_reason.clone().or(self.skip_reason.clone()),
             is_interrupted: !self.is_finished && job.skip_reason.is_none(),

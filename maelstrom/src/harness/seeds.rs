@@ -2,7 +2,8 @@
 //! the same seeds for the same test.
 //!
 //! A seed is *weak* if its run is a poor test of partitions, because the network is almost never or almost always
-//! partitioned. The selection may skip weak seeds.
+//! partitioned. The selection may skip weak seeds. It then begins with a seed whose load
+//! [ends during a partition](TestSpec::seed_that_ends_split).
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -10,11 +11,6 @@ use std::ops::RangeInclusive;
 use crate::seed::Seed;
 use crate::simulation::Shard;
 use crate::spec::{Seeds, TestSpec};
-
-/// The number of seeds to sample before deciding whether to skip weak seeds. If the whole sample is weak, the test's
-/// options probably make every seed weak, so no seeds are skipped. The sample is large enough for Fly.io's official
-/// tests, in which up to 80% of the seeds are weak.
-const SAMPLE_SIZE: u64 = 100;
 
 /// The seeds of one test. To spread a test over several machines, the environment variable `EDDY_SHARD` splits the
 /// seeds into shards. Each machine then runs only its own shard.
@@ -54,14 +50,12 @@ impl SeedList {
             (Some(range), None) => (range, false),
             (None, count) => (&Seeds::Count(count.unwrap_or(default_count)), true),
         };
-        let sample_results = || (1..=SAMPLE_SIZE).map(|seed| spec.exercises_partitions(Seed(seed)));
         Ok(SeedList {
             range: seeds.resolve(first_seed)?,
             skips_weak_seeds: may_skip_weak_seeds
                 && first_seed.is_none()
                 && !config.swarm
-                && sample_results().any(|exercises_partitions| exercises_partitions)
-                && sample_results().any(|exercises_partitions| !exercises_partitions),
+                && spec.has_weak_seeds(),
             shard: config
                 .seeds
                 .is_some()
@@ -72,9 +66,14 @@ impl SeedList {
 
     /// Iterates over the seeds. `spec` must be the test that this list was created for.
     pub fn iter<'a>(&'a self, spec: &'a TestSpec) -> impl Iterator<Item = Seed> + 'a {
-        let seeds = (*self.range.start()..=u64::MAX)
+        let first_seed = spec
+            .seed_that_ends_split()
+            .filter(|_| self.skips_weak_seeds);
+        let other_seeds = (*self.range.start()..=u64::MAX)
             .map(Seed)
+            .filter(move |seed| Some(*seed) != first_seed)
             .filter(|seed| !self.skips_weak_seeds || spec.exercises_partitions(*seed));
+        let seeds = first_seed.into_iter().chain(other_seeds);
         // All machines must assign each seed to the same shard. The assignment therefore identifies the test by its
         // workload's name. It cannot use the command line, which includes a program path that may differ between
         // machines.

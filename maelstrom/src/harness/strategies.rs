@@ -5,6 +5,7 @@
 //! A *strategy* is a set of command-line options. To reproduce a simulated run, a user can pass those options and the
 //! seed to `eddy test -w NAME --swarm`.
 
+use std::slice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,6 +19,7 @@ use crate::Workbench;
 use crate::results::{Bench, Outcome, RunResult, RunTermination};
 use crate::run;
 use crate::seed::Seed;
+use crate::simulation::Reduction;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
 use crate::suite::{Requirements, Strategy};
 
@@ -74,8 +76,13 @@ impl Task {
             faults: [suite_spec.config.faults(), extra_faults].concat(),
             must_tolerate_partitions,
         };
+        let mut strategies = requirements.rotation();
+        // A token of `--shrunk` describes the run of one seed, and may not fit the clusters of the other strategies.
+        if let (Some(seed), Some(_)) = (overrides.seed, &overrides.shrunk) {
+            strategies = slice::from_ref(select_for_seed(strategies, Seed(seed)));
+        }
         let mut rotation = Vec::new();
-        for &strategy in requirements.rotation() {
+        for &strategy in strategies {
             rotation.push((
                 strategy,
                 resolve(
@@ -109,12 +116,24 @@ impl Task {
     }
 }
 
+/// Returns the element of a rotation that belongs to `seed`. Seed 1 gets the first.
+fn select_for_seed<T>(rotation: &[T], seed: Seed) -> &T {
+    &rotation[(seed.0.wrapping_sub(1) % rotation.len() as u64) as usize]
+}
+
 impl Strategies {
     /// Makes all tests simulated if `harness` is the simulator, and makes them run in real time otherwise.
     pub(super) fn set_harness(&mut self, harness: Bench) {
         let tests = self.rotation.iter_mut().map(|(_, spec)| spec);
         for spec in tests.chain([&mut self.control]) {
             spec.config.simulate = harness == Bench::Simulated;
+        }
+    }
+
+    /// Applies `reduction` to the test of every strategy. It must fit the seed that will run.
+    pub(super) fn reduce(&mut self, reduction: &Reduction) {
+        for (_, spec) in &mut self.rotation {
+            *spec = spec.reduced(reduction);
         }
     }
 
@@ -125,8 +144,7 @@ impl Strategies {
 
     /// Returns the strategy that `seed` selects, and the test for that strategy.
     pub fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
-        let rotation_index = seed.0.wrapping_sub(1) % self.rotation.len() as u64;
-        let (strategy, mut spec) = self.rotation[rotation_index as usize].clone();
+        let (strategy, mut spec) = select_for_seed(&self.rotation, seed).clone();
         spec.config.preempt |= spec.config.simulate
             && (strategy == Strategy::HighLoad || seed.0.is_multiple_of(PREEMPTION_SEED_INTERVAL));
         (strategy, spec)
@@ -198,5 +216,49 @@ impl Strategies {
                 .ok();
         }
         Ok(result)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::harness::{Job, RunPreferences};
+    use crate::suite::Suite;
+
+    #[test]
+    fn token_is_checked_only_against_the_cluster_of_its_own_seed() {
+        let workbench = Workbench::new();
+        let test_for_seed = |seed: u64, token: &str| -> Result<TestSpec> {
+            let overrides = TestConfig {
+                swarm: true,
+                seed: Some(seed),
+                shrunk: Some(token.parse().unwrap()),
+                ..TestConfig::default()
+            };
+            let task = Task::new(
+                Suite::named("lin-kv")?.remove(0),
+                Path::new("node"),
+                &workbench,
+            )?
+            .into_search(true, overrides, &workbench)?;
+            let job = Job::new(
+                &task,
+                Bench::Simulated,
+                &RunPreferences::default(),
+                &workbench,
+            )?;
+            Ok(job.test_for_seed(Seed(seed)))
+        };
+        let mut fitting_seeds = 0;
+        for seed in 1..=30 {
+            let whole_test = test_for_seed(seed, "0").unwrap();
+            let reduced_test = whole_test.reduced(&"0,n3,c6".parse().unwrap());
+            let fits = RunPlan::new(&reduced_test, Seed(seed)).is_ok();
+            assert_eq!(test_for_seed(seed, "0,n3,c6").is_ok(), fits, "seed {seed}");
+            fitting_seeds += usize::from(fits);
+        }
+        assert!(fitting_seeds > 0);
     }
 }

@@ -52,6 +52,10 @@ impl Task {
             self.suite.limits.remove(&Metric::Ok);
             self.suite.goals.remove(&Metric::Ok);
         }
+        // No program delivers a value across a partition within 600 ms. Fly.io checks only correctness in such a run.
+        if overrides.adds_faults_to(&self.config) {
+            self.suite.lift_performance_targets();
+        }
         self.suite.args.extend_from_slice(&overrides.node_args);
         // A suite's node count would hide the names on Eddy, and add to them on Maelstrom.
         if overrides.nodes.is_some() || overrides.nodes_file.is_some() || !overrides.node.is_empty()

@@ -9,6 +9,7 @@
 
 mod assessment;
 mod bench;
+mod handler_problems;
 mod load;
 mod recovery;
 mod reference;
@@ -21,6 +22,7 @@ mod targets;
 pub use assessment::Assessment;
 pub use bench::Bench;
 pub use eddy_harness::metrics::{Metric, Metrics};
+pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
 pub use reference::{Reference, ReferenceRun};
 pub use run::{

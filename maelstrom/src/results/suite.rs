@@ -15,7 +15,9 @@ use eddy_harness::warning::{Warning, WarningKind};
 
 use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};
-use super::{Assessment, Bench, Metric, Outcome, RunResult};
+use super::{
+    Assessment, Bench, Metric, Outcome, RunResult, format_handler_problems, is_handler_problem,
+};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -76,12 +78,9 @@ impl SuiteResult {
         }
     }
 
-    /// Returns whether the suite passes, which means that it is solved and all enforced goals are met. A skipped suite
-    /// also passes.
+    /// Returns whether the suite passes, which means that it is solved and all enforced goals are met.
     pub fn is_passing(&self) -> bool {
-        self.skip_reason.is_some()
-            || self.assessment() == Assessment::Solved
-                && self.missed_enforced_goals(&self.runs).is_empty()
+        self.assessment() == Assessment::Solved && self.missed_enforced_goals(&self.runs).is_empty()
     }
 
     /// Returns `met`, `NOT MET`, `inconclusive` or `skipped`.
@@ -156,8 +155,18 @@ impl SuiteResult {
             .or_else(|| runs().position(|run| self.failure_reason(run).is_some()))
     }
 
-    /// Returns the first warning of each kind across all runs. Warnings that prove a bug come first. The warning that a
-    /// fault dropped nothing is omitted if another run tested the faults.
+    /// Returns the index of the run that deserves a closer look: the one that shows why the suite failed, or else the
+    /// first with a handler problem.
+    pub fn notable_run_index(&self) -> Option<usize> {
+        let has_handler_problem = |run: &RunResult| run.warnings.iter().any(is_handler_problem);
+        self.failing_run_index().or_else(|| {
+            self.handler_problems()?;
+            self.runs.iter().position(has_handler_problem)
+        })
+    }
+
+    /// Returns the first warning of each kind across all runs. Warnings that prove a bug come first, and then the
+    /// handler problems. The warning that a fault dropped nothing is omitted if another run tested the faults.
     pub fn first_warnings(&self) -> Vec<&Warning> {
         let are_faults_tested = self
             .runs
@@ -171,7 +180,7 @@ impl SuiteResult {
             .filter(|warning| warning.kind != WarningKind::UntestedFault || !are_faults_tested)
             .filter(|warning| seen_kinds.insert(warning.kind))
             .collect();
-        warnings.sort_by_key(|warning| !warning.kind.proves_bug());
+        warnings.sort_by_key(|warning| (!warning.kind.proves_bug(), !is_handler_problem(warning)));
         warnings
     }
 
@@ -238,8 +247,28 @@ impl SuiteResult {
         })
     }
 
+    /// Counts the unanswered requests and the panics in all runs of a solved suite. Returns `None` if there are none, or
+    /// if the suite is not solved.
+    pub fn handler_problems(&self) -> Option<String> {
+        format_handler_problems(self.runs.iter().flat_map(|run| &run.warnings))
+            .filter(|_| self.assessment() == Assessment::Solved)
+    }
+
+    /// Returns a note for the user if the suite is solved although handlers hung or panicked.
+    pub fn handler_caveat(&self) -> Option<String> {
+        let problems = self.handler_problems()?;
+        Some(format!(
+            "Eddy saw {problems}. That does not fail the test, but it usually means a bug."
+        ))
+    }
+
     /// Returns a note for the user if custom options changed the official test.
     pub fn custom_options_caveat(&self) -> Option<String> {
+        if self.suite.has_lifted_targets {
+            let text = "Your options add faults, so this is not the official test, and the limits on messages and \
+                        latency do not apply.";
+            return Some(text.to_owned());
+        }
         let text = "Your options change the test, so this is not the result of the official one.";
         self.has_custom_options.then(|| text.to_owned())
     }
@@ -258,6 +287,7 @@ impl SuiteResult {
     /// Returns the caveats (notes that qualify the result), except for the caveat about the machine's load.
     pub fn caveats(&self) -> impl Iterator<Item = String> {
         let caveats = [
+            self.handler_caveat(),
             self.custom_options_caveat(),
             self.checker_caveat(),
             self.rate_caveat(),

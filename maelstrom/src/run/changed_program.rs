@@ -11,7 +11,7 @@ use eddy_harness::stderr::eprint_line;
 
 use super::run_in_memory;
 use crate::report::{RunDirectory, find_runs};
-use crate::results::StoredRun;
+use crate::results::{RunResult, StoredRun};
 use crate::seed::Seed;
 use crate::simulation::{Reduction, find_on_all_cores};
 use crate::spec::{TestSpec, combined_stamp, command_line};
@@ -24,83 +24,131 @@ const VARIATION_COUNT: u64 = 50;
 const RECENT_RUNS_TO_SEARCH: usize = 200;
 
 /// Checks whether a run passes only by luck. The check applies if the run with this `seed` passes now, but failed with
-/// an earlier build of the program. In that case, this function prints a notice and tries variations of the run.
+/// an earlier build of the program or has the option `--vary`. In that case, this function prints a notice and tries
+/// variations of the run.
 ///
-/// Returns the first variation that fails. Returns `None` if all variations pass, or if the check does not apply.
+/// Returns the reduction that selects the first variation that fails. Returns `None` if all variations pass, or if the
+/// check does not apply.
 ///
 /// # Errors
 ///
-/// Returns an error if the user interrupts the search, or if the program cannot be simulated.
-pub(super) fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<TestSpec>> {
-    let Some(earlier_run) = find_earlier_failure(spec, seed) else {
-        return Ok(None);
-    };
-    if run_in_memory(spec, seed)?.bug_reason().is_some() {
+/// Returns an error if the user interrupts the search.
+pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Reduction>> {
+    let earlier_run = find_earlier_failure(spec, seed);
+    if earlier_run.is_none() && !spec.config.vary {
         return Ok(None);
     }
+    let interrupts = Interrupts::watch()?;
+    // The caller performs the run again, and reports whatever is wrong with it.
+    if !passes(spec, seed) {
+        return Ok(None);
+    }
+    let notice = match earlier_run {
+        Some(run) => {
+            format!("Seed {seed} now passes, but the program has changed since it failed in {run}.")
+        }
+        None => format!("Seed {seed} passes, which does not show that a bug is gone."),
+    };
     eprint_line(format_args!(
-        "Seed {seed} now passes, but the program has changed since it failed in {earlier_run}.\n\
-         Any change can shift the nodes' random numbers and thread order, so Eddy tries the same requests and faults \
-         with {VARIATION_COUNT} others."
+        "{notice}\nAny change can shift the nodes' random numbers and thread order, so Eddy tries the same requests \
+         and faults with {VARIATION_COUNT} others."
     ));
     let first_failing = find_on_all_cores(1..=VARIATION_COUNT, |number| {
-        let passes = run_in_memory(&variation(spec, number), seed)
-            .is_ok_and(|result| result.bug_reason().is_none());
-        (!passes).then_some(number)
+        // The main purpose of a `Reduction` is to record how a failing run was minimized.
+        let reduction = Reduction {
+            variation: number,
+            ..spec.config.shrunk.clone().unwrap_or_default()
+        };
+        (!passes(&spec.reduced(&reduction), seed)).then_some(reduction)
     });
-    if Interrupts::watch()?.arrived() {
+    if interrupts.arrived() {
         return Err(Interrupted.into());
     }
-    match first_failing {
-        Some(number) => eprint_line(format_args!(
-            "The bug is still there: variation {number} fails. This is its run.\n"
+    match &first_failing {
+        Some(Reduction { variation, .. }) => eprint_line(format_args!(
+            "The bug is still there: variation {variation} fails. This is its run.\n"
         )),
         None => eprint_line("None of them fails, so the bug is probably gone.\n"),
     }
-    Ok(first_failing.map(|number| variation(spec, number)))
+    Ok(first_failing)
 }
 
-/// Returns variation `number` of a test. Variation 0 is the original test.
-fn variation(spec: &TestSpec, number: u64) -> TestSpec {
-    // `config.shrunk` is a `Reduction`, whose main purpose is to record how a failing run was minimized. It also stores
-    // the variation number.
-    let reduction = Reduction {
-        variation: number,
-        ..spec.config.shrunk.clone().unwrap_or_default()
-    };
-    let mut varied_spec = spec.clone();
-    varied_spec.config.shrunk =
-        Some(reduction).filter(|reduction| *reduction != Reduction::default());
-    varied_spec
+/// Returns whether a run can be simulated and shows no bug.
+fn passes(spec: &TestSpec, seed: Seed) -> bool {
+    run_in_memory(spec, seed).is_ok_and(|result| {
+        let result = RunResult {
+            is_swarm_run: spec.config.swarm,
+            // `--deny-warnings` also rejects harmless warnings.
+            denied_warnings: None,
+            ..result
+        };
+        result.bug_reason().is_none()
+    })
 }
 
-/// Finds the newest stored run that used the same test and seed, but a different build of the program. A variation of
-/// the test counts as the same test. If that run failed, returns its directory. Otherwise, returns `None`.
+/// Returns the directory of a stored run in which the previous build of the program failed the same test with the same
+/// seed. The previous build is the newest one, apart from the current build, that has a stored run of that test.
 fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     if !spec.config.is_simulated() || spec.config.seed.is_none() {
         return None;
     }
-    let mut commands = vec![command_line(spec, seed)];
-    commands
-        .extend((0..=VARIATION_COUNT).map(|number| command_line(&variation(spec, number), seed)));
+    let options = identifying_options(&command_line(spec, seed))?;
     // A stamp identifies a build of the program.
     let current_stamp = combined_stamp(&spec.config);
-    let is_from_other_build = |directory: &RunDirectory| {
-        directory.record().ok().flatten().is_some_and(|record| {
-            record
-                .command
-                .is_some_and(|command| commands.contains(&command))
-                && record
-                    .program_stamp
-                    .is_some_and(|other| other != current_stamp)
-        })
-    };
-    let earlier_run = find_runs(Path::new("store"))
+    let other_builds: Vec<(String, RunDirectory)> = find_runs(Path::new("store"))
         .iter()
         .take(RECENT_RUNS_TO_SEARCH)
-        .map(|path| RunDirectory::open(path))
-        .find(is_from_other_build)?;
-    // Return `None` if the earlier run revealed no bug.
-    StoredRun::read(&earlier_run).result?.bug_reason()?;
-    Some(earlier_run.path().display().to_string())
+        .filter_map(|path| {
+            let directory = RunDirectory::open(path);
+            let record = directory.record().ok()??;
+            let stamp = record.program_stamp?;
+            let is_same_test = identifying_options(&record.command?)? == options;
+            (is_same_test && stamp != current_stamp).then_some((stamp, directory))
+        })
+        .collect();
+    let (previous_stamp, _) = other_builds.first()?;
+    let has_failed = |directory: &RunDirectory| {
+        let result = StoredRun::read(directory).result;
+        result.is_some_and(|result| result.bug_reason().is_some())
+    };
+    other_builds
+        .iter()
+        .find(|(stamp, directory)| stamp == previous_stamp && has_failed(directory))
+        .map(|(_, directory)| directory.path().display().to_string())
+}
+
+/// Returns the words of a replay command that identify its test and seed. A shrunk run or a variation counts as the same
+/// test. So does a run with `--deny-warnings`, or one for which Eddy was started by another path.
+fn identifying_options(command: &str) -> Option<Vec<String>> {
+    let mut words = shlex::split(command)?.into_iter().skip(1);
+    let mut options = Vec::new();
+    while let Some(word) = words.next() {
+        match word.as_str() {
+            "--deny-warnings" => {}
+            "--shrunk" => drop(words.next()),
+            _ => options.push(word),
+        }
+    }
+    Some(options)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_replay_commands_of_a_seed_identify_the_same_test() {
+        let stored = identifying_options("eddy test --simulate -w echo --bin node --seed 1");
+        for replay in [
+            "target/debug/eddy test --simulate -w echo --bin node --seed 1",
+            "eddy test --simulate --deny-warnings -w echo --bin node --seed 1",
+            "eddy test --simulate -w echo --bin node --seed 1 --shrunk '0,v7;20 1 echo 1'",
+        ] {
+            assert_eq!(identifying_options(replay), stored, "{replay}");
+        }
+        assert_ne!(
+            identifying_options("eddy test --simulate -w echo --bin node --seed 2"),
+            stored
+        );
+    }
 }

@@ -17,6 +17,7 @@ mod summary;
 mod unchecked;
 mod warnings;
 
+pub use changed_program::find_failing_variation;
 pub use finished::{CheckedRun, FinishedRun};
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::explain_simulation_only_failure;
@@ -26,4 +27,4 @@ pub use result::{
     run_in_memory_with_replay, store_run,
 };
 pub use shown::run_and_print;
-pub use summary::{ConsoleSummary, bug_line, verdict_line};
+pub use summary::{ConsoleSummary, bug_line, last_line};

@@ -17,8 +17,8 @@ use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{MachineLoad, Metrics, first_statement, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{
-    Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, denying_warnings,
-    is_fatal_to_all_runs, own_program_name,
+    Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, is_fatal_to_all_runs,
+    own_program_name, with_flag,
 };
 use crate::steering::InteractiveSteering;
 use eddy_harness::evaluation;
@@ -278,7 +278,7 @@ impl StartedRun<'_> {
         if fails_only_by_warning(results.verdict(), &outcome.warnings)
             && let Some(command) = &mut self.record.command
         {
-            *command = denying_warnings(command);
+            *command = with_flag(command, "--deny-warnings");
         }
         let has_stall = outcome.recovery_record.stall.is_some();
         let mut checked_run = CheckedRun {

@@ -18,7 +18,7 @@ use crate::report;
 use crate::results::{Metrics, RunResult, RunTermination, count_mismatches, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
-use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, denying_warnings};
+use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
 
 /// Performs a run and writes it to the store.
 ///
@@ -137,7 +137,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
     };
     let mut command = command_line(spec, seed);
     if fails_only_by_warning(run.verdict(), run.warnings()) {
-        command = denying_warnings(&command);
+        command = with_flag(&command, "--deny-warnings");
     }
     RunResult {
         seed: Some(seed.0),

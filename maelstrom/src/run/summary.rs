@@ -8,6 +8,7 @@ use super::warnings::summarize_by_kind;
 use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
+use crate::results::format_handler_problems;
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
 use eddy_harness::stderr::eprint_line;
@@ -40,6 +41,8 @@ pub struct ConsoleSummary<'a> {
     pub page: Option<PathBuf>,
     /// The directory of the run, if there is one.
     pub directory: Option<&'a Path>,
+    /// Whether the run is valid, but fails because of `--deny-warnings`.
+    pub is_denied: bool,
 }
 
 /// A line of the summary.
@@ -71,6 +74,7 @@ impl FinishedRun {
             problems: &self.write_errors,
             page: self.page(),
             directory: Some(&self.directory),
+            is_denied: self.denies_warnings && self.to_result().denied_warnings.is_some(),
         };
         summary.print(output, || self.to_json());
     }
@@ -132,10 +136,13 @@ impl ConsoleSummary<'_> {
             Line::plain(self.metrics_line()),
         ];
         lines.extend(self.results.targets().iter().cloned().map(Line::plain));
-        lines.push(Line::colored(
-            verdict_color(verdict),
-            verdict.name().to_uppercase(),
-        ));
+        let name = verdict.name().to_uppercase();
+        lines.push(match format_handler_problems(self.run.warnings) {
+            Some(problems) if verdict == Verdict::Valid => {
+                Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
+            }
+            _ => Line::colored(verdict_color(verdict), name),
+        });
         let tail = self.closing_lines(verdict);
         let lines_left = LINES_MAX - lines.len() - tail.len();
         lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));
@@ -192,7 +199,7 @@ impl ConsoleSummary<'_> {
                 self.missed_bug_line()
                     .map(|text| Line::colored(Color::Red, text)),
             )
-            .chain([Line::plain(verdict_line(verdict).to_owned())])
+            .chain([Line::plain(last_line(verdict, self.is_denied).to_owned())])
             .collect()
     }
 
@@ -306,9 +313,18 @@ impl ConsoleSummary<'_> {
 /// bug. The caller prints the notice above the verdict line.
 pub fn bug_line(bug: &Warning) -> String {
     format!(
-        "NOT SOLVED: the warning about {} proves a bug. The verdict below is Maelstrom's, which does not check this.",
+        "BUG: the warning about {} proves a bug. Maelstrom's verdict does not cover this.",
         bug.kind.label()
     )
+}
+
+/// Returns the last line of the results. It is Maelstrom's, unless `--deny-warnings` fails a valid run.
+pub fn last_line(verdict: Verdict, is_denied: bool) -> &'static str {
+    if verdict == Verdict::Valid && is_denied {
+        "FAILED: the history is valid, but --deny-warnings allows no warning."
+    } else {
+        verdict_line(verdict)
+    }
 }
 
 /// Returns the line that Maelstrom prints last for this verdict. Users' scripts search for this line.
@@ -361,6 +377,7 @@ mod tests {
             problems,
             page: Some("store/index.html".into()),
             directory: Some(Path::new("store")),
+            is_denied: false,
         };
         summary.lines().into_iter().map(|line| line.text).collect()
     }
@@ -409,7 +426,7 @@ mod tests {
         let [.., bug, last] = &lines[..] else {
             panic!("{lines:?}");
         };
-        assert!(bug.starts_with("NOT SOLVED") && last.starts_with("Everything looks good!"));
+        assert!(bug.starts_with("BUG") && last.starts_with("Everything looks good!"));
     }
 
     #[test]

@@ -32,12 +32,12 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     )
 }
 
-/// Adds `--deny-warnings` to a command of [`command_line`].
-pub fn denying_warnings(command: &str) -> String {
+/// Adds a flag, such as `--deny-warnings`, to a command of [`command_line`].
+pub fn with_flag(command: &str, flag: &str) -> String {
     let program = format!("{} test ", own_program_name());
     match command.strip_prefix(&program) {
-        Some(options) if !options.contains("--deny-warnings ") => {
-            format!("{program}--deny-warnings {options}")
+        Some(options) if !options.contains(&format!("{flag} ")) => {
+            format!("{program}{flag} {options}")
         }
         _ => command.to_owned(),
     }
@@ -81,6 +81,7 @@ impl TestConfig {
             ("--swarm", self.swarm),
             ("--preempt", self.preempt),
             ("--require-failover", self.require_failover),
+            ("--vary", self.vary),
             ("--deny-warnings", self.deny_warnings),
             ("--log-net-send", self.log_net_send),
             ("--log-net-recv", self.log_net_recv),

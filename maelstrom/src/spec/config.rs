@@ -148,6 +148,11 @@ pub struct TestConfig {
     #[arg(long, help_heading = RUNS_HEADING, value_name = "TOKEN", requires = "seed")]
     pub shrunk: Option<Reduction>,
 
+    /// If the run passes, try its requests and faults with 50 other sets of random numbers for the nodes. A change to
+    /// the program can hide a bug that a seed has found. Implies --simulate
+    #[arg(long, help_heading = RUNS_HEADING, requires = "seed", conflicts_with_all = ["seeds", "test_count"])]
+    pub vary: bool,
+
     /// Treat warnings as failures
     #[arg(long, help_heading = RUNS_HEADING)]
     pub deny_warnings: bool,
@@ -209,6 +214,7 @@ impl TestConfig {
             seed: self.seed.or(base.seed),
             test_count: self.test_count.or(base.test_count),
             shrunk: self.shrunk.or(base.shrunk),
+            vary: self.vary || base.vary,
             deny_warnings: self.deny_warnings || base.deny_warnings,
             label: self.label.or(base.label),
             log_net_send: self.log_net_send || base.log_net_send,
@@ -221,7 +227,7 @@ impl TestConfig {
 
     /// Returns whether the program runs in virtual time.
     pub fn is_simulated(&self) -> bool {
-        self.simulate || self.preempt || self.require_failover || self.shrunk.is_some()
+        self.simulate || self.preempt || self.require_failover || self.shrunk.is_some() || self.vary
     }
 
     /// Returns the path of the node program. The path is empty only for `eddy live NAME`, which runs a built-in
@@ -262,6 +268,14 @@ impl TestConfig {
     /// Returns whether `--nemesis` includes this fault.
     pub fn has_fault(&self, name: &str) -> bool {
         self.nemesis.iter().flatten().any(|fault| fault == name)
+    }
+
+    /// Returns whether this configuration injects a kind of fault that `base` does not. A schedule and preemption count
+    /// as faults.
+    pub fn adds_faults_to(&self, base: &TestConfig) -> bool {
+        self.faults().iter().any(|name| !base.has_fault(name))
+            || self.schedule.is_some()
+            || self.preempt
     }
 
     /// Returns whether any fault kills or pauses nodes. A killed or paused node cannot answer its clients.

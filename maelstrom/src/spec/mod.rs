@@ -9,6 +9,7 @@ mod command_line;
 mod config;
 mod node_names;
 mod official;
+mod partitions;
 mod record;
 mod reporting;
 mod run_plan;
@@ -24,7 +25,7 @@ use std::time::Duration;
 
 pub use args::TestArgs;
 pub use command_line::{
-    command_line, command_line_without_seed, denying_warnings, own_program_name, shell_quote,
+    command_line, command_line_without_seed, own_program_name, shell_quote, with_flag,
 };
 pub use config::TestConfig;
 pub use official::{Conditions, OfficialTest, applicable_options, official_tests};

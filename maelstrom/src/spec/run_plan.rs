@@ -8,7 +8,6 @@
 //! A run is either stored on disk or kept in memory. Both kinds start from [`RunPlan::runner_plan`], so they behave
 //! identically.
 
-use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
@@ -32,13 +31,6 @@ use eddy_harness::host::{Host, Interrupted, ProcessHost, scratch_directory};
 use eddy_harness::phases::{Plan, StormPolicy};
 use eddy_harness::text::counted;
 use eddy_supervised_host::{CannotSimulate, SupervisedHost};
-
-/// A run should test both partitions and the recovery from them. This range therefore bounds the fraction of the run
-/// during which the network is partitioned.
-///
-/// In a 20 s test, the lower bound gives 2 s of partitions. At the request rate of Fly.io's challenge 3c, clients send
-/// ten broadcasts in that time. The upper bound leaves 5 s without a partition, in which writes can replicate.
-const PARTITIONED_FRACTION_RANGE: RangeInclusive<f64> = 0.1..=0.75;
 
 /// In a real-time run, nodes report their state only if the workload has at most this many operations per second. At
 /// higher rates, reporting would distort the latencies.
@@ -76,23 +68,6 @@ impl TestSpec {
     pub fn simulate(&self, seed: Seed) -> Result<Run> {
         let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
         run_plan.simulate(run_plan.runner_plan())
-    }
-
-    /// Returns whether the run with `seed` exercises both partitions and recovery. A test without partitions has
-    /// nothing to exercise, so the result is then always true.
-    pub fn exercises_partitions(&self, seed: Seed) -> bool {
-        let Settings {
-            nodes, time_limit, ..
-        } = &self.settings;
-        if nodes.len() < 2 || !self.config.has_fault("partition") {
-            return true;
-        }
-        // If planning fails, return true. The error is reported later, when the run is attempted.
-        RunPlan::new(self, seed).ok().is_none_or(|run_plan| {
-            let time_partitioned =
-                Nemesis::new(run_plan.schedules()).time_partitioned(nodes, seed, *time_limit);
-            PARTITIONED_FRACTION_RANGE.contains(&time_partitioned.div_duration_f64(*time_limit))
-        })
     }
 }
 
@@ -219,9 +194,14 @@ impl RunPlan<'_> {
         }
     }
 
-    /// Returns the *outages*, the faults that a swarm injects into the idle cluster after the run. Outages are limited
-    /// to the kinds of faults that the nodes must already tolerate in this test.
+    /// Returns the *outages*, the faults that are injected into the idle cluster after the run. Outages are limited to
+    /// the kinds of faults that the nodes must already tolerate in this test.
     fn outages(&self) -> Vec<Outage> {
+        // The final partition heals as soon as the load ends, so a node that sends each update only once, but after a
+        // delay, gets its last update through. A partition without any later write exposes such a node.
+        if self.test.config.is_simulated() && self.test.seed_that_ends_split() == Some(self.seed) {
+            return vec![Outage::Partition(self.test.config.nemesis_interval())];
+        }
         let kinds = self.test.swarm_fault_kinds();
         let has_adversary = self.test.config.adversary().is_some();
         if self.swarm_sample.is_none() || (kinds.is_empty() && !has_adversary) {
@@ -300,7 +280,7 @@ impl RunPlan<'_> {
     ///
     /// In a swarm, each seed selects a random subset of the requested faults. This applies only to the faults that
     /// `FaultKind` lists. Any other periodic fault that the user requested is injected in every run.
-    fn schedules(&self) -> Vec<Schedule> {
+    pub(super) fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
         let mut periodic_fault_names = config.periodic_faults();
         if self.swarm_sample.is_some() {
@@ -478,19 +458,6 @@ mod tests {
         let adversary_only_count = count(", only the adversary's requests for ");
         assert!((1..20).contains(&adversary_only_count), "{summaries:#?}");
         assert_eq!(adversary_only_count + count(", 10 op/s for "), 20);
-    }
-
-    #[test]
-    fn only_some_seeds_exercise_partitions() {
-        let count_exercising_seeds = |options: &str| {
-            let test =
-                parse_spec(&format!("-w echo --node-count 2 --time-limit 20 {options}")).unwrap();
-            (1..=20)
-                .filter(|seed| test.exercises_partitions(Seed(*seed)))
-                .count()
-        };
-        assert!((1..15).contains(&count_exercising_seeds("--nemesis partition")));
-        assert_eq!(count_exercising_seeds("--nemesis kill"), 20);
     }
 
     #[test]

@@ -33,6 +33,8 @@ struct StoredTag {
     options: Vec<String>,
     custom_options: bool,
     our_solution: bool,
+    #[serde(default)]
+    lifted_targets: bool,
     limits: BTreeMap<String, f64>,
     enforced_goals: BTreeMap<String, f64>,
 }
@@ -103,6 +105,7 @@ impl StoredTag {
             options: suite.options.clone(),
             custom_options: tag.has_custom_options,
             our_solution: suite.is_final_or_simple_solution,
+            lifted_targets: suite.has_lifted_targets,
             limits: by_key(&suite.limits),
             enforced_goals: if suite.goal_policy.is_enforced() {
                 by_key(&suite.goals)
@@ -131,6 +134,7 @@ impl StoredTag {
             goals: by_metric(self.enforced_goals)?,
             goal_policy: GoalPolicy::Enforced,
             is_final_or_simple_solution: self.our_solution,
+            has_lifted_targets: self.lifted_targets,
         };
         Some(SuiteTag {
             suite,

@@ -63,6 +63,9 @@ pub struct Suite {
     /// the simple one-file solution.
     #[serde(skip)]
     pub is_final_or_simple_solution: bool,
+    /// Whether targets were removed because the user added faults.
+    #[serde(skip)]
+    pub has_lifted_targets: bool,
 }
 
 /// How a missed goal is treated.
@@ -144,6 +147,7 @@ impl Suite {
             goals: BTreeMap::new(),
             goal_policy: GoalPolicy::Waived,
             is_final_or_simple_solution: false,
+            has_lifted_targets: false,
         }
     }
 
@@ -232,6 +236,19 @@ impl Suite {
             goal_policy: GoalPolicy::Waived,
             ..self.clone()
         }
+    }
+
+    /// Removes the targets that a correct program may miss under additional faults. Of Fly.io's limits, only the demand
+    /// for availability remains. The suites of a user's file keep their targets.
+    pub fn lift_performance_targets(&mut self) {
+        if self.goal_policy == GoalPolicy::Enforced {
+            return;
+        }
+        let is_lifted = |metric: &Metric| *metric != Metric::Ok;
+        self.has_lifted_targets |= self.limits.keys().any(is_lifted)
+            || self.goal_policy != GoalPolicy::Waived && !self.goals.is_empty();
+        self.limits.retain(|metric, _| !is_lifted(metric));
+        self.goals.clear();
     }
 
     /// Returns the challenge number if there is one, and the suite's name otherwise.

@@ -3,13 +3,13 @@
 
 use std::iter::repeat;
 
-use eddy_harness::terminal::{Color, print, print_in};
+use eddy_harness::terminal::{print, print_in};
 use eddy_harness::text::counted;
 
-use super::describe_conditions;
 use super::recovery::Recoveries;
 use super::scorecard::{Comparison, Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
+use super::{describe_conditions, headline_status};
 use crate::harness::{Challenge, Job, Purpose};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::{Warning, WarningKind};
@@ -68,16 +68,10 @@ impl ChallengeReport<'_> {
     /// Prints one line that says whether the part at `index` is solved.
     fn print_headline(&self, index: usize, line: &ScorecardLine) {
         let result = &self.results[index];
-        let assessment = result.assessment();
-        let color = match assessment {
-            Assessment::Solved => Color::Green,
-            Assessment::NotSolved(_) => Color::Red,
-            Assessment::Inconclusive(_) => Color::Yellow,
-        };
+        let (color, status) = headline_status(result, "SOLVED");
         let headline = format!(
-            "{}: {} ({}; {} {})",
+            "{}: {status} ({}; {} {})",
             line.title(),
-            assessment.name().to_uppercase(),
             describe_conditions(&self.jobs[index].spec),
             counted(result.runs.len(), "run"),
             result.bench.phrase()
@@ -88,8 +82,8 @@ impl ChallengeReport<'_> {
     fn format_details(&self, index: usize, line: &ScorecardLine) -> String {
         let (result, spec) = (&self.results[index], &self.jobs[index].spec);
         let assessment = result.assessment();
-        // The details describe a single run. Pick the run that shows the failure best, or the first run if none failed.
-        let featured_run = result.runs.get(result.failing_run_index().unwrap_or(0));
+        // The details describe a single run. Pick the run that shows a problem best, or the first run if there is none.
+        let featured_run = result.runs.get(result.notable_run_index().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrap_text(reason, "")));
         remarks.extend(featured_run.and_then(crash_details));
         remarks.extend(
@@ -123,8 +117,8 @@ impl ChallengeReport<'_> {
         let mut footer_rows = Vec::new();
         let name = result.suite.short_name();
         if let Some(command) = featured_run
-            .and_then(|run| replay_command(name, self.config, result, run))
-            .filter(|_| assessment != Assessment::Solved)
+            .and_then(|run| replay_command(name, self.config, spec, run))
+            .filter(|_| assessment != Assessment::Solved || result.handler_problems().is_some())
         {
             footer_rows.push(vec!["replay:".to_owned(), command]);
         }
@@ -235,28 +229,33 @@ impl ChallengeReport<'_> {
     }
 }
 
-/// Returns the command that reproduces what a run of the test `name` has shown. `config` holds the user's options.
+/// Returns the command that reproduces what a run of the test `name` has shown. `config` holds the user's options,
+/// and `spec` is the test of the run's seed.
 ///
 /// The run's own command shows more detail, but it only gives Maelstrom's verdict. If that verdict does not contain the
 /// finding, the result is the user's command for the run's seed.
 pub(super) fn replay_command(
     name: &str,
     config: &TestConfig,
-    result: &SuiteResult,
+    spec: &TestSpec,
     run: &RunResult,
 ) -> Option<String> {
-    if !run.is_finding_beyond_verdict() || run.seed.is_none() {
+    // A swarm's fault-free control run is a test of its own.
+    let is_control_run = config.swarm && !run.is_swarm_run;
+    if !run.is_finding_beyond_verdict() || run.seed.is_none() || is_control_run {
         return run.replay_command.clone();
     }
     let config = TestConfig {
         seed: run.seed,
         seeds: None,
         test_count: None,
+        shrunk: spec.config.shrunk.clone(),
         ..config.clone()
     };
-    let bench = match result.bench {
-        Bench::Eddy => "--bench eddy ",
-        _ => "",
+    let bench = if spec.config.is_simulated() {
+        ""
+    } else {
+        "--bench eddy "
     };
     let (eddy, name) = (own_program_name(), shell_quote(name));
     Some(format!("{eddy} test {name} {bench}{}", config.to_shell()))

@@ -14,11 +14,26 @@ pub mod suites;
 mod swarm;
 pub mod traffic;
 
+use eddy_harness::terminal::Color;
 use eddy_harness::text::counted;
 
-use crate::results::SuiteResult;
+use crate::results::{Assessment, SuiteResult};
 use crate::spec::TestSpec;
 use crate::table::Table;
+
+/// Returns the color and the words of an assessment in a headline. `solved_label` stands for [`Assessment::Solved`].
+fn headline_status(result: &SuiteResult, solved_label: &str) -> (Color, String) {
+    let assessment = result.assessment();
+    match (&assessment, result.handler_problems()) {
+        (Assessment::Solved, None) => (Color::Green, solved_label.to_owned()),
+        (Assessment::Solved, Some(problems)) => (
+            Color::Yellow,
+            format!("{solved_label}, but with {problems}"),
+        ),
+        (Assessment::NotSolved(_), _) => (Color::Red, assessment.name().to_uppercase()),
+        (Assessment::Inconclusive(_), _) => (Color::Yellow, assessment.name().to_uppercase()),
+    }
+}
 
 /// Adds notes about a result to the table. If the program did not pass, the first note says why. Further notes list any
 /// caveats. If a run failed, the last notes give the path of its report and a command to replay it.

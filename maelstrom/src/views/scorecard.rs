@@ -12,6 +12,7 @@ use super::challenge::unreported_warnings;
 use super::json::runs_to_json;
 use crate::results::{
     Assessment, Bench, Metric, Reference, SuiteResult, format_bound, format_metric_or_dash,
+    is_handler_problem,
 };
 use crate::suite::Suite;
 use crate::table::{Table, wrap_text};
@@ -242,9 +243,10 @@ impl Scorecard {
             cells.push(program.clone());
             table.push(cells);
             add_assessment_notes(&mut table, result);
-            // Show the first protocol violation (such as a malformed message), because violations often cause failures.
-            if let Some(warning) =
-                unreported_warnings(result).find(|warning| warning.kind.is_violation())
+            // Show the first protocol violation (such as a malformed message) or handler problem, because they often
+            // cause failures.
+            if let Some(warning) = unreported_warnings(result)
+                .find(|warning| warning.kind.is_violation() || is_handler_problem(warning))
             {
                 table.push_note(&format!("warning: {warning}"));
             }

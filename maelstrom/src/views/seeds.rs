@@ -10,7 +10,7 @@ use super::json::metrics_by_name;
 use crate::check::Verdict;
 use crate::harness::Job;
 use crate::results::{Metric, RunResult, Spread, SuiteResult};
-use crate::run::{WHY_REPLAYS_DIFFER, bug_line, verdict_line};
+use crate::run::{WHY_REPLAYS_DIFFER, bug_line, last_line};
 use crate::seed::Seed;
 use crate::simulation::WarningKind;
 use crate::spec::RunPlan;
@@ -158,7 +158,12 @@ impl Report<'_> {
             bug.filter(|_| self.verdict() != Verdict::Invalid)
                 .map(bug_line),
         );
-        footer.push(verdict_line(self.verdict()).to_owned());
+        let is_denied = self
+            .result
+            .runs
+            .iter()
+            .any(|run| run.denied_warnings.is_some());
+        footer.push(last_line(self.verdict(), is_denied).to_owned());
         paragraphs.push(footer.join("\n"));
         paragraphs.retain(|paragraph| !paragraph.is_empty());
         paragraphs.join("\n\n")

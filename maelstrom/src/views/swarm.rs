@@ -4,16 +4,17 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::terminal::{Color, print, print_in};
+use eddy_harness::terminal::{print, print_in};
 use eddy_harness::text::{counted, list};
 use eddy_harness::warning::WarningKind;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::challenge::{crash_details, replay_command};
+use super::headline_status;
 use super::recovery::Recoveries;
 use crate::harness::Strategies;
-use crate::results::{Assessment, Bench, Outcome, RunResult, SuiteResult};
+use crate::results::{Bench, Outcome, RunResult, SuiteResult, is_handler_problem};
 use crate::seed::Seed;
 use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
 use crate::suite::Strategy;
@@ -81,11 +82,7 @@ impl SwarmReport<'_> {
         if self.reporting.json {
             return print(&format!("{:#}", self.to_json()));
         }
-        let (color, status) = match self.result.assessment() {
-            Assessment::Solved => (Color::Green, "NO BUG FOUND"),
-            Assessment::NotSolved(_) => (Color::Red, "NOT SOLVED"),
-            Assessment::Inconclusive(_) => (Color::Yellow, "INCONCLUSIVE"),
-        };
+        let (color, status) = headline_status(self.result, "NO BUG FOUND");
         let clock = if self.is_simulated() {
             format!(
                 "{:.0} s of virtual time",
@@ -115,13 +112,14 @@ impl SwarmReport<'_> {
                 "seed": run.seed,
                 "anomalies": run.failure_kinds(),
                 "explanation": run.explanation,
-                "replay": replay_command(self.name, self.config, self.result, run),
+                "replay": self.replay_command(run),
                 "directory": run.directory,
             })
         });
         json!({
             "assessment": assessment.name(),
             "reason": self.failing_run().and_then(RunResult::bug_reason).as_deref().or(assessment.reason()),
+            "caveat": self.result.handler_caveat(),
             "runs": self.result.runs.len(),
             "inconclusive": self.inconclusive_count(),
             "discarded": self.discarded_count(),
@@ -136,6 +134,11 @@ impl SwarmReport<'_> {
 
     fn failing_run(&self) -> Option<&RunResult> {
         Some(&self.result.runs[self.result.failing_run_index()?])
+    }
+
+    fn replay_command(&self, run: &RunResult) -> Option<String> {
+        let (_, spec) = self.strategies.test_for_seed(Seed(run.seed?));
+        replay_command(self.name, self.config, &spec, run)
     }
 
     fn inconclusive_count(&self) -> usize {
@@ -178,6 +181,13 @@ impl SwarmReport<'_> {
             }
         } else if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrap_text(reason, ""));
+        } else if let Some(caveat) = self.result.handler_caveat() {
+            let warnings = self.result.first_warnings();
+            let problems = warnings
+                .into_iter()
+                .filter(|warning| is_handler_problem(warning));
+            remarks.push(wrap_text(&caveat, ""));
+            remarks.extend(problems.map(|warning| wrap_text(&format!("warning: {warning}"), "")));
         }
         if self.failing_run().is_none() {
             // Summarize how the clusters recovered from faults.
@@ -271,13 +281,15 @@ impl SwarmReport<'_> {
         };
         let mut steps = Vec::new();
         let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
-        if let Some(run) = self.failing_run() {
-            let replay = replay_command(self.name, self.config, self.result, run);
-            steps.extend(replay.map(|replay| ("replay:", replay)));
+        if let Some(index) = self.result.notable_run_index() {
+            let run = &self.result.runs[index];
+            steps.extend(self.replay_command(run).map(|replay| ("replay:", replay)));
             steps.extend(
                 run.report_path()
                     .map(|path| ("report:", path.display().to_string())),
             );
+        }
+        if let Some(run) = self.failing_run() {
             if self.is_simulated()
                 && !self.reporting.shrink
                 && run.is_swarm_run

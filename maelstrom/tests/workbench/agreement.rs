@@ -149,11 +149,11 @@ const CASES: [Case; 5] = [
         exit_codes: [1, 1, 1, 0],
         ..CORRECT
     },
-    // The commands skip seed 1, because that seed would not partition the network during the run.
+    // The commands begin with seed 28, the first whose load ends during a partition.
     Case {
         test: COUNTER,
         seed_count: 1,
-        expected_seeds: &[2],
+        expected_seeds: &[28],
         assessment: "not solved",
         exit_codes: [1; 4],
         ..CORRECT
@@ -163,7 +163,7 @@ const CASES: [Case; 5] = [
         test: COUNTER,
         flaw: "crashes",
         seed_count: 1,
-        expected_seeds: &[2],
+        expected_seeds: &[28],
         assessment: "not solved",
         exit_codes: [1, 1, 255, 255],
         ..CORRECT

@@ -79,12 +79,64 @@ fn every_command_reports_not_solved_if_a_warning_proves_a_bug() {
         let output = run_eddy(&dir, &plain_test, 0);
         let last_lines: Vec<&str> = output.lines().rev().take(2).collect();
         assert!(
-            last_lines[0].starts_with("Everything looks good!")
-                && last_lines[1].starts_with("NOT SOLVED"),
+            last_lines[0].starts_with("Everything looks good!") && last_lines[1].starts_with("BUG"),
             "{output}"
         );
         assert!(read_file(&dir, "out.xml").contains("failures=\"1\""));
+        assert!(!output.to_lowercase().contains("not solved"), "{output}");
+
+        // The replay command has this option.
+        let output = run_eddy(&dir, &plain_test.replace(" -w ", " --deny-warnings -w "), 1);
+        assert!(!output.contains("looks good"), "{output}");
     }
+}
+
+#[test]
+fn command_fails_if_maelstrom_can_run_none_of_its_tests() {
+    let dir = create_test_directory();
+    for command in [
+        "test kafka-kill",
+        "test 3c --nemesis kill",
+        "suite kafka-kill",
+    ] {
+        let arguments = format!("{command} --bin maelstrom-echo --bench maelstrom");
+        let output = run_eddy(&dir, &arguments, 1);
+        assert!(output.contains("Maelstrom has no kill"), "{output}");
+    }
+    let suite = |name: &str, faults: &str| {
+        format!(
+            "[[suite]]\nname = '{name}'\nbin = 'maelstrom-echo'\noptions = '-w broadcast {faults}'\n"
+        )
+    };
+    let suites = suite("runs", "") + &suite("skipped", "--nemesis kill");
+    fs::write(dir.path().join("suites.toml"), suites).unwrap();
+    run_eddy(
+        &dir,
+        "suite --file suites.toml --bench maelstrom --json out.json",
+        0,
+    );
+    let results = parse_json(&read_file(&dir, "out.json"));
+    assert_eq!([&results[0]["met"], &results[1]["met"]], [true, false]);
+}
+
+/// The fake Maelstrom reports 24 msgs/op, and 3e allows 20.
+#[test]
+fn added_faults_lift_the_limits_on_messages_and_latency() {
+    let dir = create_test_directory();
+    let result = |options: &str, expected_code| {
+        let arguments = format!("test 3e --bin maelstrom-echo --bench maelstrom --json {options}");
+        parse_json(&run_eddy(&dir, &arguments, expected_code))["challenges"][0].take()
+    };
+    assert_eq!(
+        result("--topology line", 1)["metrics"]["msgs/op"]["limit"],
+        20.0
+    );
+    let partitioned = result("--nemesis partition", 0);
+    assert_eq!(partitioned["metrics"]["msgs/op"]["limit"], Json::Null);
+    assert!(
+        partitioned["caveat"].as_str().unwrap().contains("limits"),
+        "{partitioned}"
+    );
 }
 
 #[test]
@@ -320,54 +372,4 @@ fn crash_that_occurs_only_in_simulation_is_inconclusive() {
         "inconclusive"
     );
     assert_eq!(status_with_assertion("assert False"), "not solved");
-}
-
-#[test]
-fn apparent_fix_is_retested_with_different_randomness() {
-    if !can_simulate() {
-        return;
-    }
-    let dir = create_test_directory();
-    // The node is a shell script, because Eddy starts it 50 times in this test, and Python would start much more
-    // slowly.
-    let write_node = |bug: &str| {
-        let script = format!(
-            "#!/bin/sh\ncoin=$(($(od -An -N1 -tu1 /dev/urandom) % 2))\n{bug}\n\
-             exec '{}' node fixed-broadcast\n",
-            env!("CARGO_BIN_EXE_eddy")
-        );
-        fs::write(dir.path().join("ids"), script).unwrap();
-    };
-    // Runs a test with seed 1, and returns `(has_passed, stderr)`.
-    let replay = || {
-        let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
-            .args("test -q --simulate -w broadcast --bin ids --node-count 1 --time-limit 1 --rate 20 --seed 1".split(' '))
-            .current_dir(dir.path())
-            .output()
-            .unwrap();
-        (
-            output.status.success(),
-            String::from_utf8(output.stderr).unwrap(),
-        )
-    };
-    // The node flips a coin, and the seed determines the result. One bug crashes the node on heads, and the other on
-    // tails. With seed 1, exactly one of the two bugs therefore fails the run. Make that bug `bugs[0]`.
-    let mut bugs = ["[ $coin = 0 ] && exit 3", "[ $coin != 0 ] && exit 3"];
-    write_node(bugs[0]);
-    if replay().0 {
-        bugs.reverse();
-        write_node(bugs[0]);
-        assert!(!replay().0);
-    }
-    // Switching to the other bug looks like a fix. Eddy then retests with different random numbers, and so exposes the
-    // new bug. Eddy also prints a replay command, in which `--shrunk 0,v<N>` selects those random numbers.
-    write_node(bugs[1]);
-    let (has_passed, log) = replay();
-    assert!(
-        !has_passed && log.contains("has changed") && log.contains("--shrunk 0,v"),
-        "{log}"
-    );
-    write_node("");
-    let (has_passed, log) = replay();
-    assert!(has_passed && log.contains("probably gone"), "{log}");
 }

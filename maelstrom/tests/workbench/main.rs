@@ -5,6 +5,7 @@
 mod agreement;
 mod challenges;
 mod check;
+mod classic_mistakes;
 mod comparing;
 mod console;
 mod documented_commands;
@@ -17,7 +18,9 @@ mod maelstrom_scripts;
 mod processes;
 mod recovery;
 mod reference;
+mod replays;
 mod reports;
+mod requests;
 mod scripts;
 mod serve;
 mod shards;

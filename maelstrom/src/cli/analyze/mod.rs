@@ -155,6 +155,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
             stored_page.is_file().then_some(stored_page)
         }),
         directory,
+        is_denied: false,
     };
     console_summary.print(Output::of(options.json, options.verbose), json);
     Ok(results.verdict().exit_code())

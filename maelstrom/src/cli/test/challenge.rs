@@ -13,8 +13,9 @@ use crate::exit::{exit_code, usage_error};
 use crate::harness::{Challenge, HarnessChoice, RunPreferences};
 use crate::results::{Bench, RunResult};
 use crate::run::console::print;
-use crate::run::shrink;
+use crate::run::{run_in_memory, shrink};
 use crate::seed::Seed;
+use crate::simulation::Reduction;
 use crate::spec::{Reporting, TestArgs, TestConfig};
 use crate::suite::Suite;
 use crate::views::challenge::ChallengeReport;
@@ -91,7 +92,7 @@ pub(super) fn run(
         is_quiet: reporting.quiet,
         ..RunPreferences::default()
     };
-    let harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
+    let mut harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
     if let Some(problem) = harness.ineffective_options().first() {
         return Err(usage_error(format_args!("{problem}: leave it out")));
     }
@@ -112,11 +113,18 @@ pub(super) fn run(
         }
     }
     let start_time = ZonedDateTime::now();
+    harness.vary_replays()?;
     let results = harness.run()?;
-    // Show details for only one suite: the first that did not pass, or the last if all passed.
+    // Show details for only one suite: the first that did not pass, or else the first with a handler problem, or else
+    // the last.
     let detail_index = results
         .iter()
         .position(|result| !result.is_passing())
+        .or_else(|| {
+            results
+                .iter()
+                .position(|result| result.handler_problems().is_some())
+        })
         .unwrap_or(results.len() - 1);
     if reporting.verbose {
         results
@@ -144,8 +152,14 @@ pub(super) fn run(
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
     if let Some(seed) = seed_to_shrink.map(Seed) {
         let spec = harness.jobs[detail_index].test_for_seed(seed);
+        // The summary of `eddy test -w` has more detail, but would end with Maelstrom's approval of a valid run.
+        let needs_assessment = |reduction: &Reduction| {
+            failed_run.is_some_and(RunResult::is_finding_beyond_verdict)
+                || run_in_memory(&spec.reduced(reduction), seed)
+                    .is_ok_and(|smallest| smallest.is_finding_beyond_verdict())
+        };
         match shrink::find_smallest_run(&spec, seed, reporting)? {
-            Some(reduction) if failed_run.is_some_and(RunResult::is_finding_beyond_verdict) => {
+            Some(reduction) if needs_assessment(&reduction) => {
                 let config = TestConfig {
                     seed: Some(seed.0),
                     seeds: None,

@@ -101,8 +101,14 @@ fn run_result(
         .then(|| directory.results_edn())
         .flatten();
     let metrics = Metrics::read(maelstrom_edn.as_ref().unwrap_or(&edn), summary.history);
+    // Eddy's anomalies must not overrule a verdict of Maelstrom's.
+    let is_same_verdict = results.verdict() == metrics.verdict;
     RunResult {
-        anomalies: results.failures(),
+        anomalies: if is_same_verdict {
+            results.failures()
+        } else {
+            BTreeSet::new()
+        },
         is_valid_in_eddy: is_valid_in_eddy(&edn),
         ..RunResult::from_metrics(metrics)
     }
@@ -129,6 +135,7 @@ fn render_test(result: &SuiteResult) -> Markup {
         section.answer {
             h2 { (result.suite.name) " " (page::badge(&outcome(result))) }
             @for reason in reasons.into_iter().flatten() { p { b { (reason) } } }
+            @if let Some(caveat) = result.handler_caveat() { p { b { (caveat) } } }
             @if let Some(caveat) = result.custom_options_caveat() { p { (caveat) } }
             @if let Some(metrics) = run.metrics() { (render_metrics(result, metrics)) }
         }

@@ -13,7 +13,7 @@ use crate::run::console::print;
 use crate::run::perform_run;
 use crate::seed::Seed;
 use crate::simulation::{Kept, Reduction, Run, Shrunk, shrink_budget, shrink_replays};
-use crate::spec::{Reporting, RunPlan, TestSpec, Verbosity, command_line};
+use crate::spec::{Reporting, RunPlan, TestSpec, Verbosity, command_line, with_flag};
 use eddy_harness::host::{Interrupted, Interrupts};
 use eddy_harness::text::counted;
 use eddy_harness::trace::fault_intervals;
@@ -108,7 +108,7 @@ pub fn find_smallest_run(
     let run_count = counted(trials as usize, "run");
     let smallest = spec.reduced(&reduction);
     if interrupts.arrived() {
-        let command = command_line(&smallest, seed);
+        let command = with_flag(&command_line(&smallest, seed), "--vary");
         print(&format!(
             "\nThe search was interrupted after {run_count}. The smallest failing run so far:\nreplay: {command}"
         ));

@@ -1,0 +1,36 @@
+//! Summarizes the warnings that suggest a handler that hangs or panics.
+//!
+//! Neither the protocol nor a challenge forbids that, so these warnings never fail a program. They are rarely intended,
+//! so the first line of a result mentions them.
+
+use eddy_harness::text::list;
+use eddy_harness::warning::{Warning, WarningKind};
+
+const KINDS: [WarningKind; 3] = [
+    WarningKind::UnansweredRequest,
+    WarningKind::CrashedRequest,
+    WarningKind::StackTrace,
+];
+
+/// Returns whether a warning suggests a handler that hangs or panics.
+pub fn is_handler_problem(warning: &Warning) -> bool {
+    KINDS.contains(&warning.kind)
+}
+
+/// Counts the handler problems among `warnings`, as in `8 unanswered requests and 2 stack traces on stderr`. Returns
+/// `None` if there are none.
+pub fn format_handler_problems<'a>(
+    warnings: impl IntoIterator<Item = &'a Warning> + Clone,
+) -> Option<String> {
+    let format_total = |kind: WarningKind| {
+        let total: u64 = warnings
+            .clone()
+            .into_iter()
+            .filter(|warning| warning.kind == kind)
+            .map(|warning| warning.count)
+            .sum();
+        (total > 0).then(|| kind.counted(total))
+    };
+    let text = list(KINDS.into_iter().filter_map(format_total));
+    (!text.is_empty()).then_some(text)
+}
