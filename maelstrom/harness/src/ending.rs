@@ -112,7 +112,10 @@ impl Observations<'_> {
     /// Returns how the run ended. Proof of a bug takes precedence over a doubt, and a doubt over a pass.
     pub fn ending(&self) -> Ending {
         let bug = self.proven_bug();
-        let is_unobserved = (self.warnings.iter()).any(|warning| warning.kind.leaves_doubt());
+        let is_unobserved = self
+            .warnings
+            .iter()
+            .any(|warning| warning.kind.leaves_doubt());
         if bug.is_none() && has_only_missing_values(self.failures) {
             match (self.is_swarm_run, self.has_warning(WarningKind::LateValues)) {
                 (true, _) if is_unobserved => return Ending::Unobserved,

@@ -371,7 +371,10 @@ impl Scheduler<'_> {
             let elapsed = self.start_time.elapsed();
             self.progress_line_count = elapsed.div_duration_f64(PROGRESS_INTERVAL) as u32;
             let runs = counted(self.bar.position() as usize, "run");
-            eprint_line(format_args!("Finished {runs} in {} s.", elapsed.as_secs()));
+            eprint_line(format_args!(
+                "Still running after {} s, with {runs} finished.",
+                elapsed.as_secs()
+            ));
         }
     }
 

@@ -84,7 +84,7 @@ impl RecoveryCheck<'_, '_> {
         // recovery time.
         let propagation_outcome = self.await_complete_answers(queries).await?;
         if !matches!(propagation_outcome, WaitOutcome::Succeeded(_)) {
-            let when = format!("after new writes, made {}", period.when);
+            let when = format!("since Eddy wrote new values {}", period.when);
             self.record_wait_outcome(
                 &RecoveryPeriod::new(period.started_at, when),
                 propagation_outcome,
