@@ -88,7 +88,7 @@ enum Command {
     /// Checks any history against a model, such as a register, queue or lock
     #[command(after_help = check::help())]
     Check(check::CheckOptions),
-    /// Shows stored runs side by side: options, metrics, latencies and verdicts
+    /// Shows whether a change helped: compares the metrics of builds or runs
     Compare(compare::CompareOptions),
     /// Lists stored runs with their tests, verdicts and metrics
     List(list::ListOptions),

@@ -8,6 +8,7 @@ use anyhow::Result;
 
 use super::usage_error;
 use crate::report::{RunDirectory, RunState, find_runs};
+use crate::results::INTERRUPTED_REASON;
 use crate::spec::{SuiteTag, own_program_name};
 use crate::suite::Suite;
 
@@ -36,10 +37,14 @@ pub(super) fn as_test_name(argument: &Path) -> Option<&str> {
 }
 
 /// Returns the runs of a test that have ended, newest first.
-pub(super) fn runs_of_test(name: &str, store: &Path) -> impl Iterator<Item = PathBuf> {
+fn runs_of_test(name: &str, store: &Path) -> impl Iterator<Item = PathBuf> {
+    let unfinished = [
+        RunState::Running,
+        RunState::Aborted(INTERRUPTED_REASON.to_owned()),
+    ];
     find_runs(store).into_iter().filter(move |run| {
         suites_of(run).any(|suite| suite.has_name(name))
-            && RunDirectory::open(run).state() != RunState::Running
+            && !unfinished.contains(&RunDirectory::open(run).state())
     })
 }
 
@@ -61,7 +66,7 @@ pub(super) fn no_run_error(name: &str, store: &Path) -> anyhow::Error {
         .collect();
     let store = store.display();
     let problem = match Suite::named(name) {
-        _ if stored_names.contains(name) => format!("the run of {name} has not ended yet"),
+        _ if stored_names.contains(name) => format!("no run of {name} has finished"),
         Ok(suites) if suites.iter().any(|suite| suite.has_name(name)) => {
             format!("{store} has no run of {name}")
         }

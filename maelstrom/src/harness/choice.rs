@@ -245,8 +245,10 @@ fn workloads(tasks: &[Task]) -> impl Iterator<Item = &str> {
     tasks.iter().map(|task| task.config.workload())
 }
 
-/// Returns why Maelstrom cannot run a task, or `None` if it can.
+/// Returns why a task does not run on Maelstrom by default, or `None` if it does. A newer Maelstrom's faults are used
+/// only on request, because it takes seconds to ask for them.
 fn unsupported_reason(task: &Task) -> Option<String> {
-    maelstrom::unsupported_feature(&task.config)
+    maelstrom::unsupported_feature(&task.config, maelstrom::is_released_fault)
+        .map(|reason| format!("the released {reason}"))
         .or_else(|| maelstrom::unsupported_option(&task.config))
 }

@@ -5,6 +5,7 @@
 //! over many seeds, and `Show` prints each run. A *swarm* is a job that searches for bugs. In a swarm, each seed
 //! determines the cluster, the load and the faults.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
@@ -12,13 +13,17 @@ use eddy_harness::host::{Interrupted, Interrupts};
 use serde_json::json;
 
 use super::maelstrom::{self, Maelstrom};
-use super::{Purpose, RunPreferences, SeedList, Task, purpose};
+use super::{Purpose, RunPreferences, SeedList, Storage, Task, purpose};
 use crate::Workbench;
+use crate::report::{Measurement, RunRecord, append_to_metrics_log};
 use crate::results::{Bench, MachineLoad, Metric, RunResult, RunTermination, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::ShardResult;
-use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed, with_flag};
+use crate::spec::{
+    RunPlan, Seeds, SuiteTag, TestConfig, TestSpec, build_record, command_line_without_seed,
+    with_flag,
+};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -74,7 +79,7 @@ impl Job {
             if let Some(Seeds::Range(_)) = config.seeds {
                 bail!("Maelstrom has no seeds: give --seeds a number of runs");
             }
-            skip_reason = maelstrom::unsupported_feature(config);
+            skip_reason = maelstrom::unsupported_feature(config, maelstrom::is_installed_fault);
         }
         let config = TestConfig {
             simulate: bench == Bench::Simulated,
@@ -205,6 +210,8 @@ impl Job {
         interrupts: &Interrupts,
     ) -> Option<RunResult> {
         let spec = &self.test_for_seed(seed);
+        // The record must precede the run, because the program may be rebuilt meanwhile.
+        let record = self.record_for_metrics_log(seed);
         let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
             Some(maelstrom) => maelstrom.run(spec),
             None => self.purpose.perform(spec, seed, is_first_run),
@@ -239,7 +246,22 @@ impl Job {
             result.main_reason = None;
             result.termination = RunTermination::NotSimulated;
         }
+        if let Some(record) = record {
+            let measurement =
+                Measurement::new(&result, self.bench, record, spec.suite_tags.clone());
+            // Errors are ignored, because the first run has already reported a store that is not writable.
+            let _ = append_to_metrics_log(Path::new("store"), &measurement);
+        }
         Some(result)
+    }
+
+    /// Returns the record of the run with `seed`, or `None` if this job does not log its metrics.
+    fn record_for_metrics_log(&self, seed: Seed) -> Option<RunRecord> {
+        let Purpose::Assess(Storage::FirstAndFailed | Storage::Everything) = self.purpose else {
+            return None;
+        };
+        let plan = RunPlan::new(&self.spec, seed).ok()?;
+        Some(build_record(&plan, &self.spec.config.command().ok()?))
     }
 
     /// Writes the output files of a simulated run, by simulating the run again. Does nothing if the run is already

@@ -1,39 +1,35 @@
 //! Runs tests by starting Maelstrom as a child process.
 
 mod estimate;
+mod faults;
 mod installation;
+mod process;
 
 use std::fs;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use eddy_harness::host::{Interrupted, Interrupts, spawn};
+use eddy_harness::host::Interrupted;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{
-    MAELSTROM_STORE, MaelstromFailure, RunDirectory, create_in_store, warnings_for_failed_writes,
+    MAELSTROM_STORE, MaelstromFailure, RunDirectory, RunState, create_in_store,
+    warnings_for_failed_writes,
 };
-use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::history::History;
-use crate::report::{find_runs, write_maelstrom_report};
-use crate::results::{MAELSTROM_COMMAND_FILE, MachineLoad, RunResult, StoredRun, is_valid_in_eddy};
+use crate::report::{find_runs, read_messages, write_maelstrom_report};
+use crate::results::{
+    INTERRUPTED_REASON, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, MachineLoad, RunResult,
+    StoredRun, is_valid_in_eddy,
+};
 use crate::run::housekeeping;
-use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
+use crate::spec::{SuiteTag, TestConfig, TestSpec, combined_stamp, shell_quote};
 
 pub(super) use estimate::Estimate;
+pub(super) use faults::{is_installed_fault, is_released_fault};
 pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
-
-/// How often to check for an interrupt while Maelstrom runs.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
-
-/// How long an interrupted Maelstrom may take to exit before it is killed. A launcher that runs Maelstrom in a container
-/// needs this time to pass the signal on.
-const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Jepsen logs this line once every node has answered `init`.
 const NODES_STARTED_LINE: &str = "Relative time begins now";
@@ -51,9 +47,6 @@ const WORKLOADS: [&str; 10] = [
     "txn-rw-register",
     "unique-ids",
 ];
-
-/// The faults that Maelstrom supports.
-const FAULTS: [&str; 1] = ["partition"];
 
 impl Maelstrom {
     /// Runs a test and writes its HTML report. The run becomes the latest run in the *store*, the directory in which
@@ -99,7 +92,17 @@ impl Maelstrom {
             )
             .current_dir(working_directory);
         let command_line = to_shell(&command);
-        let output = self.run_to_completion(command)?;
+        let stamp = combined_stamp(&spec.config);
+        let output = process::run_to_completion(command, Duration::MAX);
+        let mut new_runs = find_runs(&maelstrom_store);
+        new_runs.retain(|run| !earlier_runs.contains(run));
+        let output = match output {
+            Err(error) if error.is::<Interrupted>() => {
+                mark_as_interrupted(new_runs);
+                return Err(error);
+            }
+            output => output?,
+        };
         let text = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes))
             .concat();
@@ -109,9 +112,8 @@ impl Maelstrom {
             run.file_name()
                 .is_some_and(|name| text.contains(&*name.to_string_lossy()))
         };
-        let path = find_runs(&maelstrom_store)
+        let path = new_runs
             .into_iter()
-            .filter(|run| !earlier_runs.contains(run))
             .max_by_key(|run| is_named_in_output(run));
         let no_verdict_error = || {
             let failure = MaelstromFailure::of_output(if path.is_some() {
@@ -135,6 +137,7 @@ impl Maelstrom {
             SuiteTag::store(&spec.suite_tags, &run),
             fs::write(run.file(MAELSTROM_COMMAND_FILE), command_line + "\n")
                 .context(MAELSTROM_COMMAND_FILE),
+            fs::write(run.file(MAELSTROM_STAMP_FILE), stamp).context(MAELSTROM_STAMP_FILE),
         ];
         print_warnings(&run, warnings_for_failed_writes(writes));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
@@ -147,45 +150,28 @@ impl Maelstrom {
         };
         let mut result = StoredRun::with_history(&run, &history)
             .result
-            .ok_or_else(no_verdict_error)?;
+            .ok_or_else(no_verdict_error)?
+            .with_bytes(|| read_messages(run.path(), &history).ok()?);
         result.has_failed_to_start = result.verdict().is_none() && !have_nodes_started(&run);
         Ok(write_report_and_add_explanation(
             result, &run, spec, &history,
         ))
     }
+}
 
-    /// Runs Maelstrom to completion. If a signal interrupts this process, terminates Maelstrom and its nodes.
-    ///
-    /// An interrupted Maelstrom does not stop its nodes, so it gets a process group of its own, which the nodes inherit.
-    fn run_to_completion(&self, mut command: Command) -> Result<Output> {
-        let interrupts = Interrupts::watch()?;
-        let child = spawn(
-            command
-                .stdin(Stdio::null())
-                .stdout(Stdio::piped())
-                .stderr(Stdio::piped())
-                .process_group(0),
-        )
-        .with_context(|| format!("cannot run {}", self.launcher.display()))?;
-        let group = Pid::from_child(&child);
-        let (sender, receiver) = mpsc::channel();
-        thread::spawn(move || sender.send(child.wait_with_output()));
-        // Errors of the signals are ignored, because the group may be empty already.
-        let output = loop {
-            match receiver.recv_timeout(POLL_INTERVAL) {
-                Err(RecvTimeoutError::Timeout) if interrupts.arrived() => {
-                    let _ = kill_process_group(group, Signal::TERM);
-                    break receiver.recv_timeout(EXIT_TIMEOUT);
-                }
-                Err(RecvTimeoutError::Timeout) => {}
-                output => break output,
-            }
-        };
-        let _ = kill_process_group(group, Signal::KILL);
-        if interrupts.arrived() {
-            return Err(Interrupted.into());
-        }
-        Ok(output??)
+/// Marks the run that an interrupted Maelstrom has left behind, which would otherwise seem to be still running. If
+/// another Maelstrom is running too, it is unknown which run that is, and none is marked.
+fn mark_as_interrupted(new_runs: Vec<PathBuf>) {
+    let unfinished_runs: Vec<RunDirectory> = new_runs
+        .iter()
+        .map(|path| RunDirectory::open(path))
+        .filter(|run| run.state() != RunState::Finished)
+        .collect();
+    if let [run] = &unfinished_runs[..] {
+        print_warnings(
+            run,
+            warnings_for_failed_writes([run.write_failure(INTERRUPTED_REASON)]),
+        );
     }
 }
 
@@ -271,12 +257,12 @@ fn print_warnings(run: &RunDirectory, problems: Vec<String>) {
 
 /// Returns an error message if the test uses a workload or a fault that Maelstrom does not support. For example, the
 /// message for the `kill` fault is "Maelstrom has no kill".
-pub(super) fn unsupported_feature(options: &TestConfig) -> Option<String> {
+pub(super) fn unsupported_feature(
+    options: &TestConfig,
+    has_fault: fn(&str) -> bool,
+) -> Option<String> {
     let workload = Some(options.workload().to_owned()).filter(|name| !WORKLOADS.contains(&&**name));
-    let faults = options
-        .faults()
-        .into_iter()
-        .filter(|name| !FAULTS.contains(&&**name));
+    let faults = options.faults().into_iter().filter(|name| !has_fault(name));
     let unsupported: Vec<String> = workload.into_iter().chain(faults).collect();
     (!unsupported.is_empty()).then(|| format!("Maelstrom has no {}", unsupported.join(", no ")))
 }
@@ -315,7 +301,10 @@ mod tests {
             let options = TestConfig::from_suite_options(&words, &Workbench::new()).unwrap();
             let unsupported =
                 unsupported.map(|unsupported| format!("Maelstrom has no {unsupported}"));
-            assert_eq!(unsupported_feature(&options), unsupported);
+            assert_eq!(
+                unsupported_feature(&options, is_released_fault),
+                unsupported
+            );
         }
     }
 }

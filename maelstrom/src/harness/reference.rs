@@ -69,9 +69,12 @@ pub fn reference_run<M: IntoNode + 'static>(
     .expect("a runtime without I/O can be built");
     let run = Run::perform(run_plan.runner_plan(), host, run_plan.summary());
     assert!(run.failure().is_none(), "{:?}", run.failure());
-    ReferenceRun::from_result(&RunResult {
-        seed: Some(seed),
-        warnings: run.warnings().to_vec(),
-        ..RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
-    })
+    ReferenceRun::from_result(
+        &RunResult {
+            seed: Some(seed),
+            warnings: run.warnings().to_vec(),
+            ..RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
+        }
+        .with_bytes(|| Some(run.message_table())),
+    )
 }

@@ -1,4 +1,4 @@
-//! Compares the options, metrics and verdicts of two or more runs.
+//! Compares the options, metrics and verdicts of single runs. These are the details below a comparison of builds.
 
 #[cfg(test)]
 mod tests;
@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
 use super::runs::is_run;
-use super::{RunDirectory, RunRecord, page};
+use super::{BuildComparison, Measurement, RunDirectory, RunRecord, page};
 use crate::history::History;
 use crate::results::{Assessment, Metric, StoredRun};
 use crate::spec::{SuiteTag, applicable_options};
@@ -37,9 +37,14 @@ const MIN_CELL_CHARS: usize = 22;
 const QUEUEING_NOTE: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
     between nodes, which have a latency, delay operations, even reads.";
 
-/// A comparison of two or more runs, which may use different programs and workloads.
-#[derive(Clone, Debug, PartialEq)]
+const NO_DETAILS_NOTE: &str =
+    "There are no details, because a build's stored runs have been deleted.";
+
+/// A comparison of runs, which may use different programs and workloads.
+#[derive(Clone, Debug)]
 pub struct Comparison {
+    /// The comparison of the builds that the runs belong to.
+    pub builds: BuildComparison,
     /// The sections, in display order.
     pub sections: Vec<Section>,
     /// The URL of each run's page. It defaults to the path of the run's `index.html`.
@@ -142,31 +147,67 @@ impl Comparison {
             .iter()
             .map(|directory| ComparedRun::read(directory))
             .collect::<Result<Vec<ComparedRun>>>()?;
+        let measurements =
+            directories
+                .iter()
+                .zip(&runs)
+                .enumerate()
+                .map(|(index, (directory, run))| {
+                    (
+                        column_label(index),
+                        Measurement::from_stored(directory, &run.stored),
+                    )
+                });
+        Ok(Comparison::new(
+            BuildComparison::of_runs(measurements.collect()),
+            &runs,
+        ))
+    }
+
+    /// Adds the details of the latest stored run of each build.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error that includes the path if a file cannot be read.
+    pub fn from_builds(builds: BuildComparison) -> Result<Comparison> {
+        let runs = builds
+            .example_runs()
+            .iter()
+            .map(|path| ComparedRun::read(&RunDirectory::open(path)))
+            .collect::<Result<Vec<ComparedRun>>>()?;
+        Ok(Comparison::new(builds, &runs))
+    }
+
+    fn new(builds: BuildComparison, runs: &[ComparedRun]) -> Comparison {
         let records = runs.iter().filter_map(ComparedRun::record);
         let has_latency = records.map(|record| record.latency_ms).any(|ms| ms > 0.0);
         let note = has_latency.then_some(QUEUEING_NOTE);
         let sections = [
-            ("runs", overview_rows(&runs), None),
-            ("options that differ", option_rows(&runs), None),
-            ("figures", metric_rows(&runs), None),
-            ("latencies of ok operations (ms)", latency_rows(&runs), note),
+            ("runs", overview_rows(runs), None),
+            ("options that differ", option_rows(runs), None),
+            ("figures", metric_rows(runs), None),
+            ("latencies of ok operations (ms)", latency_rows(runs), note),
         ];
-        let run_urls = directories.iter().map(|run| {
-            let path = std::path::absolute(run.path()).unwrap_or_else(|_| run.path().to_owned());
+        let run_urls = runs.iter().map(|run| {
+            let path = std::path::absolute(&run.path).unwrap_or_else(|_| run.path.clone().into());
             page::percent_encode(&path.join("index.html").to_string_lossy())
         });
         let section = |(title, rows, note)| Section { title, rows, note };
-        Ok(Comparison {
+        Comparison {
+            builds,
             sections: sections.map(section).into(),
             run_urls: run_urls.collect(),
-        })
+        }
     }
 
-    /// Formats the comparison as text. The text starts with one paragraph per run, and ends with a table that has one
+    /// Formats the details as text. The text starts with one paragraph per run, and ends with a table that has one
     /// column per run.
     pub fn to_text(&self) -> String {
         let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
         let run_count = self.run_urls.len();
+        if run_count == 0 {
+            return NO_DETAILS_NOTE.to_owned();
+        }
         let mut overview_lines = Vec::new();
         for index in 0..run_count {
             let rows_with_values = overview
@@ -218,39 +259,46 @@ impl Comparison {
     }
 
     /// Returns the comparison as a JSON object that maps each section to its rows. In each row, the keys `a` and `b`
-    /// hold the values of the first two runs, and `change` compares those two values.
+    /// hold the values of the first two runs, and `change` compares those two values. Further keys hold the
+    /// comparison of the builds.
     pub fn to_json(&self) -> Json {
         let row = |row: &ComparedRow| {
             json!({
                 "name": row.name,
                 "a": row.values[0],
-                "b": row.values[1],
-                "change": row.changes[1],
+                "b": row.values.get(1),
+                "change": row.changes.get(1),
                 "values": row.values,
                 "changes": row.changes,
             })
         };
-        let section = |section: &Section| {
-            let rows: Json = section.rows.iter().map(row).collect();
-            (section.title.to_owned(), rows)
-        };
-        Json::Object(self.sections.iter().map(section).collect())
+        let mut json = self.builds.to_json();
+        for section in &self.sections {
+            json[section.title] = section.rows.iter().map(row).collect();
+        }
+        json
     }
 
     /// Returns the comparison as an HTML page.
     pub fn to_page(&self) -> String {
         let (overview, other_sections) = self.sections.split_first().expect("the runs come first");
         let title = match self.run_urls.len() {
+            1 => "The latest run".to_owned(),
             2 => "Two runs compared".to_owned(),
             count => format!("{count} runs compared"),
         };
         let content = html! {
-            h1 { (title) }
-            div.runs { @for (i, url) in self.run_urls.iter().enumerate() { (render_run_card(overview, i, url)) } }
-            @for section in other_sections { (render_section(section, overview)) }
+            (self.builds.to_html())
+            @if self.run_urls.is_empty() {
+                p.quiet { (NO_DETAILS_NOTE) }
+            } @else {
+                h2 { (title) }
+                div.runs { @for (i, url) in self.run_urls.iter().enumerate() { (render_run_card(overview, i, url)) } }
+                @for section in other_sections { (render_section(section, overview)) }
+            }
         };
         page::render(
-            &format!("{title} · Eddy"),
+            "Comparison · Eddy",
             STYLE,
             &page::nav_with_home_link(),
             &content,

@@ -17,6 +17,7 @@
 
 pub mod anomalies;
 mod browse;
+mod builds;
 mod charts;
 mod compare;
 mod contradictions;
@@ -46,6 +47,7 @@ use anyhow::{Context, Result};
 
 pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
+pub use builds::{BuildComparison, Measurement, Subject, append_to_metrics_log};
 pub use compare::Comparison;
 use eddy_harness::explanation::Explanation;
 pub use eddy_harness::store::{

@@ -1,9 +1,11 @@
 //! The test harnesses that can run a test. The command line calls a harness a *bench*, as in `--bench`.
 
 use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
 
 /// A test harness.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Bench {
     /// Eddy in virtual time: fast, and the same results every time (Linux on x86-64 or aarch64)
     Simulated,

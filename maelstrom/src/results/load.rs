@@ -25,7 +25,6 @@ impl MachineLoad {
     /// Returns the current load, or `None` if the system does not report it.
     pub fn current() -> Option<MachineLoad> {
         let text = fs::read_to_string("/proc/loadavg").ok().or_else(|| {
-            // macOS prints `{ 1.53 1.41 1.38 }`.
             let sysctl_output = spawn(
                 Command::new("sysctl")
                     .args(["-n", "vm.loadavg"])
@@ -36,7 +35,7 @@ impl MachineLoad {
             String::from_utf8(sysctl_output.ok()?.stdout).ok()
         })?;
         Some(MachineLoad {
-            average: text.split_whitespace().find_map(|word| word.parse().ok())?,
+            average: parse_average(&text)?,
             cores: std::thread::available_parallelism().ok()?.get(),
         })
     }
@@ -75,5 +74,27 @@ impl fmt::Display for MachineLoad {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let cores = counted(self.cores, "core");
         write!(f, "load {:.1} on {cores}", self.average)
+    }
+}
+
+/// Returns the first number in `text`. macOS prints `{ 1.53 1.41 1.38 }`, with the decimal separator of the locale.
+fn parse_average(text: &str) -> Option<f64> {
+    text.split_whitespace()
+        .find_map(|word| word.replace(',', ".").parse().ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn load_is_parsed_with_either_decimal_separator() {
+        for text in [
+            "1.53 1.41 1.38 2/301 77",
+            "{ 1.53 1.41 1.38 }",
+            "{ 1,53 1,41 1,38 }",
+        ] {
+            assert_eq!(parse_average(text), Some(1.53), "{text}");
+        }
     }
 }

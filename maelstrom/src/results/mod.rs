@@ -9,6 +9,7 @@
 
 mod assessment;
 mod bench;
+mod bytes;
 mod handler_problems;
 mod load;
 mod recovery;
@@ -21,6 +22,7 @@ mod targets;
 
 pub use assessment::Assessment;
 pub use bench::Bench;
+pub use bytes::{bytes_per_op, measure_bytes_per_op};
 pub use eddy_harness::metrics::{Metric, Metrics};
 pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
@@ -28,9 +30,12 @@ pub use reference::{Reference, ReferenceRun};
 pub use run::{
     Outcome, RunResult, RunTermination, count_mismatches, first_statement, is_valid_in_eddy,
 };
-pub use stored::{MAELSTROM_COMMAND_FILE, StoredRun, exported_status, read_record};
+pub use stored::{
+    INTERRUPTED_REASON, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status,
+    read_record,
+};
 pub use stored_text::description_without_seed;
-pub use suite::SuiteResult;
+pub use suite::{SuiteResult, low_rate};
 pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,
     lost_value_count,

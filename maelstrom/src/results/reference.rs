@@ -15,7 +15,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
-use super::{Bench, Metric, Metrics, RunResult, SuiteResult};
+use super::{Bench, Metric, Metrics, RunResult, SuiteResult, bytes_per_op};
 use crate::check::Verdict;
 use crate::suite::{SIMPLE_STRATEGY_ARGS, Suite, selects_step};
 
@@ -44,6 +44,7 @@ pub struct ReferenceRun {
     correct: bool,
     ok_fraction: Option<f64>,
     msgs_per_op: Option<f64>,
+    bytes_per_op: Option<f64>,
     median_ms: Option<f64>,
     max_ms: Option<f64>,
 }
@@ -58,11 +59,35 @@ impl Reference {
         references
     }
 
+    /// Returns the title and the first `seed_count` runs of our one-file and hardened solutions, if `suite` is an
+    /// official test for which Eddy has them.
+    pub(crate) fn solutions(suite: &Suite, seed_count: usize) -> Vec<(&'static str, SuiteResult)> {
+        let is_same_test =
+            |official: &Suite| official.name == suite.name && official.options == suite.options;
+        let Some(official) = Suite::official().into_iter().find(is_same_test) else {
+            return Vec::new();
+        };
+        let references = Reference::for_suite(&official);
+        let one_file = references
+            .iter()
+            .find(|reference| reference.is_one_file_solution());
+        let hardened = references
+            .iter()
+            .find(|reference| reference.args == official.args);
+        [("our one-file", one_file), ("our hardened", hardened)]
+            .into_iter()
+            .filter_map(|(title, reference)| {
+                Some((title, reference?.to_result(&official, seed_count)))
+            })
+            .collect()
+    }
+
     /// Returns the suites that make up a ranking: the suite that `name` selects, and any other suite that runs the same
     /// test. For example, the name `3d` yields both 3d and 3e.
     pub(crate) fn ranked_suites(name: &str) -> Result<Vec<Suite>> {
         let mut rankable_suites = Suite::named("all")?;
-        rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 1);
+        // A ranking needs steps besides our two solutions.
+        rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 2);
         let Ok(selected_suites) = Suite::select(rankable_suites.clone(), name) else {
             let known_names: Vec<&str> = rankable_suites.iter().map(|suite| &*suite.name).collect();
             bail!(
@@ -113,6 +138,7 @@ impl ReferenceRun {
             correct: run.bug_reason().is_none(),
             ok_fraction: rounded_value(Metric::Ok),
             msgs_per_op: rounded_value(Metric::MsgsPerOp),
+            bytes_per_op: rounded_value(bytes_per_op()),
             median_ms: rounded_value(Metric::Median),
             max_ms: rounded_value(Metric::Max),
         }
@@ -122,6 +148,7 @@ impl ReferenceRun {
         let values = [
             (Metric::Ok, self.ok_fraction),
             (Metric::MsgsPerOp, self.msgs_per_op),
+            (bytes_per_op(), self.bytes_per_op),
             (Metric::Median, self.median_ms),
             (Metric::Max, self.max_ms),
         ];

@@ -20,6 +20,12 @@ use crate::workload::{Settings, Workloads};
 /// The file in a Maelstrom run's directory that holds the command with which Eddy started Maelstrom.
 pub const MAELSTROM_COMMAND_FILE: &str = "command.txt";
 
+/// The file in a Maelstrom run's directory that holds the [stamp](crate::spec::combined_stamp) of the node program.
+pub const MAELSTROM_STAMP_FILE: &str = "program-stamp.txt";
+
+/// The reason with which Eddy marks a Maelstrom run as aborted if the user has interrupted it.
+pub const INTERRUPTED_REASON: &str = "The run was interrupted.";
+
 /// A run that was read from the *store*, the directory in which Eddy saves runs. If the data for a field cannot be
 /// read, that field is `None` or empty.
 #[derive(Clone, Debug, Default)]
@@ -81,7 +87,8 @@ impl StoredRun {
                 .and_then(Value::as_number)
                 .map(|count| count as u64),
             is_running: state == RunState::Running,
-            is_interrupted: lookup("interrupted").is_some(),
+            is_interrupted: lookup("interrupted").is_some()
+                || state == RunState::Aborted(INTERRUPTED_REASON.to_owned()),
             result: result.map(|result| RunResult {
                 main_reason: result.explanation.as_deref().map(stored_text::main_reason),
                 seed: record.as_ref().and_then(RunRecord::known_seed),
@@ -141,7 +148,7 @@ pub fn exported_status(status: &str) -> &str {
 }
 
 /// Returns a run's record, as [`RunDirectory::record`] does. If Eddy started Maelstrom, the record has that exact
-/// command, because Maelstrom's log does not say where Maelstrom is installed.
+/// command, because Maelstrom's log does not say where Maelstrom is installed. It also has the program's stamp.
 ///
 /// # Errors
 ///
@@ -152,6 +159,7 @@ pub fn read_record(directory: &RunDirectory) -> Result<Option<RunRecord>> {
         && let Ok(command) = fs::read_to_string(directory.file(MAELSTROM_COMMAND_FILE))
     {
         record.command = Some(command.trim_end().to_owned());
+        record.program_stamp = fs::read_to_string(directory.file(MAELSTROM_STAMP_FILE)).ok();
     }
     Ok(record)
 }

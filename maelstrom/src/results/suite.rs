@@ -28,6 +28,14 @@ const MIN_RATE_FRACTION: f64 = 0.9;
 /// is reported only if it exceeds this many standard deviations.
 const RATE_TOLERANCE_STD_DEVS: f64 = 4.0;
 
+/// Returns the rate of a run with this number of operations, in ops/s, if it is well below `requested_rate`.
+pub fn low_rate(requested_rate: f64, seconds: f64, operations: usize) -> Option<f64> {
+    let (expected_operations, operations) = (requested_rate * seconds, operations as f64);
+    let threshold = (MIN_RATE_FRACTION * expected_operations)
+        .min(expected_operations - RATE_TOLERANCE_STD_DEVS * expected_operations.sqrt());
+    (operations < threshold).then_some(operations / seconds)
+}
+
 /// The result of running a suite one or more times on one test harness.
 #[derive(Clone)]
 pub struct SuiteResult {
@@ -188,13 +196,13 @@ impl SuiteResult {
     /// the configured rate.
     pub fn actual_rate_if_low(&self) -> Option<f64> {
         let settings = self.settings.as_ref()?;
-        let seconds = settings.time_limit.as_secs_f64();
-        let expected_operations = settings.rate * seconds;
-        let threshold = (MIN_RATE_FRACTION * expected_operations)
-            .min(expected_operations - RATE_TOLERANCE_STD_DEVS * expected_operations.sqrt());
         let checked_runs = self.runs.iter().filter(|run| run.metrics().is_some());
-        let min_operations = checked_runs.map(|run| run.operations).min()? as f64;
-        (min_operations < threshold).then_some(min_operations / seconds)
+        let min_operations = checked_runs.map(|run| run.operations).min()?;
+        low_rate(
+            settings.rate,
+            settings.time_limit.as_secs_f64(),
+            min_operations,
+        )
     }
 
     /// Returns a note for the user if the actual request rate was well below the configured rate.

@@ -14,7 +14,7 @@ use super::warnings::summarize_by_kind;
 use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
 use crate::history::History;
-use crate::report;
+use crate::report::{self, MessageTable};
 use crate::results::{Metrics, RunResult, RunTermination, count_mismatches, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
@@ -37,7 +37,11 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     if finished_run.is_interrupted {
         return Err(Interrupted.into());
     }
-    Ok(finished_run.to_result())
+    Ok(with_bytes_if_assessed(
+        finished_run.to_result(),
+        spec,
+        || report::read_messages(&finished_run.directory, &finished_run.history).ok()?,
+    ))
 }
 
 /// Simulates a run without writing it to the store.
@@ -46,7 +50,24 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    Ok(result_from_in_memory_run(spec, seed, &spec.simulate(seed)?))
+    let run = spec.simulate(seed)?;
+    let result = result_from_in_memory_run(spec, seed, &run);
+    Ok(with_bytes_if_assessed(result, spec, || {
+        Some(run.message_table())
+    }))
+}
+
+/// Adds the bytes per operation to the result of a named test. A search for bugs saves the time to read the messages.
+fn with_bytes_if_assessed(
+    result: RunResult,
+    spec: &TestSpec,
+    read_messages: impl FnOnce() -> Option<MessageTable>,
+) -> RunResult {
+    if spec.suite_tags.is_empty() {
+        result
+    } else {
+        result.with_bytes(read_messages)
+    }
 }
 
 /// Simulates a run as [`run_in_memory`] does. If the run fails, this function replays it to check that it is

@@ -33,7 +33,7 @@ pub use record::build_record;
 pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::{RunPlan, is_fatal_to_all_runs};
 pub use seeds::Seeds;
-pub use stamp::{combined_stamp, program_and_argument_stamps};
+pub use stamp::{combined_stamp, program_and_argument_stamps, stamp_of_command};
 pub use suite_tag::SuiteTag;
 
 use crate::Workbench;

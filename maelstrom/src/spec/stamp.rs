@@ -16,19 +16,25 @@ pub fn combined_stamp(config: &TestConfig) -> String {
 ///
 /// This function cannot detect changes to other files that the program loads.
 pub fn program_and_argument_stamps(config: &TestConfig) -> Vec<Option<String>> {
-    let file_stamp = |path: &Path| {
-        let metadata = path.metadata().ok().filter(|metadata| metadata.is_file())?;
-        Some(format!(
-            "{}@{}.{:09}",
-            metadata.len(),
-            metadata.mtime(),
-            metadata.mtime_nsec()
-        ))
-    };
     let arguments = config.node_args.iter().map(Path::new);
     [config.program()]
         .into_iter()
         .chain(arguments)
         .map(file_stamp)
         .collect()
+}
+
+/// Returns the [`combined_stamp`] that a recorded program and its arguments have now.
+pub fn stamp_of_command(words: &[String]) -> String {
+    Vec::from_iter(words.iter().map(Path::new).filter_map(file_stamp)).join(" ")
+}
+
+fn file_stamp(path: &Path) -> Option<String> {
+    let metadata = path.metadata().ok().filter(|metadata| metadata.is_file())?;
+    Some(format!(
+        "{}@{}.{:09}",
+        metadata.len(),
+        metadata.mtime(),
+        metadata.mtime_nsec()
+    ))
 }

@@ -7,7 +7,7 @@ use std::fs;
 use anyhow::{Context, Result};
 use eddy_harness::metrics::Metric;
 use eddy_harness::store::{RunDirectory, RunRecord};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::official::matching_suites;
 use crate::suite::{GoalPolicy, Suite};
@@ -59,8 +59,7 @@ impl SuiteTag {
 
     fn read(directory: &RunDirectory) -> Option<Vec<SuiteTag>> {
         let bytes = fs::read(directory.file(FILE_NAME)).ok()?;
-        let stored_tags: Vec<StoredTag> = serde_json::from_slice(&bytes).ok()?;
-        stored_tags.into_iter().map(StoredTag::into_tag).collect()
+        serde_json::from_slice(&bytes).ok()
     }
 
     /// Writes `tags` to a run's directory. Does nothing if there are none.
@@ -72,9 +71,8 @@ impl SuiteTag {
         if tags.is_empty() {
             return Ok(());
         }
-        let stored_tags: Vec<StoredTag> = tags.iter().map(StoredTag::from_tag).collect();
         let path = directory.file(FILE_NAME);
-        fs::write(&path, serde_json::to_string_pretty(&stored_tags)? + "\n")
+        fs::write(&path, serde_json::to_string_pretty(tags)? + "\n")
             .with_context(|| path.display().to_string())
     }
 
@@ -87,6 +85,20 @@ impl SuiteTag {
             ""
         };
         Some(names.join(", ") + suffix)
+    }
+}
+
+impl Serialize for SuiteTag {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        StoredTag::from_tag(self).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for SuiteTag {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<SuiteTag, D::Error> {
+        StoredTag::deserialize(deserializer)?
+            .into_tag()
+            .ok_or_else(|| de::Error::custom("a target has an unknown metric"))
     }
 }
 

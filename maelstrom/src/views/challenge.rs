@@ -6,16 +6,18 @@ use std::iter::repeat;
 use eddy_harness::terminal::{print, print_in};
 use eddy_harness::text::counted;
 
+use super::challenge_metrics::format_metrics;
 use super::recovery::Recoveries;
-use super::scorecard::{Comparison, Scorecard, ScorecardLine};
+use super::scorecard::{Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
 use super::{describe_conditions, headline_status};
 use crate::harness::{Challenge, Job, Purpose};
-use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
+use crate::report::BuildComparison;
+use crate::results::{Assessment, Bench, RunResult, SuiteResult};
 use crate::simulation::{Warning, WarningKind};
 use crate::spec::{Reporting, TestConfig, TestSpec, own_program_name, shell_quote};
 use crate::suite::Suite;
-use crate::table::{Table, align_columns, wrap_text};
+use crate::table::{align_columns, wrap_text};
 
 /// The maximum number of warning kinds to show.
 const WARNINGS_MAX: usize = 3;
@@ -30,6 +32,8 @@ pub struct ChallengeReport<'a> {
     pub jobs: &'a [Job],
     /// One result for each part, in the same order as `jobs`.
     pub results: &'a [SuiteResult],
+    /// The comparison with the previous build in the part whose details are printed, if there is such a build.
+    pub builds: Option<&'a BuildComparison>,
 }
 
 impl ChallengeReport<'_> {
@@ -113,7 +117,7 @@ impl ChallengeReport<'_> {
         let mut sections = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
         )];
-        sections.extend(format_metrics(line, result));
+        sections.extend(format_metrics(line, result, self.builds));
         let mut footer_rows = Vec::new();
         let name = result.suite.short_name();
         if let Some(command) = featured_run
@@ -259,31 +263,6 @@ pub(super) fn replay_command(
     };
     let (eddy, name) = (own_program_name(), shell_quote(name));
     Some(format!("{eddy} test {name} {bench}{}", config.to_shell()))
-}
-
-/// Returns the table of metrics, or `None` if no run has any metrics.
-fn format_metrics(line: &ScorecardLine, result: &SuiteResult) -> Option<String> {
-    result.runs.iter().find_map(RunResult::metrics)?;
-    let mut metrics = Vec::new();
-    if line.has_multiple_nodes() {
-        metrics.extend(Metric::MAIN);
-    }
-    metrics.push(Metric::Ok);
-    let comparisons = line.comparisons(&metrics);
-    let has_limits = comparisons.iter().any(Comparison::has_limit);
-    let row = |[metric, user_value, limit, reference_value]: [String; 4]| {
-        if has_limits {
-            vec![metric, user_value, limit, reference_value]
-        } else {
-            vec![metric, user_value, reference_value]
-        }
-    };
-    let header = ["worst run", "yours", "Fly.io's limit", "our solution"];
-    let mut table = Table::new(row(header.map(str::to_owned)));
-    for comparison in &comparisons {
-        table.push(row(comparison.cells()));
-    }
-    Some(table.to_text())
 }
 
 /// Returns the command-line options that name the user's program and its arguments.

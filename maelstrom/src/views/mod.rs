@@ -2,6 +2,7 @@
 //! not run tests or decide whether they passed.
 
 pub mod challenge;
+mod challenge_metrics;
 pub mod json;
 pub mod junit;
 pub mod list;

@@ -12,7 +12,8 @@ use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use serde_json::{Value as Json, json};
 
 use crate::results::{
-    Assessment, Bench, Metric, Reference, Spread, SuiteResult, format_bound, format_metric_value,
+    Assessment, Bench, Metric, Reference, Spread, SuiteResult, bytes_per_op, format_bound,
+    format_metric_or_dash, format_metric_value,
 };
 use crate::suite::Suite;
 use crate::table::{Table, wrap_text};
@@ -180,6 +181,7 @@ impl Ranking {
     pub fn to_text(&self) -> String {
         let mut header = vec!["  program".to_owned()];
         header.extend(Metric::MAIN.iter().map(|metric| metric.name().to_owned()));
+        header.push(bytes_per_op().name().to_owned());
         header.extend(
             self.suites
                 .iter()
@@ -199,6 +201,9 @@ impl Ranking {
                 shortened(&entry.name, NAME_CHARS_MAX)
             )];
             cells.extend(Metric::MAIN.iter().map(|metric| entry.format_cell(metric)));
+            // The table has no room for the range of the bytes.
+            let bytes = entry.metric_range(&bytes_per_op()).map(|span| span.median);
+            cells.push(format_metric_or_dash(&bytes_per_op(), bytes));
             cells.extend(self.suites.iter().map(|suite| {
                 let mark = match entry.assessment(suite) {
                     _ if !entry.result.is_correct() => "wrong",
@@ -307,7 +312,7 @@ impl Ranking {
                 "caveat": entry.result.joined_caveats(),
                 "correct": entry.result.is_correct(),
             });
-            for metric in &Metric::MAIN {
+            for metric in Metric::MAIN.iter().chain([&bytes_per_op()]) {
                 json["metrics"][metric.name()] =
                     json!(Spread::from_runs(&entry.result.runs, metric));
             }

@@ -11,8 +11,8 @@ use super::add_assessment_notes;
 use super::challenge::unreported_warnings;
 use super::json::runs_to_json;
 use crate::results::{
-    Assessment, Bench, Metric, Reference, SuiteResult, format_bound, format_metric_or_dash,
-    is_handler_problem,
+    Assessment, Bench, Metric, Reference, SuiteResult, bytes_per_op, format_bound,
+    format_metric_or_dash, is_handler_problem,
 };
 use crate::suite::Suite;
 use crate::table::{Table, wrap_text};
@@ -41,7 +41,7 @@ pub(super) struct Attempt {
 
 /// One metric of the user's program, compared with Fly.io's limit and with our reference solution.
 pub(super) struct Comparison {
-    metric: Metric,
+    pub metric: Metric,
     user_value: Option<f64>,
     limit: Option<f64>,
     reference_value: Option<f64>,
@@ -129,7 +129,10 @@ impl ScorecardLine {
     /// if it is below 100%.
     fn displayed_comparisons(&self) -> Vec<Comparison> {
         let success_rate = self.result().and_then(|result| result.worst(&Metric::Ok));
-        let mut metrics = Vec::from_iter(self.has_multiple_nodes().then_some(Metric::MsgsPerOp));
+        let mut metrics = Vec::new();
+        if self.has_multiple_nodes() {
+            metrics.extend([Metric::MsgsPerOp, bytes_per_op()]);
+        }
         metrics.extend(success_rate.filter(|rate| *rate < 1.0).map(|_| Metric::Ok));
         self.comparisons(&metrics)
     }

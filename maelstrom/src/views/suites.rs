@@ -80,7 +80,11 @@ pub fn one_file_note(results: &[SuiteResult]) -> Option<String> {
     if !results.iter().all(|result| is_hardened(&result.suite)) {
         return None;
     }
-    let stored = results.iter().find_map(|result| {
+    // The tests with limits on messages and latency show the difference best.
+    let with_limits = results
+        .iter()
+        .filter(|result| result.suite.limits.contains_key(&Metric::MsgsPerOp));
+    let stored = with_limits.chain(results.iter().rev()).find_map(|result| {
         let reference = Reference::for_suite(&result.suite)
             .into_iter()
             .find(Reference::is_one_file_solution)?;

@@ -22,6 +22,9 @@ const TYPE_CHARS_MAX: usize = 40;
 const INVALID_NOTE: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that \
                             first; the run's page explains the failure.";
 
+const PATH_NOTE: &str = "This time ends when the value arrives. It can exceed the maximum latency, which ends at the \
+                         last read that missed the value.";
+
 /// A breakdown of a run's messages, with advice on what to improve next.
 pub struct Report<'a> {
     pub record: &'a RunRecord,
@@ -186,7 +189,9 @@ fn format_percent(part: usize, total: usize) -> String {
 }
 
 fn message_type_table(traffic: &Traffic) -> Table {
-    let header = ["type", "messages", "share", "msgs/op", "bytes", "share"];
+    let header = [
+        "type", "messages", "share", "msgs/op", "bytes", "share", "bytes/op",
+    ];
     let mut table = Table::new(header).with_numeric_columns(1..header.len());
     let mut add_row = |name: &str, messages: usize, bytes: usize| {
         table.push([
@@ -196,6 +201,7 @@ fn message_type_table(traffic: &Traffic) -> Table {
             format!("{:.2}", traffic.per_op(messages)),
             bytes.to_string(),
             format_percent(bytes, traffic.bytes),
+            format!("{:.1}", traffic.per_op(bytes)),
         ]);
     };
     let (frequent_types, rare_types) = traffic.types.split_at(traffic.types.len().min(TYPES_MAX));
@@ -294,7 +300,7 @@ fn format_slowest_path(path: &ValuePath) -> String {
             format!("{:.0}", hop.network_ms),
         ]);
     }
-    format!("{heading}\n{}", table.to_text())
+    format!("{heading}\n{}{}", table.to_text(), wrap_text(PATH_NOTE, ""))
 }
 
 /// Returns notes about anything that could not be measured.

@@ -237,6 +237,36 @@ fn simulated_suite_is_reproducible_and_traffic_report_shows_lost_values() {
 }
 
 #[test]
+fn builds_are_compared_on_seeds_that_are_not_stored() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    let test = "test 3b --bin maelstrom-broadcast --seeds 3 --node-count 2 --time-limit 3";
+    assert!(!run_eddy(&dir, test, 0).contains("previous build"));
+    let program = dir.path().join("maelstrom-broadcast");
+    let source = fs::read_to_string(&program).unwrap();
+    fs::write(program, source.replace("in peers:", "in peers * 2:")).unwrap();
+    assert!(run_eddy(&dir, test, 0).contains("previous build"));
+
+    let json = |arguments| serde_json::from_str::<Json>(&run_eddy(&dir, arguments, 0)).unwrap();
+    let comparison = json("compare 3b --json");
+    let changes = &comparison["changes"][0];
+    assert_eq!(changes["paired-seeds"], 3, "{comparison:#}");
+    for metric in ["msgs/op", "bytes/op"] {
+        let percent = changes["metrics"][metric]["percent"].as_f64().unwrap();
+        assert!((percent - 100.0).abs() < 0.01, "{metric}: {percent}");
+    }
+    let traffic = &json("traffic 3b --json")["traffic"];
+    let runs = comparison["builds"][1]["runs"].as_array().unwrap();
+    let stored_run = runs.iter().find(|run| run["seed"] == 1).unwrap();
+    let [bytes, operations] = ["bytes", "operations"].map(|key| traffic[key].as_f64().unwrap());
+    assert!(
+        (stored_run["metrics"]["bytes/op"].as_f64().unwrap() - bytes / operations).abs() < 1e-9
+    );
+}
+
+#[test]
 fn scorecard_and_ranking_enforce_limits_for_maelstrom_runs() {
     let dir = create_test_directory();
     let scorecard = run_eddy(
@@ -260,7 +290,16 @@ fn scorecard_and_ranking_enforce_limits_for_maelstrom_runs() {
     let cells: Vec<&str> = user_row.split_whitespace().collect();
     assert_eq!(
         cells,
-        ["→", "maelstrom-broadcast", "24.00", "175", "211", "✓", "✗"]
+        [
+            "→",
+            "maelstrom-broadcast",
+            "24.00",
+            "175",
+            "211",
+            "–",
+            "✓",
+            "✗"
+        ]
     );
     assert!(
         table.contains("yours on Maelstrom and ours in simulation"),

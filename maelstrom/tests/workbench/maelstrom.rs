@@ -140,7 +140,7 @@ fn eddy_subcommands_can_inspect_a_maelstrom_run() {
         read("recorded/results.edn")
     );
 
-    assert_output(dir.eddy("compare"), 254, &["the only run of its workload"]);
+    assert_output(dir.eddy("compare"), 0, &["only one build"]);
     dir.eddy("suite 3b --bin ./node");
     assert_output(
         dir.eddy("list"),
@@ -149,7 +149,7 @@ fn eddy_subcommands_can_inspect_a_maelstrom_run() {
     );
     assert_output(dir.eddy("analyze"), 1, &[second_run, explanation]);
     assert_output(dir.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
-    assert_output(dir.eddy("compare"), 0, &[first_run, second_run]);
+    assert_output(dir.eddy("compare --details"), 0, &[first_run, second_run]);
     assert_output(dir.eddy("messages --operation 2"), 0, &["n1", "read_ok"]);
 }
 
@@ -161,12 +161,12 @@ fn name_of_a_test_means_its_latest_run() {
         dir.eddy(&format!("suite {suite} --bin ./node"));
     }
     assert_output(
-        dir.eddy("compare 3d"),
+        dir.eddy("compare 3d --details"),
         0,
         &["test 3d", "msgs/op 25.5 12.75 (-50.0 %)"],
     );
     assert_output(
-        dir.eddy("compare broadcast-3d 3E"),
+        dir.eddy("compare broadcast-3d 3E --details"),
         0,
         &["msgs/op 12.75 3.5"],
     );
@@ -180,7 +180,7 @@ fn name_of_a_test_means_its_latest_run() {
         &["T000002.000Z 3d valid 12.75 321 555"],
     );
     for (arguments, error) in [
-        ("compare 3e", "is the only run of 3e"),
+        ("compare 3d 3c", "store has no run of 3c"),
         (
             "traffic 3c",
             "store has no run of 3c. The tests with stored runs are: 3b, 3d, 3e.",
@@ -283,11 +283,67 @@ fn error_of_a_program_that_cannot_start_is_shown_once_on_eddy_too() {
 }
 
 #[test]
-fn sigterm_stops_nodes_that_outlive_maelstrom() {
+fn no_signal_lets_nodes_outlive_eddy() {
+    for signal in [Signal::HUP, Signal::KILL] {
+        signal_eddy_and_wait_for_node(signal);
+    }
+}
+
+#[test]
+fn interrupted_run_is_not_running_and_is_not_compared() {
+    let dir = signal_eddy_and_wait_for_node(Signal::TERM);
+    assert_output(dir.eddy("list"), 0, &["ABORTED", "interrupted"]);
+    assert_output(dir.eddy("compare"), 254, &["no runs"]);
+}
+
+#[test]
+fn kill_is_used_only_if_maelstrom_has_it() {
+    for (faults, expected_code) in [("partition", 1), ("kill, partition, pause", 0)] {
+        let dir = TestDirectory::new();
+        dir.set_results(1.0, 555);
+        let rejection = format!(
+            "#!/bin/sh\nif [ \"$3\" = unknown ]; then\n\
+             echo 'Failed to validate \"--nemesis unknown\": Must be one of {faults}'; exit 254\nfi\n"
+        );
+        dir.write_script("maelstrom", &(rejection + FAKE_MAELSTROM));
+        let output = dir.eddy("test 3b --nemesis kill --bin ./node --bench maelstrom");
+        assert_output(output, expected_code, &[]);
+        assert_eq!(dir.path("started").exists(), expected_code == 0);
+    }
+}
+
+#[test]
+fn printed_command_adds_enough_runs_to_compare_builds() {
+    let dir = TestDirectory::new();
+    let compare =
+        || -> serde_json::Value { serde_json::from_str(&dir.eddy("compare 3d --json").1).unwrap() };
+    dir.set_results(20.0, 555);
+    dir.eddy("suite 3d --bin ./node --repeat 3");
+    dir.write_script("node", "#!/bin/sh\n# changed\n");
+    dir.set_results(15.0, 555);
+    let output = dir.eddy("test 3d --bin ./node --bench maelstrom");
+    assert_output(output, 0, &["previous build", "msgs/op 15.00 20.00"]);
+    let comparison = compare();
+    let finding = |comparison: &serde_json::Value, metric: &str| {
+        comparison["changes"][0]["metrics"][metric]["finding"].clone()
+    };
+    assert_eq!(finding(&comparison, "msgs/op"), "too-few-runs");
+
+    let command = comparison["commands"][0].as_str().unwrap();
+    assert_output(dir.eddy(command.strip_prefix("eddy ").unwrap()), 0, &[]);
+    let comparison = compare();
+    assert_eq!(comparison["builds"][1]["counted-runs"], 5);
+    assert_eq!(finding(&comparison, "msgs/op"), "lower");
+    assert_eq!(finding(&comparison, "max ms"), "no-clear-change");
+    assert_eq!(comparison["figures"][1]["a"], "20");
+}
+
+/// Sends a signal to Eddy during a run on Maelstrom, and waits until the node has ended.
+fn signal_eddy_and_wait_for_node(signal: Signal) -> TestDirectory {
     let dir = TestDirectory::new();
     // The node ignores SIGTERM. It holds a pipe open, which lets the test see its end.
-    let script =
-        "#!/bin/sh\n(trap '' TERM; : > ../../started; exec sleep 600) > ../../pipe 2>&1 &\nwait\n";
+    let script = "#!/bin/sh\nmkdir -p store/broadcast/1\ncp ../../recorded/jepsen.log store/broadcast/1\n\
+                  (trap '' TERM; : > ../../started; exec sleep 600) > ../../pipe 2>&1 &\nwait\n";
     dir.write_script("maelstrom", script);
     assert!(
         Command::new("mkfifo")
@@ -308,9 +364,10 @@ fn sigterm_stops_nodes_that_outlive_maelstrom() {
     let pipe = dir.path("pipe");
     let reader = std::thread::spawn(move || fs::read(pipe));
     wait_for("the node", || dir.path("started").exists().then_some(()));
-    kill_process(Pid::from_child(&eddy), Signal::TERM).unwrap();
+    kill_process(Pid::from_child(&eddy), signal).unwrap();
     eddy.wait().unwrap();
     wait_for("the end of the node", || reader.is_finished().then_some(()));
+    dir
 }
 
 #[test]

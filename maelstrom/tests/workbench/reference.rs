@@ -64,12 +64,14 @@ fn lesson_steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
     steps
 }
 
-fn final_step_only(mut steps: Vec<Program>) -> Vec<Program> {
-    steps.split_off(steps.len() - 1)
+/// Keeps the one-file and the hardened solution.
+fn solutions_only(mut steps: Vec<Program>) -> Vec<Program> {
+    steps.retain(|step| step.name == "simple" || step.args.is_empty());
+    steps
 }
 
 /// Returns the programs that have reference results. If `eddy rank` supports a challenge, the list includes every step
-/// of that challenge's lesson. For the other multi-node challenges, the list includes only the final solution.
+/// of that challenge's lesson. For the other multi-node challenges, the list includes only the two solutions.
 fn reference_programs() -> Vec<Program> {
     // A *profile* is a preset for the broadcast node's batching windows (`Windows`).
     use broadcast::{Broadcast, Windows};
@@ -86,9 +88,9 @@ fn reference_programs() -> Vec<Program> {
     let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::Variant::node);
     kafka_steps.retain(|step| step.name != "read-write");
     let lists = [
-        final_step_only(lesson_steps(&["2"], unique_ids::Strategy::node)),
-        final_step_only(lesson_steps(&["3b"], broadcast::Variant::node)),
-        final_step_only(lesson_steps(&["3c"], broadcast::Variant::node)),
+        solutions_only(lesson_steps(&["2"], unique_ids::Strategy::node)),
+        solutions_only(lesson_steps(&["3b"], broadcast::Variant::node)),
+        solutions_only(lesson_steps(&["3c"], broadcast::Variant::node)),
         lesson_steps(&["3d", "3e"], broadcast::Variant::node),
         vec![
             profile("frugal", Windows::frugal()),
@@ -96,7 +98,7 @@ fn reference_programs() -> Vec<Program> {
         ],
         lesson_steps(&["4"], g_counter::Variant::node),
         kafka_steps,
-        final_step_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
+        solutions_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
         lesson_steps(&["6c"], txn_rw_register::Variant::node),
     ];
     lists.into_iter().flatten().collect()

@@ -11,6 +11,7 @@ use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
 use crate::exit::{exit_code, usage_error};
 use crate::harness::{Challenge, HarnessChoice, RunPreferences};
+use crate::report::BuildComparison;
 use crate::results::{Bench, RunResult};
 use crate::run::console::print;
 use crate::run::{run_in_memory, shrink};
@@ -131,12 +132,16 @@ pub(super) fn run(
             .iter()
             .for_each(|result| print(&seeds::format_seed_table(&result.runs)));
     }
+    let builds = (!config.swarm && !reporting.json)
+        .then(|| BuildComparison::of_result(Path::new("store"), &results[detail_index]))
+        .flatten();
     let report = ChallengeReport {
         challenge,
         config,
         reporting,
         jobs: &harness.jobs,
         results: &results,
+        builds: builds.as_ref(),
     };
     let failed_run = results[detail_index]
         .runs

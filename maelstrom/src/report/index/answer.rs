@@ -13,7 +13,6 @@ use crate::results::{
     format_bound, format_metric_or_dash, is_valid_in_eddy, lost_value_count,
 };
 use crate::spec::{SuiteTag, is_fatal_to_all_runs};
-use crate::suite::Suite;
 use crate::table::Table;
 
 /// The styles of this part of the page.
@@ -144,7 +143,11 @@ fn render_test(result: &SuiteResult) -> Markup {
 
 fn render_metrics(result: &SuiteResult, metrics: &Metrics) -> Markup {
     let suite = &result.suite;
-    let solutions = our_solutions(result);
+    let solutions = if result.has_custom_options {
+        Vec::new()
+    } else {
+        Reference::solutions(suite, usize::MAX)
+    };
     let targets: Vec<_> = [("Fly.io's limit", &suite.limits), ("goal", &suite.goals)]
         .into_iter()
         .filter(|(_, targets)| !targets.is_empty())
@@ -193,26 +196,4 @@ fn render_metrics(result: &SuiteResult, metrics: &Metrics) -> Markup {
             @if !solutions.is_empty() { " Our results are those of the worst simulated run." }
         }
     }
-}
-
-/// Returns the column title and the results of our one-file and hardened solutions, if Eddy has them for this test.
-fn our_solutions(result: &SuiteResult) -> Vec<(&'static str, SuiteResult)> {
-    let is_same_test = |official: &Suite| {
-        official.name == result.suite.name && official.options == result.suite.options
-    };
-    let official = Suite::official().into_iter().find(is_same_test);
-    let Some(official) = official.filter(|_| !result.has_custom_options) else {
-        return Vec::new();
-    };
-    let references = Reference::for_suite(&official);
-    let one_file = references
-        .iter()
-        .find(|reference| reference.is_one_file_solution());
-    let hardened = references
-        .iter()
-        .find(|reference| reference.args == official.args);
-    [("our one-file", one_file), ("our hardened", hardened)]
-        .into_iter()
-        .filter_map(|(title, reference)| Some((title, reference?.to_result(&official, usize::MAX))))
-        .collect()
 }

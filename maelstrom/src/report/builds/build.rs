@@ -1,0 +1,234 @@
+//! Groups runs by build. A *build* is one version of a program, with its arguments and the options of its test, on one
+//! harness.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::measurement::{Measurement, Status, test_options};
+use crate::report::RunRecord;
+use crate::results::{Bench, MachineLoad, Metric, low_rate};
+use crate::spec::{SuiteTag, applicable_options, own_program_name, shell_quote, stamp_of_command};
+use crate::suite::Suite;
+
+/// The options that change a run although its record has them only in the command.
+const UNRECORDED_OPTIONS: [&str; 4] = ["--schedule", "--lww-kv", "--shrunk", "--preempt"];
+
+/// The options of a replay command that select its one run and its harness.
+const REPLAY_OPTIONS: [&str; 5] = [
+    "--seed",
+    "--simulate",
+    "--bench",
+    "--test-count",
+    "--deny-warnings",
+];
+
+/// The runs of one build.
+#[derive(Clone, Debug)]
+pub struct Build {
+    /// The name of the build's column.
+    pub(super) label: String,
+    /// The runs, of which there is at least one. A simulated seed appears only once.
+    pub(super) runs: Vec<Measurement>,
+    /// The options of the test, by name.
+    pub(super) options: BTreeMap<String, String>,
+    /// The directories of the runs that are still stored.
+    pub(super) directories: Vec<PathBuf>,
+}
+
+impl Build {
+    /// Groups runs into builds, in the order of each build's first run.
+    pub(super) fn group(runs: Vec<Measurement>) -> Vec<Build> {
+        let mut builds: Vec<Build> = Vec::new();
+        for run in runs {
+            let options = options_of(&run.record);
+            let index = builds
+                .iter()
+                .position(|build| build.options == options && build.has_program_of(&run))
+                .unwrap_or(builds.len());
+            if index == builds.len() {
+                builds.push(Build {
+                    label: String::new(),
+                    runs: Vec::new(),
+                    options,
+                    directories: Vec::new(),
+                });
+            }
+            builds[index].add(run);
+        }
+        builds
+    }
+
+    fn has_program_of(&self, run: &Measurement) -> bool {
+        self.bench() == run.bench
+            && self.record().program == run.record.program
+            && self.record().program_stamp == run.record.program_stamp
+    }
+
+    fn add(&mut self, run: Measurement) {
+        self.directories
+            .extend(run.directory.clone().filter(|path| path.is_dir()));
+        // A replay is the same run again, and would make the spread seem smaller than it is.
+        let is_replay = |other: &Measurement| {
+            run.bench == Bench::Simulated && other.record.seed == run.record.seed
+                || run.directory.is_some() && other.directory == run.directory
+        };
+        if !self.runs.iter().any(is_replay) {
+            self.runs.push(run);
+        }
+    }
+
+    pub(super) fn bench(&self) -> Bench {
+        self.runs[0].bench
+    }
+
+    pub(super) fn record(&self) -> &RunRecord {
+        &self.runs[0].record
+    }
+
+    pub(super) fn tags(&self) -> &[SuiteTag] {
+        &self.runs[0].tags
+    }
+
+    /// Returns whether several runs were grouped although they do not record their program's version.
+    pub(super) fn may_mix_versions(&self) -> bool {
+        self.record().program_stamp.is_none() && self.directories.len() > 1
+    }
+
+    /// Returns whether the program's files have changed since the runs.
+    pub(super) fn is_replaced(&self) -> bool {
+        let record = self.record();
+        let stamp = record.program_stamp.as_ref();
+        stamp.is_some_and(|stamp| *stamp != stamp_of_command(&record.program))
+    }
+
+    pub(super) fn counted_runs(&self) -> impl Iterator<Item = &Measurement> {
+        self.runs.iter().filter(|run| run.status == Status::Counted)
+    }
+
+    pub(super) fn run_count(&self) -> usize {
+        self.counted_runs().count()
+    }
+
+    pub(super) fn values(&self, metric: &Metric) -> Vec<f64> {
+        self.counted_runs()
+            .filter_map(|run| run.value(metric))
+            .collect()
+    }
+
+    /// Returns the worst value of a metric. A simulated build uses only `seeds` if it has all of them, so that the
+    /// result is comparable with that of another build on those seeds.
+    pub fn worst(&self, metric: &Metric, seeds: &[u64]) -> Option<f64> {
+        let run_with_seed = |seed: &u64| self.counted_runs().find(|run| run.record.seed == *seed);
+        let runs = seeds
+            .iter()
+            .map(run_with_seed)
+            .collect::<Option<Vec<_>>>()
+            .filter(|_| self.bench() == Bench::Simulated)
+            .unwrap_or_else(|| self.counted_runs().collect());
+        let worse = if metric.has_lower_bound_target() {
+            f64::min
+        } else {
+            f64::max
+        };
+        runs.iter()
+            .filter_map(|run| run.value(metric))
+            .reduce(worse)
+    }
+
+    /// Returns the highest load, if the machine was overloaded in any run.
+    pub(super) fn overload(&self) -> Option<MachineLoad> {
+        self.counted_runs()
+            .filter_map(|run| run.load)
+            .filter(|load| load.is_overloaded())
+            .max_by(|a, b| a.average.total_cmp(&b.average))
+    }
+
+    /// Returns the lowest rate of any run in ops/s, if it is well below the requested rate.
+    pub(super) fn low_rate(&self) -> Option<f64> {
+        let operations = self.counted_runs().map(|run| run.operations).min()?;
+        low_rate(self.record().rate, self.record().time_limit_s, operations)
+    }
+
+    /// Returns each run's ratio of requested to invoked operations, with its value of a metric.
+    pub(super) fn values_by_shortfall(&self, metric: &Metric) -> Vec<(f64, f64)> {
+        let requested = self.record().rate * self.record().time_limit_s;
+        self.counted_runs()
+            .filter_map(|run| Some((requested / run.operations.max(1) as f64, run.value(metric)?)))
+            .collect()
+    }
+
+    /// Returns the program and its arguments, with paths relative to the working directory where possible.
+    pub(super) fn program(&self) -> String {
+        let directory = std::env::current_dir().unwrap_or_default();
+        let words: Vec<_> = self
+            .record()
+            .program
+            .iter()
+            .map(Path::new)
+            .map(|word| word.strip_prefix(&directory).unwrap_or(word))
+            .map(Path::to_string_lossy)
+            .collect();
+        words.join(" ")
+    }
+
+    /// Returns a command that performs `count` runs of this test on this harness. Returns `None` if the test is from
+    /// a user's suite file, or if the run's command is unknown.
+    pub(super) fn command_for_runs(&self, count: usize) -> Option<String> {
+        let options = test_options(self.record());
+        let options = with_values(&options);
+        if options.is_empty() {
+            return None;
+        }
+        let (mut words, suite_options) = match self.tags().first() {
+            Some(SuiteTag { suite, .. }) => {
+                Suite::named(&suite.name)
+                    .ok()?
+                    .iter()
+                    .find(|built_in| built_in.options == suite.options)?;
+                let words = vec![suite.short_name(), "--seeds"];
+                (words, with_values(&suite.options))
+            }
+            // Without a name, `eddy test` never starts Maelstrom.
+            None if self.bench() == Bench::Maelstrom => return None,
+            None => (vec!["--test-count"], Vec::new()),
+        };
+        let count = count.to_string();
+        words.extend([&count, "--bench", self.bench().name()]);
+        let own_options = options
+            .into_iter()
+            .filter(|option| !REPLAY_OPTIONS.contains(&&*option[0]))
+            .filter(|option| !suite_options.contains(option));
+        words.extend(own_options.flatten().map(String::as_str));
+        if let [_, arguments @ ..] = &self.record().program[..]
+            && !arguments.is_empty()
+        {
+            words.push("--");
+            words.extend(arguments.iter().map(String::as_str));
+        }
+        let words: Vec<String> = words.into_iter().map(shell_quote).collect();
+        Some(format!("{} test {}", own_program_name(), words.join(" ")))
+    }
+}
+
+/// Splits a command line into its options, each with its value.
+fn with_values(words: &[String]) -> Vec<&[String]> {
+    words.chunk_by(|_, next| !next.starts_with('-')).collect()
+}
+
+/// Returns everything that distinguishes a run's test from others, by name.
+fn options_of(record: &RunRecord) -> BTreeMap<String, String> {
+    let recorded = RunRecord {
+        options: applicable_options(record),
+        ..record.clone()
+    };
+    let mut options = BTreeMap::from_iter(recorded.options());
+    options.remove("program");
+    options.insert("workload".to_owned(), record.workload.clone());
+    for option in with_values(&test_options(record)) {
+        if UNRECORDED_OPTIONS.contains(&&*option[0]) {
+            let value = option.get(1).map_or("on", String::as_str);
+            options.insert(option[0].replacen("--", "", 1), value.to_owned());
+        }
+    }
+    options
+}

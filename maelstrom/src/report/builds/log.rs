@@ -1,0 +1,92 @@
+//! The store's *metrics log*, which has one line for each run of a named test. It keeps the metrics of the simulated
+//! runs that are not stored, and of the runs that `--watch` deletes.
+
+use std::collections::BTreeSet;
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::path::Path;
+
+use eddy_harness::store::create_in_store;
+
+use super::measurement::{Measurement, Status, bench_of, test_options};
+use crate::report::{RunDirectory, RunRecord, find_runs};
+use crate::results::{Bench, StoredRun};
+use crate::spec::SuiteTag;
+
+const FILE_NAME: &str = "metrics.jsonl";
+
+/// The runs that belong in a comparison.
+#[derive(Clone, Debug)]
+pub enum Subject {
+    /// The runs of the test with this name.
+    Test(String),
+    /// The runs of this workload that belong to no test.
+    Workload(String),
+}
+
+impl Subject {
+    fn includes(&self, record: &RunRecord, tags: &[SuiteTag]) -> bool {
+        let is_shrunk = || test_options(record).iter().any(|word| word == "--shrunk");
+        let is_member = match self {
+            Subject::Test(name) => tags.iter().any(|tag| tag.suite.has_name(name)),
+            Subject::Workload(name) => tags.is_empty() && record.workload == *name,
+        };
+        is_member && !is_shrunk()
+    }
+}
+
+/// Adds a run to the log of `store`.
+///
+/// # Errors
+///
+/// Returns an error if the log cannot be written.
+pub fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> io::Result<()> {
+    create_in_store(store, store)?;
+    // One write for the whole line keeps the lines of concurrent runs apart.
+    let line = serde_json::to_string(measurement)? + "\n";
+    OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open(store.join(FILE_NAME))?
+        .write_all(line.as_bytes())
+}
+
+/// Returns the finished runs of `subject`, newest first: those in the log, and the stored runs that the log lacks.
+/// `bench` restricts them to one harness.
+pub(super) fn finished_runs(
+    store: &Path,
+    subject: &Subject,
+    bench: Option<Bench>,
+) -> Vec<Measurement> {
+    let is_wanted = |run_bench: Bench, record: &RunRecord, tags: &[SuiteTag]| {
+        bench.is_none_or(|bench| bench == run_bench) && subject.includes(record, tags)
+    };
+    // A full disk may have cut a line short, which must not hide the others.
+    let log = fs::read(store.join(FILE_NAME)).unwrap_or_default();
+    let mut runs: Vec<Measurement> = log
+        .rsplit(|byte| *byte == b'\n')
+        .filter_map(|line| serde_json::from_slice(line).ok())
+        .collect();
+    let logged: BTreeSet<_> = runs
+        .iter()
+        .filter_map(|run| run.directory.clone())
+        .collect();
+    runs.retain(|run| is_wanted(run.bench, &run.record, &run.tags));
+    for path in find_runs(store) {
+        let directory = RunDirectory::open(&path);
+        if !logged.contains(&path)
+            && let Ok(Some(record)) = directory.record()
+            && is_wanted(
+                bench_of(&directory, &record),
+                &record,
+                &SuiteTag::of_run(&directory, Some(&record)),
+            )
+        {
+            let run = StoredRun::read(&directory);
+            runs.push(Measurement::from_stored(&directory, &run));
+        }
+    }
+    runs.retain(|run| run.status != Status::Unfinished);
+    runs.sort_by(|a, b| b.time.cmp(&a.time));
+    runs
+}

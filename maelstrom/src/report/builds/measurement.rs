@@ -1,0 +1,146 @@
+//! The metrics of one run, together with the build and the test that produced them.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use eddy_harness::store::MaelstromFailure;
+use jiff::ZonedDateTime;
+use serde::{Deserialize, Serialize};
+
+use crate::report::{RunDirectory, RunRecord, read_messages};
+use crate::results::{
+    Bench, MachineLoad, Metric, RunResult, RunTermination, StoredRun, bytes_per_op,
+    lost_value_count, measure_bytes_per_op,
+};
+use crate::spec::SuiteTag;
+
+/// Whether a run counts in a comparison, and if not, why.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Status {
+    Counted,
+    /// The run is in progress, or the user or the harness ended it. It says nothing about the program.
+    Unfinished,
+    LostValues,
+    /// The run showed another bug.
+    Failed,
+}
+
+/// What a comparison needs to know about a run.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Measurement {
+    /// The time of the run, in the format of the name of a run's directory.
+    pub(super) time: String,
+    pub(super) bench: Bench,
+    pub(super) status: Status,
+    /// The value of each metric, by its name.
+    pub(super) metrics: BTreeMap<String, f64>,
+    pub(super) operations: usize,
+    pub(super) load: Option<MachineLoad>,
+    /// The directory of the run, if it was stored. It may have been deleted since.
+    pub(super) directory: Option<PathBuf>,
+    pub(super) tags: Vec<SuiteTag>,
+    pub(super) record: RunRecord,
+}
+
+impl Measurement {
+    /// Describes a run that has just ended.
+    pub fn new(
+        result: &RunResult,
+        bench: Bench,
+        record: RunRecord,
+        tags: Vec<SuiteTag>,
+    ) -> Measurement {
+        let status = match &result.termination {
+            RunTermination::Checked(metrics) if lost_value_count(metrics) > 0 => Status::LostValues,
+            _ if result.bug_reason().is_some() => Status::Failed,
+            RunTermination::Checked(_) => Status::Counted,
+            _ => Status::Unfinished,
+        };
+        let values = result.metrics().into_iter().flat_map(|it| &it.values);
+        Measurement {
+            time: ZonedDateTime::now()
+                .strftime("%Y%m%dT%H%M%S.%3f%z")
+                .to_string(),
+            bench,
+            status,
+            metrics: values
+                .filter(|(_, value)| value.is_finite())
+                .map(|(metric, value)| (metric.name().to_owned(), *value))
+                .collect(),
+            operations: result.operations,
+            load: result.load,
+            directory: result.directory.clone(),
+            tags,
+            record,
+        }
+    }
+
+    /// Describes a stored run, except for its [bytes](Measurement::add_stored_bytes).
+    pub(in crate::report) fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
+        let path = directory.path();
+        let record = run.record.clone().unwrap_or_default();
+        let bench = bench_of(directory, &record);
+        let is_unfinished = run.is_interrupted
+            || matches!(
+                directory.maelstrom_failure(),
+                Some(MaelstromFailure::Harness(_))
+            );
+        let result = run.result.clone().filter(|_| !is_unfinished);
+        let result = result.unwrap_or(RunResult {
+            termination: RunTermination::HarnessError,
+            ..RunResult::default()
+        });
+        let name = path.file_name().unwrap_or_default();
+        Measurement {
+            time: name.to_string_lossy().into_owned(),
+            operations: run.operations.unwrap_or_default() as usize,
+            load: MachineLoad::read_from_run(path),
+            directory: Some(path.to_owned()),
+            ..Measurement::new(&result, bench, record, run.tags.clone())
+        }
+    }
+
+    /// Adds the bytes per operation from the stored messages, if that metric is missing. This reads every message.
+    pub(super) fn add_stored_bytes(&mut self) {
+        let name = bytes_per_op().name().to_owned();
+        if self.status == Status::Counted
+            && !self.metrics.contains_key(&name)
+            && let Some(directory) = &self.directory
+            && let Ok(history) = RunDirectory::open(directory).history()
+            && let Ok(Some(messages)) = read_messages(directory, &history)
+            && let Some(value) = measure_bytes_per_op(&messages, self.operations)
+        {
+            self.metrics.insert(name, value);
+        }
+    }
+
+    pub(super) fn value(&self, metric: &Metric) -> Option<f64> {
+        self.metrics.get(metric.name()).copied()
+    }
+}
+
+/// Returns the harness that performed a stored run.
+pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
+    // A node without a program ran in the in-process simulator.
+    if directory.is_maelstrom_run() {
+        Bench::Maelstrom
+    } else if record.program.is_empty() || test_options(record).iter().any(|it| it == "--simulate")
+    {
+        Bench::Simulated
+    } else {
+        Bench::Eddy
+    }
+}
+
+/// Returns the words of a run's command between `test` and the arguments of the node.
+pub(super) fn test_options(record: &RunRecord) -> Vec<String> {
+    shlex::split(record.command.as_deref().unwrap_or_default())
+        .unwrap_or_default()
+        .into_iter()
+        .skip_while(|word| word != "test")
+        .skip(1)
+        .take_while(|word| word != "--")
+        .collect()
+}

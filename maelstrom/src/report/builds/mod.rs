@@ -1,0 +1,245 @@
+//! Compares builds of a program, and answers whether a change has helped. A difference counts only if it exceeds the
+//! spread of the builds' runs.
+
+mod build;
+mod contrast;
+mod log;
+mod measurement;
+mod output;
+mod plot;
+mod statistics;
+#[cfg(test)]
+mod tests;
+mod wording;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+pub use log::{Subject, append_to_metrics_log};
+pub use measurement::Measurement;
+
+use self::build::Build;
+use self::contrast::Contrast;
+use crate::results::{Bench, Metric, SuiteResult, bytes_per_op};
+use crate::suite::Suite;
+
+const PREVIOUS: &str = "previous";
+const LATEST: &str = "latest";
+
+/// The number of runs that a build with too few should get. Three allow a test, but five find a much smaller change.
+const ADVISED_RUNS: usize = 5;
+
+/// A comparison of one or more builds with the first.
+#[derive(Clone, Debug)]
+pub struct BuildComparison {
+    builds: Vec<Build>,
+    /// Remarks on runs that were left out of the comparison.
+    omissions: Vec<String>,
+}
+
+impl BuildComparison {
+    fn new(mut builds: Vec<Build>, omissions: Vec<String>) -> BuildComparison {
+        for run in builds.iter_mut().flat_map(|build| &mut build.runs) {
+            run.add_stored_bytes();
+        }
+        BuildComparison { builds, omissions }
+    }
+
+    /// Compares exactly these runs, of which there is at least one. Each run has a label, and a build is named after
+    /// its first run.
+    pub(super) fn of_runs(runs: Vec<(String, Measurement)>) -> BuildComparison {
+        let mut builds = Build::group(runs.iter().map(|(_, run)| run.clone()).collect());
+        for (label, run) in runs.into_iter().rev() {
+            let starts_with_run = |build: &&mut Build| build.runs[0].directory == run.directory;
+            if let Some(build) = builds.iter_mut().find(starts_with_run) {
+                build.label = label;
+            }
+        }
+        BuildComparison::new(builds, Vec::new())
+    }
+
+    /// Compares the latest build of `subject` with the previous one on the same harness, if there is one. Returns
+    /// `None` if no run has finished.
+    pub fn of_latest_builds(store: &Path, subject: &Subject) -> Option<BuildComparison> {
+        let builds = Build::group(log::finished_runs(store, subject, None));
+        BuildComparison::from_newest_first(builds)
+    }
+
+    /// Compares the latest build of each test. Returns the name of a test if it has no finished run.
+    pub fn of_tests<'a>(store: &Path, names: &[&'a str]) -> Result<BuildComparison, &'a str> {
+        let latest_build = |name: &&'a str| {
+            let runs = log::finished_runs(store, &Subject::Test((*name).to_owned()), None);
+            let build = Build::group(runs).into_iter().next().ok_or(*name)?;
+            Ok(Build {
+                label: (*name).to_owned(),
+                ..build
+            })
+        };
+        let builds = names
+            .iter()
+            .map(latest_build)
+            .collect::<Result<_, &str>>()?;
+        Ok(BuildComparison::new(builds, Vec::new()))
+    }
+
+    /// Compares the build that has just produced `result` with the previous build in the same test. Returns `None` if
+    /// there is no such build.
+    pub fn of_result(store: &Path, result: &SuiteResult) -> Option<BuildComparison> {
+        let directory = result.runs.first()?.directory.as_ref()?;
+        let subject = Subject::Test(result.suite.name.clone());
+        let mut builds = Build::group(log::finished_runs(store, &subject, Some(result.bench)));
+        let position = builds
+            .iter()
+            .position(|build| build.directories.contains(directory))?;
+        builds[..=position].rotate_right(1);
+        // Fly.io lets a program choose its topology.
+        let conditions = |build: &Build| {
+            let mut options = build.options.clone();
+            options.remove("topology");
+            options
+        };
+        let current_conditions = conditions(&builds[0]);
+        builds.retain(|build| conditions(build) == current_conditions);
+        BuildComparison::from_newest_first(builds).filter(|it| it.builds.len() > 1)
+    }
+
+    fn from_newest_first(builds: Vec<Build>) -> Option<BuildComparison> {
+        let mut builds = builds.into_iter();
+        let latest = Build {
+            label: LATEST.to_owned(),
+            ..builds.next()?
+        };
+        let (earlier, elsewhere): (Vec<Build>, Vec<Build>) =
+            builds.partition(|build| build.bench() == latest.bench());
+        let mut omissions = Vec::new();
+        let Some(index) = earlier.iter().position(|build| build.run_count() > 0) else {
+            if !earlier.is_empty() {
+                omissions.push("Every run of the earlier builds failed or lost values.".to_owned());
+            }
+            omissions.extend(elsewhere.first().map(|build| {
+                let place = build.bench().phrase();
+                format!("The runs {place} are left out, because the harness differs.")
+            }));
+            return Some(BuildComparison::new(vec![latest], omissions));
+        };
+        if index > 0 {
+            omissions.push(
+                "The builds between these two are left out, because their runs failed or lost values."
+                    .to_owned(),
+            );
+        }
+        let previous = Build {
+            label: PREVIOUS.to_owned(),
+            ..earlier.into_iter().nth(index)?
+        };
+        Some(BuildComparison::new(vec![previous, latest], omissions))
+    }
+
+    /// Returns the build with which the others are compared.
+    pub fn baseline(&self) -> &Build {
+        &self.builds[0]
+    }
+
+    fn last_build(&self) -> &Build {
+        &self.builds[self.builds.len() - 1]
+    }
+
+    /// Returns the stored runs whose details illustrate the comparison: the latest of each build, or the two latest of
+    /// the only build. Returns none if a build has no stored run left.
+    pub(super) fn example_runs(&self) -> Vec<PathBuf> {
+        match &self.builds[..] {
+            [build] => build.directories.iter().take(2).rev().cloned().collect(),
+            builds => builds
+                .iter()
+                .map(|build| build.directories.first().cloned())
+                .collect::<Option<_>>()
+                .unwrap_or_default(),
+        }
+    }
+
+    fn contrasts(&self) -> impl Iterator<Item = Contrast<'_>> {
+        self.builds[1..].iter().map(|build| Contrast {
+            baseline: self.baseline(),
+            build,
+        })
+    }
+
+    /// Returns the metrics that Fly.io compares, the bytes, and any others for which the test has a target.
+    fn metrics(&self) -> Vec<Metric> {
+        let mut metrics = vec![
+            Metric::MsgsPerOp,
+            bytes_per_op(),
+            Metric::Median,
+            Metric::Max,
+            Metric::Ok,
+        ];
+        for metric in self.suites().flat_map(Suite::targeted_metrics) {
+            if !metrics.contains(metric) {
+                metrics.push(metric.clone());
+            }
+        }
+        metrics.retain(|metric| self.builds.iter().any(|it| !it.values(metric).is_empty()));
+        metrics
+    }
+
+    /// Returns the tests of the builds, each once.
+    fn suites(&self) -> impl Iterator<Item = &Suite> {
+        let mut names = BTreeSet::new();
+        self.builds
+            .iter()
+            .flat_map(Build::tags)
+            .map(|tag| &tag.suite)
+            .filter(move |suite| names.insert(&suite.name))
+    }
+
+    /// Returns whether the change has helped, in a sentence or two for each build but the baseline.
+    pub fn answer(&self) -> String {
+        let metrics = self.metrics();
+        let answers: Vec<String> = self
+            .contrasts()
+            .map(|contrast| match &self.builds[..] {
+                [previous, _] if previous.label == PREVIOUS => contrast.answer(&metrics),
+                _ => format!(
+                    "{} against {}: {}",
+                    contrast.build.label,
+                    contrast.baseline.label,
+                    contrast.answer(&metrics)
+                ),
+            })
+            .collect();
+        if !answers.is_empty() {
+            answers.join("\n")
+        } else if self.baseline().may_mix_versions() {
+            "No answer, because these runs may or may not be of the same build.".to_owned()
+        } else if self.baseline().run_count() > 1 {
+            "There is only one build, so its runs differ only by chance. This is their spread."
+                .to_owned()
+        } else {
+            "There is only one build. Change the program and run the test again.".to_owned()
+        }
+    }
+
+    /// Returns each build that needs more runs, with the number of runs that a command should perform.
+    fn missing_runs(&self) -> Vec<(&Build, usize)> {
+        let metrics = self.metrics();
+        let needed_runs = if self.contrasts().any(|it| it.lacks_runs(&metrics)) {
+            statistics::UNPAIRED_RUNS_MIN
+        } else if self
+            .contrasts()
+            .any(|it| !it.uncertain_metrics().is_empty())
+        {
+            ADVISED_RUNS
+        } else {
+            0
+        };
+        self.builds
+            .iter()
+            .filter(|build| build.run_count() < needed_runs)
+            .map(|build| match build.bench() {
+                // A simulation starts with the seeds that it has already run.
+                Bench::Simulated => (build, ADVISED_RUNS),
+                _ => (build, ADVISED_RUNS - build.run_count()),
+            })
+            .collect()
+    }
+}

@@ -1,0 +1,135 @@
+//! Plots every run of the compared builds beside Fly.io's limits and our solutions, with one strip plot per metric.
+//! Horizontal positions are percentages, so a plot fits any screen without scaling its text.
+
+use maud::{Markup, html};
+
+use super::BuildComparison;
+use crate::report::plot::Scale;
+use crate::results::{Metric, Reference, bytes_per_op, format_bound, format_metric_value};
+
+/// The height of a row, which has a label and then the runs, in pixels.
+const ROW_HEIGHT: usize = 38;
+
+/// The height of the labels of the axis, and of each limit's label, in pixels.
+const LINE_HEIGHT: usize = 18;
+
+/// The axis reaches a limit only up to this multiple of the largest value. A more distant limit would squeeze the runs
+/// into one spot, so it gets an arrow instead.
+const LIMIT_DISTANCE_MAX: f64 = 4.0;
+
+/// The runs of a build or of one of our solutions.
+struct Row<'a> {
+    label: &'a str,
+    class: &'static str,
+    values: Vec<f64>,
+}
+
+/// A limit of one of Fly.io's challenges.
+struct Limit {
+    label: String,
+    value: f64,
+}
+
+pub(super) fn render(comparison: &BuildComparison) -> Markup {
+    let tag = comparison.last_build().tags().first();
+    let solutions = tag
+        .filter(|tag| !tag.has_custom_options)
+        .map_or_else(Vec::new, |tag| Reference::solutions(&tag.suite, usize::MAX));
+    let plot = |metric: Metric, title: &str| {
+        let mut rows = Vec::new();
+        for (index, build) in comparison.builds.iter().enumerate() {
+            rows.push(Row {
+                label: &build.label,
+                class: if index == 0 { "baseline" } else { "changed" },
+                values: build.values(&metric),
+            });
+        }
+        if rows.iter().all(|row| row.values.is_empty()) {
+            return html! {};
+        }
+        for (label, solution) in &solutions {
+            let values = solution
+                .runs
+                .iter()
+                .filter_map(|run| run.metrics()?.values.get(&metric).copied());
+            rows.push(Row {
+                label,
+                class: "ours",
+                values: values.collect(),
+            });
+        }
+        rows.retain(|row| !row.values.is_empty());
+        let limits = comparison.suites().filter_map(|suite| {
+            let value = *suite.limits.get(&metric)?;
+            let (name, bound) = (suite.short_name(), format_bound(&metric, value));
+            Some(Limit {
+                label: format!("Fly.io's limit, {name}: {bound}"),
+                value,
+            })
+        });
+        render_metric(title, &metric, &rows, &Vec::from_iter(limits))
+    };
+    html! {
+        div.strips {
+            (plot(Metric::MsgsPerOp, "Messages per operation"))
+            (plot(bytes_per_op(), "Bytes per operation"))
+            (plot(Metric::Median, "Median latency (ms)"))
+            (plot(Metric::Max, "Maximum latency (ms)"))
+        }
+        p.quiet {
+            "Each dot is a run, and further left is better."
+            @if !solutions.is_empty() { " Our solutions ran in simulation." }
+        }
+    }
+}
+
+fn render_metric(title: &str, metric: &Metric, rows: &[Row<'_>], limits: &[Limit]) -> Markup {
+    let largest = rows
+        .iter()
+        .flat_map(|row| row.values.iter().copied())
+        .fold(0.0, f64::max);
+    let is_near = |value: &f64| *value <= LIMIT_DISTANCE_MAX * largest;
+    let end = limits
+        .iter()
+        .map(|limit| limit.value)
+        .filter(is_near)
+        .fold(largest, f64::max);
+    let scale = Scale::linear_from_zero(if end > 0.0 { end } else { 1.0 });
+    let x = |value: f64| format!("{:.2}%", 100.0 * scale.position_of(value));
+    let top = LINE_HEIGHT * limits.len();
+    let bottom = top + ROW_HEIGHT * rows.len();
+    html! {
+        figure {
+            figcaption { (title) }
+            svg role="img" aria-label=(title) height=(bottom + LINE_HEIGHT) {
+                @for (index, tick) in scale.ticks().iter().enumerate() {
+                    line.grid x1=(x(tick.value)) x2=(x(tick.value)) y1=(top) y2=(bottom) {}
+                    // On a phone, only every other label fits.
+                    @if let Some(label) = tick.label.as_ref().filter(|_| index % 2 == 0) {
+                        text.tick x=(x(tick.value)) y=(bottom + 15) { (label) }
+                    }
+                }
+                @for (index, limit) in limits.iter().enumerate() {
+                    @let y = LINE_HEIGHT * index + 12;
+                    @if is_near(&limit.value) {
+                        @let is_left = scale.position_of(limit.value) < 0.5;
+                        line.limit x1=(x(limit.value)) x2=(x(limit.value)) y1=(y + 4) y2=(bottom) {}
+                        text.limit.end[!is_left] x=(x(limit.value)) y=(y) { (limit.label) }
+                    } @else {
+                        text.limit.end x="100%" y=(y) { (limit.label) " →" }
+                    }
+                }
+                @for (index, row) in rows.iter().enumerate() {
+                    @let y = top + ROW_HEIGHT * index;
+                    g class=(row.class) {
+                        text x="4" y=(y + 15) { (row.label) }
+                        line.grid x1="0" x2="100%" y1=(y + 26) y2=(y + 26) {}
+                        @for &value in &row.values {
+                            circle cx=(x(value)) cy=(y + 26) r="5" { title { (format_metric_value(metric, value)) } }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! The metric for the size of a run's traffic, which the checkers' results do not have.
+
+use eddy_harness::trace::{EndpointRole, MessageTable, role};
+
+use super::{Metric, RunResult, RunTermination};
+
+/// Returns the metric for the bytes of JSON body per operation, in the messages that msgs/op counts.
+pub fn bytes_per_op() -> Metric {
+    Metric::Workload("bytes/op".to_owned())
+}
+
+/// Returns the value of [`bytes_per_op`], or `None` unless every message between servers was recorded in full.
+pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Option<f64> {
+    let is_server: Vec<bool> = messages
+        .endpoints
+        .iter()
+        .map(|name| role(name) != EndpointRole::Client)
+        .collect();
+    let bytes = messages
+        .rows
+        .iter()
+        .filter(|row| is_server[row.src] && is_server[row.dest])
+        .map(|row| (!messages.is_body_truncated(row)).then(|| messages.body(row).len()))
+        .sum::<Option<usize>>()?;
+    (operations > 0 && !messages.is_truncated()).then(|| bytes as f64 / operations as f64)
+}
+
+impl RunResult {
+    /// Adds [`bytes_per_op`] to the metrics. `read_messages` is called only if the run has metrics.
+    pub fn with_bytes(mut self, read_messages: impl FnOnce() -> Option<MessageTable>) -> RunResult {
+        if let RunTermination::Checked(metrics) = &mut self.termination
+            && let Some(messages) = read_messages()
+            && let Some(value) = measure_bytes_per_op(&messages, metrics.operations)
+        {
+            metrics.values.insert(bytes_per_op(), value);
+        }
+        self
+    }
+}
