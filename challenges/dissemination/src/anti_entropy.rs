@@ -108,8 +108,11 @@ impl AntiEntropy {
             let starts = logs
                 .changed_since(0)
                 .map(|origin| (origin, held.get(origin)));
-            for mut repair in Gossip::carrying(logs, starts) {
-                repair.anti_entropy = Some(Step::Repair);
+            for Gossip { news, .. } in Gossip::carrying(logs, starts) {
+                let repair = Gossip {
+                    news,
+                    ..Step::Repair.into()
+                };
                 outgoing.push((peer, repair));
             }
         }

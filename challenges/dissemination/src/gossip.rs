@@ -21,9 +21,9 @@ pub struct Gossip<T> {
     /// Set only on messages between the groups of a large cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) between: Option<BetweenGroups>,
-    /// Set only on the messages with which two nodes compare their logs.
+    /// Set only on the messages with which two nodes compare their logs. These are rare, and the box keeps all others small.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) anti_entropy: Option<Step>,
+    pub(crate) anti_entropy: Option<Box<Step>>,
 }
 
 /// The three messages of [`crate::anti_entropy`].
@@ -72,7 +72,7 @@ impl<T> From<Message<T>> for Gossip<T> {
 impl<T> From<Step> for Gossip<T> {
     fn from(step: Step) -> Self {
         Self {
-            anti_entropy: Some(step),
+            anti_entropy: Some(Box::new(step)),
             ..Self::of(Vec::new())
         }
     }
