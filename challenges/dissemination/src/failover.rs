@@ -1,4 +1,4 @@
-//! Layer 4: which node to follow. There is no election, because two hubs do no harm: both deliver the same items.
+//! Layer 4a: which node to follow. There is no election, because two hubs do no harm: both deliver the same items.
 //!
 //! A node follows the first node before it in the list that it does not suspect. A node that suspects all of them is a
 //! *root*: it is its own hub, and it sends rounds to all nodes after it. Each side of a partition thus has one root.

@@ -15,15 +15,16 @@ use crate::message::{Header, Message};
 pub struct Gossip<T> {
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
     pub(crate) news: Vec<Run<T>>,
-    /// The header of a star's message, or `None` if the message bypasses the star.
+    /// The header of a star's message, or `None` if the message bypasses the star. The box keeps the request enum of a
+    /// node small.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) head: Option<Header>,
+    pub(crate) head: Option<Box<Header>>,
     /// Set only on messages between the groups of a large cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) between: Option<BetweenGroups>,
-    /// Set only on the messages with which two nodes compare their logs. These are rare, and the box keeps all others small.
+    /// Set only on the messages with which two nodes compare their logs.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) anti_entropy: Option<Box<Step>>,
+    pub(crate) anti_entropy: Option<Step>,
 }
 
 /// The three messages of [`crate::anti_entropy`].
@@ -63,7 +64,7 @@ impl<T> Gossip<T> {
 impl<T> From<Message<T>> for Gossip<T> {
     fn from(message: Message<T>) -> Self {
         Self {
-            head: Some(message.head),
+            head: Some(Box::new(message.head)),
             ..Self::of(message.news)
         }
     }
@@ -72,7 +73,7 @@ impl<T> From<Message<T>> for Gossip<T> {
 impl<T> From<Step> for Gossip<T> {
     fn from(step: Step) -> Self {
         Self {
-            anti_entropy: Some(Box::new(step)),
+            anti_entropy: Some(step),
             ..Self::of(Vec::new())
         }
     }
@@ -82,7 +83,7 @@ impl<T: Item> Gossip<T> {
     pub(crate) fn into_message(self) -> Option<Message<T>> {
         Some(Message {
             news: self.news,
-            head: self.head?,
+            head: *self.head?,
         })
     }
 

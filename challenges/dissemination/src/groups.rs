@@ -205,7 +205,7 @@ impl<T: Item> Protocol<T> for Grouped<T> {
             between,
             ..
         } = gossip;
-        match (head, between) {
+        match (head.map(|head| *head), between) {
             (Some(head), None) => self.receive_from_group(from, Message { news, head }, logs, now),
             (Some(head), Some(BetweenGroups::Hubs(failover_hubs))) => {
                 self.receive_from_hub(from, Message { news, head }, failover_hubs, logs, now)

@@ -54,7 +54,7 @@
 //! 1. `logs` and `delta`: each origin numbers its items, so a receiver can tell what it has missed.
 //! 2. `link`: acknowledgements and probes repair every loss between two nodes.
 //! 3. `rounds` and `uplink`: the hub announces its next round, and the other nodes send just in time for it.
-//! 4. `failover`: a node that cannot reach the hub follows the next node in the list.
+//! 4. `failover` and `indirect`: a node that cannot reach the hub follows the next node in the list.
 //! 5. `restart`: every start of a node has a new identity, so its peers send it everything again.
 //!
 //! `star` joins the layers. `direct` (delivery in one hop) and `groups` (more than 64 nodes) are built on `star`. The
@@ -66,6 +66,7 @@ mod direct;
 mod failover;
 mod gossip;
 mod groups;
+mod indirect;
 mod link;
 mod logs;
 mod message;

@@ -392,6 +392,10 @@ impl Link {
         self.suspected_since.is_some()
     }
 
+    pub(crate) fn suspected_since(&self) -> Option<Instant> {
+        self.suspected_since
+    }
+
     pub(crate) fn rtt(&self) -> &Rtt {
         &self.rtt
     }

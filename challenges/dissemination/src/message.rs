@@ -45,6 +45,9 @@ pub(crate) struct Header {
     // Failover
     /// The sender's hub, which may be the sender itself.
     pub(crate) hub: usize,
+    /// A node that the sender cannot reach, and that the receiver should probe in its place.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) check: Option<usize>,
 
     // Restarts
     /// The sender's incarnation.

@@ -63,7 +63,7 @@ impl<T: Item> Replica<T> {
         };
         let items = self
             .anti_entropy
-            .receive(from, *step, gossip.news, &mut self.logs, now);
+            .receive(from, step, gossip.news, &mut self.logs, now);
         if !items.is_empty() {
             // Other nodes probably lack them too.
             self.protocol.on_new_items(&self.logs, now);

@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::failover::Failover;
+use crate::indirect::IndirectProbes;
 use crate::link::{AckDelay, Action, Link, Policy, Receipt};
 use crate::logs::{Item, Logs, Origin, Vector};
 use crate::message::{Header, Message, Wants};
@@ -33,6 +34,7 @@ pub(crate) struct Star<T> {
     rounds: Rounds,
     uplink: Uplink,
     failover: Failover,
+    indirect_probes: IndirectProbes,
     incarnations: Incarnations,
     outbox: Vec<(usize, Message<T>)>,
 }
@@ -63,6 +65,7 @@ impl<T: Item> Star<T> {
             rounds: Rounds::new(interval, now),
             uplink: Uplink::default(),
             failover: Failover::new(me),
+            indirect_probes: IndirectProbes::new(now),
             incarnations: Incarnations::new(incarnation),
             outbox: Vec::new(),
         };
@@ -93,6 +96,9 @@ impl<T: Item> Star<T> {
             self.failover.record_report(from, head.hub);
         }
         self.update_hub(logs, now);
+        if let Some(suspect) = head.check {
+            self.probe_for(from, suspect, logs, now);
+        }
         if receipt.is_latest && from == self.hub() {
             self.update_timetable(&head, now);
         }
@@ -124,17 +130,24 @@ impl<T: Item> Star<T> {
         if is_due(self.next_round_at(logs)) {
             self.send_round(logs, now);
         }
+        if is_due(self.next_indirect_probe_at()) {
+            self.request_indirect_probe(logs, now);
+        }
         std::mem::take(&mut self.outbox)
     }
 
     /// Returns when to poll next if no event occurs, or `None` if this node is idle.
     pub(crate) fn next_deadline(&self, logs: &Logs<T>) -> Option<Instant> {
         let link_deadlines = self.link_actions().map(|(at, ..)| at);
-        [self.next_send_to_hub_at(), self.next_round_at(logs)]
-            .into_iter()
-            .flatten()
-            .chain(link_deadlines)
-            .min()
+        [
+            self.next_send_to_hub_at(),
+            self.next_round_at(logs),
+            self.next_indirect_probe_at(),
+        ]
+        .into_iter()
+        .flatten()
+        .chain(link_deadlines)
+        .min()
     }
 
     // Links
@@ -402,6 +415,41 @@ impl<T: Item> Star<T> {
     pub(crate) fn probe_hub(&mut self, logs: &Logs<T>, now: Instant) {
         if !self.is_root() {
             self.probe_once(self.hub(), logs, now);
+        }
+    }
+
+    fn next_indirect_probe_at(&self) -> Option<Instant> {
+        let newest_suspicion_at = self
+            .links
+            .values()
+            .filter_map(Link::suspected_since)
+            .max()?;
+        self.is_root()
+            .then(|| self.indirect_probes.due_at(newest_suspicion_at))
+    }
+
+    /// Asks a helper to probe a suspect. The helper's acknowledgement also brings any items that it has for this node.
+    fn request_indirect_probe(&mut self, logs: &Logs<T>, now: Instant) {
+        let (suspects, helpers): (Vec<_>, Vec<_>) = self
+            .links
+            .keys()
+            .partition(|&&peer| self.is_suspected(peer));
+        if let Some(request) = self.indirect_probes.next_request(&suspects, &helpers, now) {
+            self.send(request.helper, Wants::Ack, logs, now).check = Some(request.suspect);
+        }
+    }
+
+    /// Probes `suspect` because `asker` cannot reach it. A request from the hub also goes on to this node's followers,
+    /// which the root may be unable to ask.
+    fn probe_for(&mut self, asker: usize, suspect: usize, logs: &Logs<T>, now: Instant) {
+        if suspect == self.me {
+            return;
+        }
+        self.probe(suspect, logs, now);
+        if asker == self.hub() {
+            for follower in Vec::from_iter(self.live_followers()) {
+                self.send(follower, Wants::Ack, logs, now).check = Some(suspect);
+            }
         }
     }
 }

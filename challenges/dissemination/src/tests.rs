@@ -118,7 +118,7 @@ impl<T: Item> Cluster<T> {
     fn send_pending_messages(&mut self) {
         for node in 0..self.nodes.len() {
             for (peer, gossip) in self.nodes[node].poll(self.now) {
-                if matches!(gossip.anti_entropy.as_deref(), Some(Step::Offer(_))) {
+                if matches!(gossip.anti_entropy, Some(Step::Offer(_))) {
                     self.offer_count += 1;
                     if !self.has_anti_entropy {
                         continue;

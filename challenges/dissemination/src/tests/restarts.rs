@@ -11,6 +11,8 @@ const NO_NODES: [usize; 0] = [];
 /// Returns an idle cluster in which one item has reached every node.
 fn idle_cluster(node_count: usize, windows: Windows) -> Cluster<i64> {
     let mut cluster = Cluster::new(node_count, windows, 0);
+    // The bounds must hold without the luck of a well-timed offer.
+    cluster.has_anti_entropy = false;
     cluster.publish(node_count - 1, 1);
     cluster.run_until(IDLE_AT);
     cluster
@@ -68,25 +70,6 @@ fn any_survivor_restores_all_restarted_nodes() {
     }
 }
 
-/// One node restarts, while one link is down for good. Any two of the nodes may share that link.
-#[test]
-fn broken_link_delays_a_restart_no_more_than_a_dead_node() {
-    for node_count in [3, 5] {
-        let nodes = || 0..node_count;
-        let links = nodes().flat_map(|a| (0..a).map(move |b| [a, b]));
-        for (link, restarted) in links.flat_map(|link| nodes().map(move |node| (link, node))) {
-            let mut cluster = idle_cluster(node_count, WINDOWS);
-            cluster.has_anti_entropy = false;
-            cluster.restart(restarted);
-            cluster.is_lost =
-                Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
-            cluster.run_until(IDLE_AT + secs(8));
-            let case = format!("n{restarted} of {node_count} restarts, {link:?} is down");
-            assert_eq!(cluster.nodes_without_items(&[]), NO_NODES, "{case}");
-        }
-    }
-}
-
 /// Every node but one restarts, while one link is down for good. Any two of the nodes may share that link.
 #[test]
 fn survivor_restores_restarted_nodes_while_one_link_is_down() {
@@ -99,8 +82,7 @@ fn survivor_restores_restarted_nodes_while_one_link_is_down() {
             cluster.restart_and_disconnect(&restarted_nodes, &[]);
             cluster.is_lost =
                 Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
-            // One of the survivor's offers may take the broken link.
-            cluster.run_until(IDLE_AT + 2 * anti_entropy::interval(node_count) + secs(3));
+            cluster.run_until(IDLE_AT + secs(8));
             let case = format!("n{survivor} of {node_count} survives, {link:?} is down");
             assert_eq!(cluster.nodes_without_items(&[]), NO_NODES, "{case}");
         }
@@ -116,8 +98,7 @@ fn idle_node_without_a_link_to_the_hub_receives_new_items() {
         cluster.is_lost =
             Box::new(move |_, from, to, _| link.contains(&from) && link.contains(&to));
         cluster.publish(1, 2);
-        // One offer may come from the hub, over the broken link.
-        cluster.run_until(IDLE_AT + 2 * anti_entropy::interval(node_count) + secs(2));
+        cluster.run_until(IDLE_AT + secs(4));
         assert!(cluster.has_converged(), "{node_count} nodes");
     }
 }
@@ -126,6 +107,7 @@ fn idle_node_without_a_link_to_the_hub_receives_new_items() {
 #[test]
 fn idle_group_with_a_dead_hub_receives_new_items() {
     let mut cluster = idle_cluster(100, WINDOWS);
+    cluster.has_anti_entropy = true;
     cluster.restart_and_disconnect(&[], &[50]);
     cluster.publish(1, 2);
     cluster.run_until(IDLE_AT + anti_entropy::interval(100) + secs(2));

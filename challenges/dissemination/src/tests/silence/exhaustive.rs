@@ -6,8 +6,9 @@ use super::*;
 
 const NODE_COUNT: usize = 3;
 
-/// The times between two events: none, enough for a message and its reply, and enough for a failover.
-const GAPS: [Duration; 3] = [Duration::ZERO, ms(300), ms(7000)];
+/// The times between two events: none, enough for a message and its reply, and enough for a failover. The last one also
+/// ends between two retries of a root, so that no message in flight reveals the next event.
+const GAPS: [Duration; 3] = [Duration::ZERO, ms(300), ms(7700)];
 
 /// The time before the first event, in which the nodes start.
 const START: Duration = ms(1500);
