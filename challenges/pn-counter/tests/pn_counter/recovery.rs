@@ -1,7 +1,7 @@
 //! Tests that the cluster recovers from outages within the time bounds that `DESIGN.md` documents.
 
 use dissemination::Windows;
-use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::simulation::{Load, Outage, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
@@ -20,4 +20,18 @@ fn cluster_recovers_from_outages_within_time_bounds() {
         Simulation::new(seed).nodes(5, |cx: &Context| PnCounter::new(cx, Windows::every(ROUND)))
     };
     assert_recovers(&bounds, cluster, || Load::of(workload::PnCounter));
+}
+
+/// The lag leaves additions with unknown outcomes, so a sum that lacks a later addition looks acceptable. If Eddy restarted
+/// the nodes as soon as it saw such sums, it could destroy the only copies of that addition, and blame the cluster.
+#[test]
+fn restart_after_indefinite_additions_is_not_a_false_alarm() {
+    for_seeds(18, |seed| {
+        let run = Simulation::new(seed)
+            .nodes(5, |cx: &Context| PnCounter::new(cx, Windows::every(ROUND)))
+            .latency(ms(10).into())
+            .outages([Outage::Lag, Outage::Restart])
+            .run(Load::of(workload::PnCounter).rate(20.0).time_limit(secs(1)));
+        run.recovery().assert_within(secs(4));
+    });
 }

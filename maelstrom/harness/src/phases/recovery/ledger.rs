@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::generator::Access;
-use crate::history::Operation;
+use crate::history::{Kind, Operation};
 use crate::workload::read_back::{KeyWrites, Write};
 use crate::workload::{DataModel, Effect, EffectKind};
 
@@ -78,6 +78,14 @@ impl Ledger {
     /// workloads allow that when a node is killed.
     pub fn clear_writes(&mut self) {
         self.keys.clear();
+    }
+
+    /// Returns whether a counter has additions with unknown outcomes. A read can then return an acceptable sum although it
+    /// lacks an acknowledged addition.
+    pub fn has_ambiguous_sum(&self) -> bool {
+        let mut writes = self.keys.values().flat_map(|key| &key.writes);
+        self.model == DataModel::Counter
+            && writes.any(|write| matches!(write.outcome, Kind::Info | Kind::Invoke))
     }
 
     /// Returns the key that `reserve_key` will reserve next. It is higher than every key used so far.

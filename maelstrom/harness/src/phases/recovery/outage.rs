@@ -15,6 +15,7 @@ use super::conditions::RecoveryPeriod;
 use super::wait::Stalled;
 use super::{Failover, RecoveryCheck, STALL_TIMEOUT};
 use crate::nemesis::{Adversary, Blocked, Fault, Partition, kill, restart};
+use crate::phases::heal::RECOVERY_PERIOD;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::text::list;
 use crate::trace::fault_intervals;
@@ -186,6 +187,12 @@ impl RecoveryCheck<'_, '_> {
             if outage == Outage::EachMinority {
                 self.cut_off_each_minority().await?;
                 continue;
+            }
+            if outage == Outage::Restart && self.ledger.has_ambiguous_sum() {
+                // The reads have not shown that the latest additions left the nodes that are about to lose them.
+                self.runner
+                    .idle_until(self.runner.now() + RECOVERY_PERIOD)
+                    .await?;
             }
             let minority = self.choose_minority(outage, &mut rng);
             self.inject(outage, &minority).await?;
