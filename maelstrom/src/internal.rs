@@ -1,9 +1,9 @@
 //! Internal items that are public only for Eddy's own benchmarks and tests. These items may change without notice, so
 //! other crates should not use them.
 
-pub use crate::harness::{reference_run, reference_seeds};
 pub use crate::report::{RunSummary, write};
 pub use crate::results::{Reference, ReferenceRun};
+pub use crate::scheduler::{reference_run, reference_seeds};
 pub use eddy_harness::host::{Command, ProcessHost};
 pub use eddy_harness::net::{MessageLog, Recording};
 pub use eddy_harness::observer::NoopObserver;

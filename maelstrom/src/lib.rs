@@ -41,13 +41,13 @@ macro_rules! files {
 
 mod cli;
 mod exit;
-mod harness;
 mod http;
 mod live;
 mod programs;
 mod report;
 mod results;
 mod run;
+mod scheduler;
 mod spec;
 mod suite;
 mod table;

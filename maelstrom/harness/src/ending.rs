@@ -50,7 +50,7 @@ pub enum Ending {
     UnservedInSwarm,
     /// Maelstrom's checker crashes on a history that Eddy's checker accepts.
     CheckerCrash,
-    /// The machine stalled during a real-time run that did not pass.
+    /// The machine was overloaded during a real-time run that did not pass.
     Overloaded,
 }
 

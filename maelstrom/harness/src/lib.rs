@@ -7,7 +7,7 @@
 #![deny(clippy::print_stderr)]
 
 // The modules are grouped in layers, from lowest to highest. A module imports nothing from a higher layer, and
-// `tests/bench/layers.rs` enforces this rule.
+// `tests/integration/layers.rs` enforces this rule.
 
 // Small tools that know nothing about clusters or runs.
 mod clock;

@@ -6,8 +6,8 @@ use anyhow::{Result, ensure};
 use clap::Args;
 
 use crate::Workbench;
-use crate::harness::{RunPreferences, Task};
 use crate::results::Bench;
+use crate::scheduler::{RunPreferences, Task};
 use crate::spec::values::{parse_interval, parse_positive};
 use crate::spec::{Seeds, TestConfig};
 use crate::workload::Topology;

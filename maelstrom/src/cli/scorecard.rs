@@ -11,9 +11,9 @@ use super::harness_options::HarnessOptions;
 use super::usage_error;
 use crate::Workbench;
 use crate::exit::exit_code;
-use crate::harness::{HarnessChoice, Task};
 use crate::programs::{Program, Programs, Terminal, other_workload_suites};
 use crate::results::Bench;
+use crate::scheduler::{HarnessChoice, Task};
 use crate::suite::Suite;
 use crate::views::scorecard::Scorecard;
 

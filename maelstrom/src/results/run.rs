@@ -85,7 +85,7 @@ pub enum RunTermination {
     NotSimulated,
     /// The harness could not complete the run, for example because the store is not writable.
     HarnessError,
-    /// The machine stalled during a run that did not pass. The stall may be to blame, so the result is discarded. This
+    /// The machine was overloaded during a run that did not pass. The overload may be to blame, so the result is discarded. This
     /// applies only to the real-time runs of a swarm.
     Overloaded,
 }
@@ -103,7 +103,7 @@ pub enum Outcome {
     /// - Too few requests succeeded under a swarm's faults.
     /// - Maelstrom's checker crashes on a valid history.
     /// - The simulator could not run the program.
-    /// - The machine stalled during the run.
+    /// - The machine was overloaded during the run.
     /// - The recovery check ended before it saw the cluster work or fail.
     /// - The run did not follow its schedule.
     Inconclusive(String),

@@ -7,8 +7,8 @@ use anyhow::{Context, Result};
 use jiff::ZonedDateTime;
 use maud::html;
 
-use crate::harness::Job;
 use crate::results::{Assessment, RunResult, SuiteResult};
+use crate::scheduler::Job;
 use crate::simulation::WarningKind;
 
 /// A JUnit test case, which represents one run.

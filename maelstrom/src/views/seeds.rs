@@ -8,9 +8,9 @@ use serde_json::{Value as Json, json};
 
 use super::json::metrics_by_name;
 use crate::check::Verdict;
-use crate::harness::Job;
 use crate::results::{Metric, RunResult, Spread, SuiteResult};
 use crate::run::{WHY_REPLAYS_DIFFER, bug_line, last_line};
+use crate::scheduler::Job;
 use crate::seed::Seed;
 use crate::simulation::WarningKind;
 use crate::spec::RunPlan;

@@ -13,8 +13,8 @@ use serde_json::{Value as Json, json};
 use super::challenge::{crash_details, replay_command};
 use super::headline_status;
 use super::recovery::Recoveries;
-use crate::harness::Strategies;
 use crate::results::{Bench, Outcome, RunResult, SuiteResult, is_handler_problem};
+use crate::scheduler::Strategies;
 use crate::seed::Seed;
 use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
 use crate::suite::Strategy;
@@ -263,7 +263,7 @@ impl SwarmReport<'_> {
         }
         if self.discarded_count() > 0 {
             let runs = counted(self.discarded_count(), "run");
-            notes += &format!(" Eddy discarded {runs} during which the machine stalled.");
+            notes += &format!(" Eddy discarded {runs} during which the machine was overloaded.");
         }
         format!("{}{}\n", table.to_text(), wrap_text(&notes, ""))
     }

@@ -9,10 +9,10 @@ use super::AnalyzeOptions;
 use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::cli::run_argument;
-use crate::harness::with_installed_launcher;
 use crate::history::History;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
 use crate::results::{first_statement, read_record};
+use crate::scheduler::with_installed_launcher;
 use crate::workload::{AnyWorkload, Settings};
 
 /// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read any of them.

@@ -8,8 +8,8 @@ use proptest::sample::{select, subsequence};
 
 use super::*;
 use crate::Workbench;
-use crate::harness::{Challenge, Job, RunPreferences};
 use crate::results::Bench;
+use crate::scheduler::{Challenge, Job, RunPreferences};
 use crate::spec::{RunPlan, Seeds, TestArgs};
 use crate::suite::Suite;
 

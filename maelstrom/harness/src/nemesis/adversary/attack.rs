@@ -9,13 +9,13 @@
 //! The adversary sends its own client requests. A **burst** is a quick series of requests to the victim. A **probe** is
 //! one write and up to two reads, all sent to a connected node.
 //!
-//! The adversary also delays messages between nodes. During a **stall**, the network holds back every such message. A
+//! The adversary also delays messages between nodes. During a **freeze**, the network holds back every such message. A
 //! **late message** is a dropped message that the adversary saves and delivers later.
 
 mod absence;
 mod clients;
+mod freeze;
 mod network;
-mod stall;
 mod trickle;
 
 use std::collections::BTreeMap;
@@ -66,11 +66,11 @@ pub(crate) struct Request {
 #[derive(Clone, Copy, Debug)]
 enum Task {
     StartAttack,
-    /// Starts a stall. The first field is the round number. The second is the stall's maximum length, as a multiple of
+    /// Starts a freeze. The first field is the round number. The second is the freeze's maximum length, as a multiple of
     /// the failover time.
-    StartStall(u64, f64),
-    /// Ends the stall of the round with this number.
-    EndStall(u64),
+    StartFreeze(u64, f64),
+    /// Ends the freeze of the round with this number.
+    EndFreeze(u64),
     /// Times out the round with this number if its end condition has not been met.
     TimeOut(u64),
     /// Ends the round with this number.
@@ -124,7 +124,7 @@ pub(crate) struct Attack {
     round_start: Duration,
     /// Whether the round is still waiting for its end condition.
     awaits_end_condition: bool,
-    stall: stall::StallState,
+    freeze: freeze::FreezeState,
     /// The number of messages that connected nodes have sent in this round.
     sent_count: u64,
     /// The isolated nodes, starting with the victim.
@@ -172,7 +172,7 @@ impl Attack {
             round: Round::setup(),
             round_start: now,
             awaits_end_condition: true,
-            stall: stall::StallState::Inactive,
+            freeze: freeze::FreezeState::Inactive,
             sent_count: 0,
             isolated_nodes: Vec::new(),
             last_broadcaster: None,
@@ -220,7 +220,7 @@ impl Attack {
         match observation {
             Observation::Candidacy => {
                 self.candidate = Some(from);
-                self.update_stall_on_election();
+                self.update_freeze_on_election();
                 if self.is_leader_muted {
                     self.schedule(Duration::ZERO, Task::Unmute);
                 }
@@ -252,10 +252,10 @@ impl Attack {
         let round = self.round.number;
         match self.tasks.pop_first().map(|(_, task)| task) {
             Some(Task::StartAttack) => self.start_setup_round(),
-            Some(Task::StartStall(number, length)) if number == round => {
-                self.start_stall(length, cx)
+            Some(Task::StartFreeze(number, length)) if number == round => {
+                self.start_freeze(length, cx)
             }
-            Some(Task::EndStall(number)) if number == round => self.end_stall(cx),
+            Some(Task::EndFreeze(number)) if number == round => self.end_freeze(cx),
             Some(Task::TimeOut(number)) if number == round && self.awaits_end_condition => {
                 self.on_timeout(cx)
             }
@@ -288,7 +288,7 @@ impl Attack {
 
     /// Ends the attack and all its faults. Returns the records to add to the history.
     pub fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
-        self.end_stall(cx);
+        self.end_freeze(cx);
         self.heal_partition(cx);
         self.set_loss(false, cx);
         self.tasks.clear();
@@ -303,7 +303,7 @@ impl Attack {
     }
 
     fn start_next_round(&mut self, cx: &mut FaultContext<'_>) {
-        self.end_stall(cx);
+        self.end_freeze(cx);
         self.crash_nodes_at_round_end(cx);
         self.traffic.stop_learning();
         let Some(number) = self.moves.next_kept_round(self.round.number) else {
@@ -333,7 +333,7 @@ impl Attack {
         self.send_burst(cx);
         self.round_start = self.now;
         self.apply_cut(cx);
-        self.plan_stall();
+        self.plan_freeze();
         let has_loss = self.round.has_loss && self.try_move(Move::Loss);
         self.set_loss(has_loss, cx);
         if self.round.has_late_messages_at_start && self.try_move(Move::LateAtStart) {
@@ -346,8 +346,8 @@ impl Attack {
         let timeout = match (self.round.end_condition, self.failover_time) {
             (EndCondition::Time(factor), _) => self.failover_multiple(factor),
             (EndCondition::Acknowledgement, None) => INITIAL_TIMEOUT,
-            _ if self.round.stall.is_some() => {
-                self.failover_multiple(ROUND_TIMEOUT_FACTOR + stall::MAX_STALL_FACTOR)
+            _ if self.round.freeze.is_some() => {
+                self.failover_multiple(ROUND_TIMEOUT_FACTOR + freeze::MAX_FREEZE_FACTOR)
             }
             _ => self.failover_multiple(ROUND_TIMEOUT_FACTOR),
         };
@@ -386,8 +386,8 @@ impl Attack {
 
     /// Keeps the round's partition, and no other fault, until the connected nodes acknowledge a write.
     fn hold(&mut self, cx: &mut FaultContext<'_>) {
-        self.end_stall(cx);
-        self.stall = stall::StallState::Inactive;
+        self.end_freeze(cx);
+        self.freeze = freeze::FreezeState::Inactive;
         self.set_loss(false, cx);
         self.unmute_leader(cx);
         self.round = Round {
@@ -426,10 +426,10 @@ impl Attack {
     }
 
     /// Measures the failover time, right after a failover. The measurement runs from the start of the round, when the
-    /// victim was isolated. Does nothing if the failover time is already known, if the round has a stall, or if the
+    /// victim was isolated. Does nothing if the failover time is already known, if the round has a freeze, or if the
     /// round isolates no victim.
     fn measure_failover(&mut self) {
-        if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
+        if matches!(self.round.cut, Cut::Victim { .. }) && self.round.freeze.is_none() {
             self.has_failed_over = true;
             let elapsed = self.now - self.round_start;
             self.failover_time

@@ -30,7 +30,7 @@ pub(crate) enum Move {
     /// After a write is acknowledged, reads its key from the isolated nodes.
     ReadBack,
     /// Holds back all messages for a while.
-    Stall,
+    Freeze,
     /// Drops messages at random.
     Loss,
     /// Delivers previously dropped messages at the start of the round.
@@ -68,7 +68,7 @@ impl MoveId {
             Move::ReadAcknowledgedKey => 2,
             Move::ReadOtherKey => 3,
             Move::ReadBack => 4,
-            Move::Stall => 5,
+            Move::Freeze => 5,
             Move::Loss => 6,
             Move::LateAtStart => 7,
             Move::LateAtTakeover => 8,

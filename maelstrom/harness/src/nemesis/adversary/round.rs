@@ -32,7 +32,7 @@ const MAX_BURST_SIZE: u64 = 12;
 pub(super) struct Probabilities {
     write_burst: f64,
     heal: f64,
-    stall: f64,
+    freeze: f64,
     loss: f64,
     late_delivery: f64,
     kill: f64,
@@ -48,7 +48,7 @@ impl Probabilities {
         Probabilities {
             write_burst: choose_from(&[0.3, 0.9]),
             heal: choose_from(&[0.0, 0.0, 0.0, 0.3]),
-            stall: choose_from(&[0.0, 0.1, 0.4]),
+            freeze: choose_from(&[0.0, 0.1, 0.4]),
             loss: choose_from(&[0.0, 0.0, 0.0, 0.5]),
             late_delivery: choose_from(&[0.0, 0.5]),
             kill: choose_from(&[0.15, 0.5]) * f64::from(kills_nodes),
@@ -94,14 +94,14 @@ pub(super) enum EndCondition {
     Time(f64),
 }
 
-/// The timing of a stall. A stall holds back all messages for a while and then delivers them at once.
+/// The timing of a freeze. A freeze holds back all messages for a while and then delivers them at once.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Stall {
-    /// `after` is the delay from the start of the round to the start of the stall, and `length` is the stall's
-    /// duration. Both values are multiples of the failover time. Requests time out during the stall, and
+pub(super) enum Freeze {
+    /// `after` is the delay from the start of the round to the start of the freeze, and `length` is the freeze's
+    /// duration. Both values are multiples of the failover time. Requests time out during the freeze, and
     /// acknowledgements are stale when they arrive.
     Timed { after: f64, length: f64 },
-    /// The stall lasts from the start of one election to the start of the next election. This produces two rival
+    /// The freeze lasts from the start of one election to the start of the next election. This produces two rival
     /// candidates.
     AtCandidacy,
 }
@@ -175,7 +175,7 @@ pub(super) struct Round {
     pub cut: Cut,
     pub burst: Burst,
     pub end_condition: EndCondition,
-    pub stall: Option<Stall>,
+    pub freeze: Option<Freeze>,
     /// How long the round continues after `end_condition` is met.
     pub end_delay: Option<f64>,
     /// A key that the adversary reads, in addition to the key of the most recently acknowledged write.
@@ -208,7 +208,7 @@ impl Round {
                 key: 0,
             },
             end_condition: EndCondition::Acknowledgement,
-            stall: None,
+            freeze: None,
             end_delay: None,
             read_key: 0,
             has_loss: false,
@@ -265,11 +265,11 @@ impl Round {
         } else {
             base_round.cut
         };
-        let stall = maybe_sample(rng, probabilities.stall, |rng| {
+        let freeze = maybe_sample(rng, probabilities.freeze, |rng| {
             if rng.random() {
-                return Stall::AtCandidacy;
+                return Freeze::AtCandidacy;
             }
-            Stall::Timed {
+            Freeze::Timed {
                 after: rng.random_range(0.0..1.5),
                 length: rng.random_range(0.3..1.5),
             }
@@ -277,7 +277,7 @@ impl Round {
         // If there are rival candidates, end the round as soon as one of them takes over. The next round then separates
         // them immediately. If a bug lets both candidates win, the separation keeps each leader from deposing the
         // other.
-        let has_rival_candidates = stall == Some(Stall::AtCandidacy) && rng.random_bool(0.8);
+        let has_rival_candidates = freeze == Some(Freeze::AtCandidacy) && rng.random_bool(0.8);
         let end_condition = match rng.random_range(0..20) {
             _ if cut != base_round.cut => EndCondition::Time(rng.random_range(0.0..2.0)),
             _ if has_rival_candidates => EndCondition::Takeover,
@@ -299,7 +299,7 @@ impl Round {
         Round {
             cut,
             end_condition,
-            stall,
+            freeze,
             end_delay,
             delivers_messages_sent_before_takeover: has_rival_candidates || rng.random_bool(0.2),
             has_loss: rng.random_bool(probabilities.loss),

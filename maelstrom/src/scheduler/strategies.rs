@@ -193,13 +193,13 @@ impl Strategies {
             return run::run_in_memory(spec, seed).map(with_swarm_flag);
         }
         let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-        let (run, has_machine_stalled) = overload::with_stall_detection(|| {
+        let (run, was_overloaded) = overload::with_overload_detection(|| {
             plan.run_in_real_time(plan.runner_plan(), self.is_canceled.clone())
         });
         let run = run?;
         let mut result = with_swarm_flag(run::result_from_in_memory_run(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
-        if has_machine_stalled && result.outcome() != Outcome::Passed {
+        if was_overloaded && result.outcome() != Outcome::Passed {
             result.termination = RunTermination::Overloaded;
         } else if result.bug_reason().is_some() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes
@@ -224,7 +224,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::harness::{Job, RunPreferences};
+    use crate::scheduler::{Job, RunPreferences};
     use crate::suite::Suite;
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::harness::job::Job;
+use crate::scheduler::job::Job;
 
 /// The time that a run needs in addition to its time limit. It covers JVM startup, the final reads and the analysis.
 /// The value is the mean overhead of eight tests of the broadcast workload, measured on two idle cores.

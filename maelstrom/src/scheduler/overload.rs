@@ -27,10 +27,10 @@ const SAMPLES_PER_CHECK: u32 = 4;
 /// waits that distort the latencies of a run.
 const MEAN_WAIT_MAX: Duration = Duration::from_millis(20);
 
-/// The machine has *stalled* if a single wait for a core exceeds this duration. If a run fails after a stall, the
+/// The machine is *overloaded* if a single wait for a core exceeds this duration. If a run fails after such a wait, the
 /// machine is blamed instead of the program under test. The threshold is well below the clients' timeout (a second or
 /// more), because a single request involves several waits, which add up.
-const STALL_THRESHOLD: Duration = Duration::from_millis(250);
+const OVERLOAD_THRESHOLD: Duration = Duration::from_millis(250);
 
 /// The longest time by which an idle machine delays a timer. To save power, macOS delays the timers of a background
 /// process, such as a CI job, by up to 100 ms. Linux's default of 50 µs is negligible.
@@ -69,13 +69,13 @@ fn measure_mean_delay() -> Duration {
     samples.sum::<Duration>() / SAMPLES_PER_CHECK
 }
 
-/// Calls `work` and returns its result, along with a flag that is true if the machine stalled during the call.
-pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
+/// Calls `work` and returns its result, along with a flag that is true if the machine was overloaded during the call.
+pub(super) fn with_overload_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
     let is_done = AtomicBool::new(false);
     thread::scope(|scope| {
         let watcher = scope.spawn(|| {
             while !is_done.load(Ordering::Relaxed) {
-                if measure_scheduling_delay() > STALL_THRESHOLD {
+                if measure_scheduling_delay() > OVERLOAD_THRESHOLD {
                     return true;
                 }
             }
@@ -84,10 +84,10 @@ pub(super) fn with_stall_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
         // The watcher must end even if `work` panics.
         let result = catch_unwind(AssertUnwindSafe(work));
         is_done.store(true, Ordering::Relaxed);
-        let has_stalled = watcher.join().expect("the watcher does not panic");
+        let was_overloaded = watcher.join().expect("the watcher does not panic");
         (
             result.unwrap_or_else(|panic| resume_unwind(panic)),
-            has_stalled,
+            was_overloaded,
         )
     })
 }

@@ -135,11 +135,11 @@ fn attack_is_deterministic_and_never_duplicates_messages() {
     assert!(run.history().iter().any(|op| op.kind == Kind::Ok));
 }
 
-/// In a *stall*, the adversary holds back all messages for a while. The history gets one entry when a stall starts, and
+/// In a *freeze*, the adversary holds back all messages for a while. The history gets one entry when a freeze starts, and
 /// another when the held messages are delivered.
 #[test]
-fn every_stall_delivers_its_held_messages() {
-    let mut total_stalls = 0;
+fn every_freeze_delivers_its_held_messages() {
+    let mut total_freezes = 0;
     for seed in 0..6 {
         let run = run_with_adversary(seed, None);
         let moves = adversary_moves(run.history());
@@ -149,15 +149,15 @@ fn every_stall_delivers_its_held_messages() {
                 .filter(|entry| entry.text.contains(phrase))
                 .count()
         };
-        let started_stalls = count_moves("Began to hold back");
+        let started_freezes = count_moves("Began to hold back");
         assert_eq!(
-            started_stalls,
+            started_freezes,
             count_moves("that were held back"),
             "seed {seed}"
         );
-        total_stalls += started_stalls;
+        total_freezes += started_freezes;
     }
-    assert!(total_stalls > 0);
+    assert!(total_freezes > 0);
 }
 
 #[test]
