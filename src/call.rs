@@ -16,6 +16,7 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use tokio::time::Sleep;
 
+use crate::pending::{Awaited, Caller, note_wait};
 use crate::wire::{self, Header};
 use crate::{Error, Result};
 
@@ -140,17 +141,19 @@ pub struct Call<R> {
     dest: Box<str>,
     timeout: Duration,
     sleep: Pin<Box<Sleep>>,
+    caller: Caller,
     reply: PhantomData<fn() -> R>,
 }
 
 impl<R> Call<R> {
-    pub(crate) fn new(open: OpenCall, dest: &str, timeout: Duration) -> Self {
+    pub(crate) fn new(open: OpenCall, dest: &str, timeout: Duration, caller: Caller) -> Self {
         let sleep = Box::pin(tokio::time::sleep(timeout));
         Self {
             open,
             dest: dest.into(),
             timeout,
             sleep,
+            caller,
             reply: PhantomData,
         }
     }
@@ -163,12 +166,14 @@ impl<R: DeserializeOwned> Future for Call<R> {
         if let Poll::Ready(reply) = self.open.poll_reply(cx) {
             return Poll::Ready(reply.and_then(|body| self.deserialize(&body)));
         }
-        self.sleep.as_mut().poll(cx).map(|()| {
-            let Self { dest, timeout, .. } = &*self;
-            Err(Error::timeout(format!(
-                "no reply from {dest} within {timeout:?}"
-            )))
-        })
+        if self.sleep.as_mut().poll(cx).is_pending() {
+            note_wait(self.caller, &|| Awaited::Reply((*self.dest).into()));
+            return Poll::Pending;
+        }
+        let Self { dest, timeout, .. } = &*self;
+        Poll::Ready(Err(Error::timeout(format!(
+            "no reply from {dest} within {timeout:?}"
+        ))))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 use std::future::Future;
+use std::panic::Location;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ use crate::guard::Guarded;
 use crate::hash::stable_hash;
 use crate::link::Seams;
 use crate::outbox::{Field, Outbox};
+use crate::pending::{self, Awaited, Caller, Origin, PendingTasks};
 use crate::service::{Kv, Tso};
 use crate::show::Shown;
 use crate::wire::Init;
@@ -53,6 +55,8 @@ struct Shared {
     rng: RefCell<ChaCha8Rng>,
     /// The spawned tasks; `None` once the node has stopped.
     tasks: RefCell<Option<JoinSet<()>>>,
+    /// The spawned tasks and the handlers that wait.
+    pending: PendingTasks,
     calls_backlog: Backlog,
     tasks_backlog: Backlog,
     shown: Shown,
@@ -74,6 +78,7 @@ impl Context {
             seams,
             rng: RefCell::new(rng),
             tasks: RefCell::new(Some(JoinSet::new())),
+            pending: PendingTasks::default(),
             calls_backlog: Backlog::new("calls without a reply"),
             tasks_backlog: Backlog::new("spawned tasks"),
             shown: Shown::on_this_thread(),
@@ -172,18 +177,31 @@ impl Context {
     /// [`ErrorCode::Timeout`]: crate::ErrorCode::Timeout
     /// [`ErrorCode::Crash`]: crate::ErrorCode::Crash
     /// [`ErrorCode::MalformedRequest`]: crate::ErrorCode::MalformedRequest
+    #[track_caller]
     pub fn call<R>(&self, dest: &str, body: &(impl Serialize + ?Sized)) -> Call<R> {
         self.call_within(self.call_timeout(), dest, body)
     }
 
     /// Sends a request like [`call`](Self::call), with this time limit instead of the default one.
+    #[track_caller]
     pub fn call_within<R>(
         &self,
         timeout: Duration,
         dest: &str,
         body: &(impl Serialize + ?Sized),
     ) -> Call<R> {
-        Call::new(self.open_call(dest, body), dest, timeout)
+        self.call_for(Location::caller(), timeout, dest, body)
+    }
+
+    /// Sends a request like [`call_within`](Self::call_within), on behalf of a line of the node's own code.
+    pub(crate) fn call_for<R>(
+        &self,
+        caller: Caller,
+        timeout: Duration,
+        dest: &str,
+        body: &(impl Serialize + ?Sized),
+    ) -> Call<R> {
+        Call::new(self.open_call(dest, body), dest, timeout, caller)
     }
 
     /// Sends a request, and registers it for a reply without a time limit.
@@ -211,8 +229,9 @@ impl Context {
 
     /// Runs a future concurrently with the handlers. It is cancelled when the node stops. A panic in it
     /// is logged and does not affect the node.
+    #[track_caller]
     pub fn spawn(&self, task: impl Future<Output = ()> + 'static) {
-        self.spawn_guarded(Guarded::new(task));
+        self.spawn_as(Origin::Spawned(Location::caller()), task);
     }
 
     /// Runs a task like [`spawn`](Self::spawn), and passes it a context of its own.
@@ -226,22 +245,30 @@ impl Context {
     /// });
     /// # }
     /// ```
+    #[track_caller]
     pub fn spawn_with(&self, task: impl AsyncFnOnce(Self) + 'static) {
         let cx = self.clone();
         self.spawn(async move { task(cx).await });
     }
 
     /// Waits on the node's clock, which in a simulation is virtual.
-    pub async fn sleep(&self, duration: Duration) {
-        tokio::time::sleep(duration).await;
+    #[track_caller]
+    pub fn sleep(&self, duration: Duration) -> impl Future<Output = ()> {
+        pending::sleep(duration, Awaited::Sleep, Location::caller())
     }
 
-    fn spawn_guarded(&self, task: Guarded<()>) {
+    /// Runs a task like [`spawn`](Self::spawn). The list of pending tasks names it by its origin.
+    pub(crate) fn spawn_as(&self, origin: Origin, task: impl Future<Output = ()> + 'static) {
+        self.spawn_guarded(origin, Guarded::new(task));
+    }
+
+    fn spawn_guarded(&self, origin: Origin, task: Guarded<()>) {
         let Some(tasks) = &mut *self.shared.tasks.borrow_mut() else {
             return;
         };
         while tasks.try_join_next().is_some() {}
         let cx = self.clone();
+        let task = self.pending().track(origin, task);
         tasks.spawn_local(async move {
             if let Err(panic) = task.await {
                 cx.log(&format!("a task of {} panicked: {panic}", cx.id()));
@@ -321,6 +348,10 @@ impl Context {
 
     pub(crate) fn shown(&self) -> &Shown {
         &self.shared.shown
+    }
+
+    pub(crate) fn pending(&self) -> &PendingTasks {
+        &self.shared.pending
     }
 
     pub(crate) fn calls(&self) -> &Calls {

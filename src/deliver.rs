@@ -2,12 +2,14 @@
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
+use std::panic::Location;
 use std::task::{self, Poll, Waker};
 
 use serde::Serialize;
 use tokio::time::timeout;
 
 use crate::call::OpenCall;
+use crate::pending::{Awaited, Caller, Origin, note_wait};
 use crate::{Backoff, Context, Error, NodeId, Result};
 
 /// The number of attempts whose replies still count. With the default timeout, that covers round trips of
@@ -29,12 +31,15 @@ impl Context {
     /// }
     /// # }
     /// ```
+    #[track_caller]
     pub fn deliver(&self, dest: &str, request: impl Serialize + 'static) {
         let dest = NodeId::from(dest);
-        self.spawn_with(async move |cx| {
+        let caller = Location::caller();
+        let cx = self.clone();
+        self.spawn_as(Origin::Delivery(caller), async move {
             let mut attempts = Attempts::default();
-            let attempt = async || attempts.next(&cx, &dest, &request).await;
-            if let Err(error) = cx.retry(Backoff::default(), attempt).await {
+            let attempt = async || attempts.next(caller, &cx, &dest, &request).await;
+            if let Err(error) = cx.retry_for(caller, Backoff::default(), attempt).await {
                 cx.log(&format!("a message to {dest} is not repeated: {error}"));
             }
         });
@@ -47,7 +52,13 @@ struct Attempts(VecDeque<OpenCall>);
 
 impl Attempts {
     /// Sends the request again unless a reply has arrived, and waits for a reply to any attempt.
-    async fn next(&mut self, cx: &Context, dest: &str, request: &impl Serialize) -> Result<()> {
+    async fn next(
+        &mut self,
+        caller: Caller,
+        cx: &Context,
+        dest: &str,
+        request: &impl Serialize,
+    ) -> Result<()> {
         if let Poll::Ready(reply) = self.poll(&mut task::Context::from_waker(Waker::noop())) {
             return reply;
         }
@@ -55,7 +66,14 @@ impl Attempts {
             self.0.pop_front();
         }
         self.0.push_back(cx.open_call(dest, request));
-        let reply = timeout(cx.call_timeout(), poll_fn(|task| self.poll(task))).await;
+        let any_reply = poll_fn(|task| {
+            let poll = self.poll(task);
+            if poll.is_pending() {
+                note_wait(caller, &|| Awaited::Reply(dest.into()));
+            }
+            poll
+        });
+        let reply = timeout(cx.call_timeout(), any_reply).await;
         reply.unwrap_or_else(|_| Err(Error::timeout(format!("no reply from {dest}"))))
     }
 

@@ -22,7 +22,8 @@ use crate::answer::{answer, refuse};
 use crate::backlog::Backlog;
 use crate::context::NodeId;
 use crate::guard::Guarded;
-use crate::wire::{self, Message};
+use crate::pending::Origin;
+use crate::wire::{self, Message, RequestHeader};
 use crate::{Context, Error, Node, Result, nesting};
 
 /// A node of any type.
@@ -55,7 +56,7 @@ impl<N: Node> RawNode for N {
         if check_if_from_client(line, 2, &src, cx).is_err() {
             return false;
         }
-        start(self, body.request, &src, body.msg_id, cx, handlers);
+        start(self, body.request, &src, body.header, cx, handlers);
         true
     }
 
@@ -72,8 +73,12 @@ impl<N: Node> RawNode for N {
             body,
         } = *request;
         let checked = check_if_from_client(body.get(), 1, src, cx);
+        let header = RequestHeader {
+            msg_id,
+            kind: Some(kind),
+        };
         match checked.and_then(|()| wire::request(kind, body)) {
-            Ok(request) => start(self, request, src, msg_id, cx, handlers),
+            Ok(request) => start(self, request, src, header, cx, handlers),
             Err(error) => refuse(cx, src, msg_id, &error),
         }
     }
@@ -82,9 +87,10 @@ impl<N: Node> RawNode for N {
         let node_cx = cx.clone();
         let background = Guarded::new(async move { self.background(&node_cx).await });
         // Without its main loop, a node would still accept requests but never complete their work.
-        cx.spawn_with(async |cx| {
+        let task_cx = cx.clone();
+        cx.spawn_as(Origin::Background, async move {
             if let Err(panic) = background.await {
-                cx.fail(Error::crash(format!(
+                task_cx.fail(Error::crash(format!(
                     "the background task panicked: {panic}"
                 )));
             }
@@ -105,7 +111,7 @@ fn start<N: Node>(
     node: Rc<N>,
     request: N::Request,
     src: &str,
-    msg_id: Option<&RawValue>,
+    RequestHeader { msg_id, kind }: RequestHeader<'_>,
     cx: &Context,
     handlers: &mut Handlers,
 ) {
@@ -122,7 +128,7 @@ fn start<N: Node>(
                 let outcome = handler.await;
                 answer(&request_cx, request_cx.sender(), msg_id.as_deref(), outcome);
             };
-            handlers.wait_for(Box::pin(rest), cx);
+            handlers.wait_for(kind, Box::pin(rest), cx);
         }
     }
 }
@@ -153,9 +159,15 @@ impl Handlers {
     }
 
     /// Runs the rest of a handler in a task of its own.
-    fn wait_for(&mut self, rest: Pin<Box<dyn Future<Output = ()>>>, cx: &Context) {
+    fn wait_for(
+        &mut self,
+        kind: Option<&str>,
+        rest: Pin<Box<dyn Future<Output = ()>>>,
+        cx: &Context,
+    ) {
         while self.waiting.try_join_next().is_some() {}
-        self.waiting.spawn_local(rest);
+        let origin = Origin::Handler(kind.map(Box::from));
+        self.waiting.spawn_local(cx.pending().track(origin, rest));
         self.backlog
             .observe(self.waiting.len(), |text| cx.log(text));
     }

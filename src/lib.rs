@@ -179,7 +179,8 @@
 //! 3. `wire/`, parsing of input; `nesting.rs`, the limits on a client's values; `outbox.rs`, the output
 //!    buffer; `link.rs` and `stdio.rs`, where input and output come from.
 //! 4. `call.rs`, requests to other nodes; `retry.rs` and `deliver.rs`; `service/`, the clients of Maelstrom's services.
-//! 5. `show.rs`, the state of a node that is watched; `backlog.rs` and `hash.rs`, small tools.
+//! 5. `show.rs`, the state of a node that is watched; `pending/`, the list of waiting tasks after a failed run;
+//!    `backlog.rs` and `hash.rs`, small tools.
 //!
 //! [`id`]: Context::id
 //! [`peers`]: Context::peers
@@ -217,6 +218,7 @@ mod link;
 mod nesting;
 mod node;
 mod outbox;
+mod pending;
 mod retry;
 mod serve;
 mod server;
@@ -237,6 +239,8 @@ pub use hash::{stable_hash, stable_hash_with};
 pub use link::{Link, Seams};
 pub use nesting::check_nesting;
 pub use node::{IntoNode, Node};
+#[doc(hidden)]
+pub use pending::LIST_TASKS;
 pub use retry::Backoff;
 pub use serve::serve;
 pub use service::{Kv, Tso};

@@ -1,10 +1,12 @@
 //! Retries with exponential backoff and jitter.
 
+use std::panic::Location;
 use std::time::Duration;
 
 use rand::RngExt;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
+use crate::pending::{Awaited, Caller, sleep};
 use crate::{Context, Error, ErrorCode, Result};
 
 /// The pauses between attempts: they double up to a limit, and each is shortened at random by up to
@@ -66,8 +68,18 @@ impl Context {
     /// # Errors
     ///
     /// Those of [`retry`](Self::retry).
-    pub async fn retry_patiently<T>(
+    #[track_caller]
+    pub fn retry_patiently<T>(
         &self,
+        backoff: Backoff,
+        attempt: impl AsyncFnMut(&Self) -> Result<T>,
+    ) -> impl Future<Output = Result<T>> {
+        self.retry_patiently_for(Location::caller(), backoff, attempt)
+    }
+
+    async fn retry_patiently_for<T>(
+        &self,
+        caller: Caller,
         backoff: Backoff,
         mut attempt: impl AsyncFnMut(&Self) -> Result<T>,
     ) -> Result<T> {
@@ -82,7 +94,7 @@ impl Context {
             }
             outcome
         };
-        self.retry(backoff, patient_attempt).await
+        self.retry_for(caller, backoff, patient_attempt).await
     }
 
     /// Repeats `attempt` until it succeeds or fails with an error that is not transient.
@@ -106,8 +118,19 @@ impl Context {
     /// cx.retry(Backoff::default(), async || cx.call("n2", body).await).await
     /// # }
     /// ```
-    pub async fn retry<T>(
+    #[track_caller]
+    pub fn retry<T>(
         &self,
+        backoff: Backoff,
+        attempt: impl AsyncFnMut() -> Result<T>,
+    ) -> impl Future<Output = Result<T>> {
+        self.retry_for(Location::caller(), backoff, attempt)
+    }
+
+    /// Retries like [`retry`](Self::retry), on behalf of a line of the node's own code.
+    pub(crate) async fn retry_for<T>(
+        &self,
+        caller: Caller,
         backoff: Backoff,
         mut attempt: impl AsyncFnMut() -> Result<T>,
     ) -> Result<T> {
@@ -131,7 +154,7 @@ impl Context {
                     last = Some(error);
                 }
                 failures += 1;
-                sleep(backoff.pause(failures, self)).await;
+                sleep(backoff.pause(failures, self), Awaited::Backoff, caller).await;
             }
         };
         let Some(deadline) = deadline else {

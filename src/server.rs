@@ -14,6 +14,7 @@ use crate::guard::guarded;
 use crate::handlers::{Handlers, RawNode, RawRequest};
 use crate::link::Seams;
 use crate::outbox::{Field, Outbox};
+use crate::pending::{LIST_TASKS, List};
 use crate::wire::{Envelope, Header, Init, MsgId};
 use crate::{Context, Error, Result};
 
@@ -97,10 +98,20 @@ impl<'m> Server<'m> {
         }
         match serde_json::from_str(line) {
             Ok(message) => self.message(&message),
+            Err(_) if line == LIST_TASKS => self.list_tasks(),
             Err(e) => self.log(&format!(
                 "skipped a line that is not a message ({e}): {}",
                 head(line)
             )),
+        }
+    }
+
+    /// Logs the pending tasks, as soon as each of them has been polled.
+    fn list_tasks(&self) {
+        let log = Rc::clone(&self.seams.log);
+        match &self.state {
+            State::Running(_, cx) => cx.pending().add_to(|| List::new(log, cx.nodes())),
+            State::New(_) | State::Failed(_) => drop(List::new(log, &[])),
         }
     }
 

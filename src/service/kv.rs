@@ -3,12 +3,14 @@
 //! Keys and values are arbitrary JSON. Maelstrom compares them including their types: `1`, `1.0` and
 //! `"1"` are three different values.
 
+use std::panic::Location;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 
+use crate::pending::{Awaited, Caller, sleep};
 use crate::retry::Backoff;
 use crate::{Context, ErrorCode, Result};
 
@@ -67,9 +69,21 @@ impl Kv {
     }
 
     /// Returns the value of a key, or `None` if the key does not exist.
-    pub async fn read<T: DeserializeOwned>(&self, key: impl Serialize) -> Result<Option<T>> {
+    #[track_caller]
+    pub fn read<T: DeserializeOwned>(
+        &self,
+        key: impl Serialize,
+    ) -> impl Future<Output = Result<Option<T>>> {
+        self.read_for(Location::caller(), key)
+    }
+
+    async fn read_for<T: DeserializeOwned>(
+        &self,
+        caller: Caller,
+        key: impl Serialize,
+    ) -> Result<Option<T>> {
         match self
-            .call::<ReadOk<T>>(&Request::<_, ()>::Read { key })
+            .call::<ReadOk<T>>(caller, &Request::<_, ()>::Read { key })
             .await
         {
             Ok(ReadOk { value }) => Ok(Some(value)),
@@ -79,10 +93,17 @@ impl Kv {
     }
 
     /// Sets the value of a key unconditionally.
-    pub async fn write(&self, key: impl Serialize, value: impl Serialize) -> Result<()> {
-        self.call(&Request::Write { key, value })
-            .await
-            .map(|Done {}| ())
+    #[track_caller]
+    pub fn write(
+        &self,
+        key: impl Serialize,
+        value: impl Serialize,
+    ) -> impl Future<Output = Result<()>> {
+        let caller = Location::caller();
+        async move {
+            let request = Request::Write { key, value };
+            self.call(caller, &request).await.map(|Done {}| ())
+        }
     }
 
     /// Changes the value of a key from `from` to `to` atomically.
@@ -92,24 +113,26 @@ impl Kv {
     /// [`ErrorCode::PreconditionFailed`] if the value is not `from`, and
     /// [`ErrorCode::KeyDoesNotExist`] if the key does not exist; nothing has changed then. On seq-kv both
     /// may refer to a stale state. After an error that is not definite, the change may have been made.
-    pub async fn compare_and_set<V: Serialize>(
+    #[track_caller]
+    pub fn compare_and_set<V: Serialize>(
         &self,
         key: impl Serialize,
         from: V,
         to: V,
-    ) -> Result<()> {
-        self.cas(key, from, to, false).await
+    ) -> impl Future<Output = Result<()>> {
+        self.cas(Location::caller(), key, from, to, false)
     }
 
     /// Works like [`compare_and_set`](Self::compare_and_set), but creates a missing key with the value
     /// `to`. (lww-kv cannot create keys and returns `KeyDoesNotExist`.)
-    pub async fn compare_and_set_or_create<V: Serialize>(
+    #[track_caller]
+    pub fn compare_and_set_or_create<V: Serialize>(
         &self,
         key: impl Serialize,
         from: V,
         to: V,
-    ) -> Result<()> {
-        self.cas(key, from, to, true).await
+    ) -> impl Future<Output = Result<()>> {
+        self.cas(Location::caller(), key, from, to, true)
     }
 
     /// Creates a key with this value. Succeeds also if the key already has this value, so it is safe to
@@ -118,8 +141,14 @@ impl Kv {
     /// # Errors
     ///
     /// [`ErrorCode::PreconditionFailed`] if the key has another value.
-    pub async fn create_if_absent(&self, key: impl Serialize, value: impl Serialize) -> Result<()> {
-        self.cas(key, &value, &value, true).await
+    #[track_caller]
+    pub fn create_if_absent(
+        &self,
+        key: impl Serialize,
+        value: impl Serialize,
+    ) -> impl Future<Output = Result<()>> {
+        let caller = Location::caller();
+        async move { self.cas(caller, key, &value, &value, true).await }
     }
 
     /// Replaces the value of a key with a function of it, and returns the new value.
@@ -130,8 +159,18 @@ impl Kv {
     /// # Errors
     ///
     /// Any error but a conflict. If it is not definite, the update may have been made.
-    pub async fn update<T: Serialize + DeserializeOwned>(
+    #[track_caller]
+    pub fn update<T: Serialize + DeserializeOwned>(
         &self,
+        key: impl Serialize,
+        change: impl FnMut(Option<T>) -> T,
+    ) -> impl Future<Output = Result<T>> {
+        self.update_for(Location::caller(), key, change)
+    }
+
+    async fn update_for<T: Serialize + DeserializeOwned>(
+        &self,
+        caller: Caller,
         key: impl Serialize,
         mut change: impl FnMut(Option<T>) -> T,
     ) -> Result<T> {
@@ -139,7 +178,7 @@ impl Kv {
         let mut conflicts = 0;
         loop {
             // Compare with the raw JSON that was read: a `T` may serialize `1` as `1.0`.
-            let before = self.read::<Box<RawValue>>(&key).await?;
+            let before = self.read_for::<Box<RawValue>>(caller, &key).await?;
             let old = before
                 .as_ref()
                 .map(|json| serde_json::from_str(json.get()))
@@ -148,7 +187,7 @@ impl Kv {
             let after = to_raw_value(&new)?;
             let is_new = before.is_none();
             let from = before.unwrap_or_else(|| RawValue::NULL.to_owned());
-            match self.cas(&key, from, after, is_new).await {
+            match self.cas(caller, &key, from, after, is_new).await {
                 Ok(()) => return Ok(new),
                 Err(error) if error.code == ErrorCode::PreconditionFailed => {}
                 // seq-kv may use a stale state from before the key was created.
@@ -156,12 +195,13 @@ impl Kv {
                 Err(error) => return Err(error),
             }
             conflicts += 1;
-            tokio::time::sleep(backoff.pause(conflicts, &self.cx)).await;
+            sleep(backoff.pause(conflicts, &self.cx), Awaited::Backoff, caller).await;
         }
     }
 
     async fn cas<V: Serialize>(
         &self,
+        caller: Caller,
         key: impl Serialize,
         from: V,
         to: V,
@@ -173,13 +213,17 @@ impl Kv {
             to,
             create_if_not_exists,
         };
-        self.call(&request).await.map(|Done {}| ())
+        self.call(caller, &request).await.map(|Done {}| ())
     }
 
-    async fn call<R: DeserializeOwned>(&self, request: &impl Serialize) -> Result<R> {
-        match self.timeout {
-            Some(timeout) => self.cx.call_within(timeout, self.service, request).await,
-            None => self.cx.call(self.service, request).await,
-        }
+    async fn call<R: DeserializeOwned>(
+        &self,
+        caller: Caller,
+        request: &impl Serialize,
+    ) -> Result<R> {
+        let timeout = self.timeout.unwrap_or_else(|| self.cx.call_timeout());
+        self.cx
+            .call_for(caller, timeout, self.service, request)
+            .await
     }
 }

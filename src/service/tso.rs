@@ -1,5 +1,7 @@
 //! The client of the timestamp oracle.
 
+use std::panic::Location;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{Context, Result};
@@ -25,8 +27,13 @@ impl Tso {
     }
 
     /// Returns a timestamp greater than all those returned before this call began.
-    pub async fn next(&self) -> Result<u64> {
-        let TsOk { ts } = self.cx.call("lin-tso", &Ts {}).await?;
-        Ok(ts)
+    #[track_caller]
+    pub fn next(&self) -> impl Future<Output = Result<u64>> {
+        let caller = Location::caller();
+        async move {
+            let timeout = self.cx.call_timeout();
+            let TsOk { ts } = self.cx.call_for(caller, timeout, "lin-tso", &Ts {}).await?;
+            Ok(ts)
+        }
     }
 }

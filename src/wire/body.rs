@@ -5,6 +5,7 @@
 //! unknown fields. A single pass also saves time: parsed step by step, as [`crate::wire`] describes
 //! for other messages, an echo over an in-memory link takes 1.5 µs instead of 1.2 µs.
 
+use std::borrow::Cow;
 use std::fmt;
 
 use serde::de::{DeserializeOwned, DeserializeSeed, Error as _, MapAccess, Visitor};
@@ -16,36 +17,44 @@ use super::text::Text;
 
 /// The body of a request other than `init`.
 pub(crate) struct Body<'a, R> {
-    pub(crate) msg_id: Option<&'a RawValue>,
+    pub(crate) header: RequestHeader<'a>,
     pub(crate) request: R,
+}
+
+/// The fields of a request that the runtime uses.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RequestHeader<'a> {
+    pub(crate) msg_id: Option<&'a RawValue>,
+    /// The `type`, unless it has escapes and so cannot be borrowed.
+    pub(crate) kind: Option<&'a str>,
 }
 
 impl<'de: 'a, 'a, R: DeserializeOwned> Deserialize<'de> for Body<'a, R> {
     fn deserialize<D: Deserializer<'de>>(body: D) -> Result<Self, D::Error> {
-        let mut msg_id = None;
+        let mut header = RequestHeader::default();
         let request = R::deserialize(Fields {
             of: body,
-            msg_id: &mut msg_id,
+            header: &mut header,
             is_reply: false,
         })?;
-        Ok(Self { msg_id, request })
+        Ok(Self { header, request })
     }
 }
 
 /// A deserializer, visitor or map that hides the runtime's fields.
 pub(super) struct Fields<'h, 'de, T> {
     of: T,
-    msg_id: &'h mut Option<&'de RawValue>,
+    header: &'h mut RequestHeader<'de>,
     /// Whether the object is a reply, which a request must not be.
     is_reply: bool,
 }
 
 impl<'h, 'de, D> Fields<'h, 'de, D> {
     /// The fields of a reply.
-    pub(super) fn of_reply(body: D, msg_id: &'h mut Option<&'de RawValue>) -> Self {
+    pub(super) fn of_reply(body: D, header: &'h mut RequestHeader<'de>) -> Self {
         Self {
             of: body,
-            msg_id,
+            header,
             is_reply: true,
         }
     }
@@ -57,7 +66,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Fields<'_, 'de, D> {
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
         self.of.deserialize_any(Fields {
             of: visitor,
-            msg_id: self.msg_id,
+            header: self.header,
             is_reply: self.is_reply,
         })
     }
@@ -88,7 +97,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Fields<'_, 'de, V> {
         let map = Map {
             fields: Fields {
                 of: map,
-                msg_id: self.msg_id,
+                header: self.header,
                 is_reply: self.is_reply,
             },
             kind: None,
@@ -118,10 +127,10 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, 'de, A> {
                 return Ok(None);
             };
             match key.0.as_ref() {
-                "msg_id" if self.fields.msg_id.is_some() => {
+                "msg_id" if self.fields.header.msg_id.is_some() => {
                     return Err(A::Error::duplicate_field("msg_id"));
                 }
-                "msg_id" => *self.fields.msg_id = map.next_value()?,
+                "msg_id" => self.fields.header.msg_id = map.next_value()?,
                 "in_reply_to" => {
                     if map.next_value::<Option<&RawValue>>()?.is_some() && !self.fields.is_reply {
                         return Err(A::Error::custom("this is a reply"));
@@ -133,6 +142,9 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, 'de, A> {
                     let kind = map.next_value::<Text<'de>>()?;
                     if kind.0 == "init" {
                         return Err(A::Error::custom("this is an init"));
+                    }
+                    if let Cow::Borrowed(kind) = kind.0 {
+                        self.fields.header.kind = Some(kind);
                     }
                     self.kind = Some(kind);
                     return key.pass_to(seed).map(Some);

@@ -19,7 +19,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
-pub(crate) use self::body::Body;
+pub(crate) use self::body::{Body, RequestHeader};
 pub(crate) use self::names::Names;
 use self::reply::ReplyBody;
 use self::variant::is_variant;

@@ -6,7 +6,7 @@
 use serde::de::{DeserializeOwned, Visitor};
 use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 
-use super::body::Fields;
+use super::body::{Fields, RequestHeader};
 
 /// The body of a reply.
 pub(super) struct ReplyBody<R>(pub(super) R);
@@ -33,8 +33,8 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for EnumByType<D> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
-        let mut msg_id = None;
-        let fields = Fields::of_reply(self.0, &mut msg_id);
+        let mut header = RequestHeader::default();
+        let fields = Fields::of_reply(self.0, &mut header);
         fields.deserialize_enum(name, variants, visitor)
     }
 

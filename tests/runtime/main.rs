@@ -5,6 +5,7 @@ mod delivery;
 mod hostile;
 mod init;
 mod lifecycle;
+mod pending;
 mod replies;
 mod rig;
 mod services;

@@ -1,0 +1,253 @@
+//! The list of a node's pending tasks and of what each one awaits, which Eddy requests after a failed run.
+//!
+//! A suspended future has no stack. So on request every task is woken, and is polled again while [`trace`] observes
+//! where the poll stops. Until then the node only keeps a waker for each task.
+//!
+//! Eddy parses the list. Each task is `WHO [WHAT]:`, followed by the node's own frames, innermost first:
+//!
+//! ```text
+//! Answer to "glomers: list your pending tasks":
+//!
+//! handler of send [call to lin-kv]:
+//!     src/main.rs:42
+//!
+//! task spawned at src/main.rs:17 [Notify]:
+//!     src/main.rs:91 kafka::Node::flush
+//!     src/main.rs:17
+//!
+//! End of the pending tasks.
+//! ```
+//!
+//! A frame is indented by one tab.
+
+mod stack;
+mod trace;
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::future::Future;
+use std::panic::Location;
+use std::pin::Pin;
+use std::rc::{Rc, Weak};
+use std::task::{Context, Poll, Waker};
+
+use self::stack::{Frame, Stack};
+use self::trace::Trace;
+pub(crate) use self::trace::{Awaited, note_wait, sleep};
+use crate::NodeId;
+
+/// The line of input that makes a node write the list of its pending tasks to its log.
+///
+/// It is not JSON, so no client can send it. Eddy recognizes this runtime by finding these bytes in an executable.
+#[doc(hidden)]
+pub const LIST_TASKS: &str = "glomers: list your pending tasks";
+
+/// The number of tasks with the same origin, oldest first, for which a backtrace is captured.
+///
+/// A backtrace takes up to a millisecond to resolve, and equal ones cannot be recognized before that. With more, a
+/// node with several piles of tasks would take seconds to answer. With fewer, more of a pile would have no line.
+const MAX_BACKTRACES: usize = 200;
+
+/// A line of the node's own code that called the runtime.
+pub(crate) type Caller = &'static Location<'static>;
+
+/// The reason why a task exists.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Origin {
+    /// The task handles a request, whose type is given if it is known.
+    Handler(Option<Box<str>>),
+    Background,
+    Spawned(Caller),
+    Delivery(Caller),
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Handler(Some(kind)) => write!(f, "handler of {}", kind.escape_debug()),
+            Self::Handler(None) => f.write_str("handler"),
+            Self::Background => f.write_str("background task"),
+            Self::Spawned(caller) => write!(f, "task spawned at {}", Frame::from(*caller)),
+            Self::Delivery(_) => f.write_str("delivery"),
+        }
+    }
+}
+
+/// The tasks of a node, oldest first.
+#[derive(Default)]
+pub(crate) struct PendingTasks {
+    tasks: RefCell<Vec<Weak<Task>>>,
+    /// The list that is being collected, if there is one.
+    list: RefCell<Weak<List>>,
+}
+
+struct Task {
+    origin: Origin,
+    /// Empty before the first poll, which is already scheduled then.
+    waker: OnceCell<Waker>,
+    /// The request that the task answers at its next poll.
+    request: Cell<Option<Request>>,
+}
+
+/// A request to one task to add itself to a list.
+struct Request {
+    list: Rc<List>,
+    wants_backtrace: bool,
+}
+
+impl PendingTasks {
+    /// Registers a future, which must be spawned as a task of its own, until it is dropped.
+    pub(crate) fn track<F>(&self, origin: Origin, future: F) -> Tracked<F> {
+        let task = Rc::new(Task {
+            origin,
+            waker: OnceCell::new(),
+            request: Cell::new(None),
+        });
+        let mut tasks = self.tasks.borrow_mut();
+        if tasks.len() == tasks.capacity() {
+            tasks.retain(|task| task.strong_count() > 0);
+            // With as much free room as there are tasks, the sweeps take constant time per task.
+            let alive = tasks.len();
+            tasks.reserve(alive);
+        }
+        tasks.push(Rc::downgrade(&task));
+        Tracked { future, task }
+    }
+
+    /// Wakes every task, so that it adds itself to `list`. Requests that overlap share one answer.
+    pub(crate) fn add_to(&self, list: impl FnOnce() -> List) {
+        if self.list.borrow().strong_count() > 0 {
+            return;
+        }
+        let list = Rc::new(list());
+        self.list.replace(Rc::downgrade(&list));
+        let tasks = Vec::from_iter(self.tasks.borrow().iter().filter_map(Weak::upgrade));
+        let mut tasks_by_origin = BTreeMap::<&Origin, usize>::new();
+        for task in &tasks {
+            let count = tasks_by_origin.entry(&task.origin).or_default();
+            *count += 1;
+            task.request.set(Some(Request {
+                list: Rc::clone(&list),
+                wants_backtrace: *count <= MAX_BACKTRACES,
+            }));
+            if let Some(waker) = task.waker.get() {
+                waker.wake_by_ref();
+            }
+        }
+    }
+}
+
+/// The future of a registered task.
+pub(crate) struct Tracked<F> {
+    future: F,
+    task: Rc<Task>,
+}
+
+impl<F: Future + Unpin> Future for Tracked<F> {
+    type Output = F::Output;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
+        let Self { future, task } = &mut *self;
+        task.waker.get_or_init(|| cx.waker().clone());
+        // The task first makes all the progress that it can, so that a trace does not see a wait that has ended.
+        let poll = Pin::new(&mut *future).poll(cx);
+        match task.request.take() {
+            Some(request) if poll.is_pending() => {
+                request.answer(&task.origin, Pin::<&mut F>::new(future), cx)
+            }
+            _ => poll,
+        }
+    }
+}
+
+impl Request {
+    /// Polls the future of a task, and adds an entry for it unless it finishes.
+    #[cold]
+    fn answer<T>(
+        self,
+        origin: &Origin,
+        future: Pin<&mut dyn Future<Output = T>>,
+        cx: &mut Context<'_>,
+    ) -> Poll<T> {
+        let (poll, trace) = trace::poll(future, cx, self.wants_backtrace);
+        if poll.is_pending() {
+            let entry = self.list.entry(origin, &trace);
+            self.list.entries.borrow_mut().push_str(&entry);
+        }
+        poll
+    }
+}
+
+/// A list that is being collected. It is logged when the last task drops it.
+pub(crate) struct List {
+    log: Rc<dyn Fn(&str)>,
+    nodes: Vec<NodeId>,
+    entries: RefCell<String>,
+}
+
+impl List {
+    pub(crate) fn new(log: Rc<dyn Fn(&str)>, nodes: &[NodeId]) -> Self {
+        Self {
+            log,
+            nodes: nodes.to_vec(),
+            entries: RefCell::default(),
+        }
+    }
+
+    fn entry(&self, origin: &Origin, trace: &Trace) -> String {
+        let mut stack = match &trace.backtrace {
+            Some(backtrace) => Stack::parse(&backtrace.to_string()),
+            None => Stack::default(),
+        };
+        let what = match &trace.wait {
+            Some((awaited, caller)) => {
+                stack.begin_with(Frame::from(*caller));
+                self.describe(awaited)
+            }
+            None if trace.wants_backtrace => stack.describe_wait(),
+            None => "not traced".to_owned(),
+        };
+        if let Origin::Spawned(caller) | Origin::Delivery(caller) = origin {
+            stack.end_with(Frame::from(*caller));
+        }
+        format!("{origin} [{what}]:\n{stack}\n")
+    }
+
+    fn describe(&self, awaited: &Awaited) -> String {
+        match awaited {
+            Awaited::Reply(dest) if self.nodes.contains(dest) => "call to a node".to_owned(),
+            Awaited::Reply(dest) => format!("call to {}", dest.escape_debug()),
+            Awaited::Sleep => "sleep".to_owned(),
+            Awaited::Backoff => "backoff".to_owned(),
+        }
+    }
+}
+
+impl Drop for List {
+    fn drop(&mut self) {
+        // Printing the constant keeps it in one piece in the executable. A comparison with it is compiled to
+        // immediate operands.
+        (self.log)(&format!(
+            "Answer to \"{LIST_TASKS}\":\n\n{}End of the pending tasks.",
+            self.entries.get_mut()
+        ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finished_tasks_are_forgotten() {
+        let pending = PendingTasks::default();
+        let _alive: Vec<_> = (0..10)
+            .map(|_| pending.track(Origin::Background, ()))
+            .collect();
+        for _ in 0..10_000 {
+            pending.track(Origin::Background, ());
+        }
+        assert!(pending.tasks.borrow().capacity() <= 40);
+    }
+}
