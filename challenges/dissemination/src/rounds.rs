@@ -59,7 +59,7 @@ impl Rounds {
         let divisor = if self.warm_up.is_some() { 2 } else { 1 };
         self.last_at = Some(now);
         self.next_at = now + self.interval / divisor;
-        // The jitter halves in about ten rounds, because a busy machine stalls again and again.
+        // The jitter halves in about ten rounds, because the delays of a busy machine recur.
         self.jitter -= self.jitter / 16;
         false
     }

@@ -94,7 +94,7 @@ impl Timetable {
 
     /// Returns how long before a round's arrival here a message must leave to be sure of catching that round.
     fn safe_lead(&self) -> Duration {
-        // The next stall may be longer than the last one, and it may also delay this node's timer.
+        // The machine's next pause may be longer than the last one, and it may also delay this node's timer.
         self.rtt + MARGIN + 2 * self.jitter()
     }
 

@@ -82,7 +82,7 @@ impl RunResult {
             }
             Ending::HarnessError => ("The test harness failed", explanation),
             Ending::CheckerCrash => ("No verdict on Maelstrom", explanation),
-            Ending::Overloaded => ("The machine stalled during the run", None),
+            Ending::Overloaded => ("The machine was overloaded during the run", None),
         };
         match detail.and_then(first_statement) {
             Some(statement) => format!("{headline}: {statement}"),

@@ -2,6 +2,7 @@
 
 mod adaptivity;
 mod adversary;
+mod busy_machine;
 mod challenges;
 mod common;
 mod compat;
@@ -10,6 +11,5 @@ mod every_order;
 mod faults;
 mod recovery;
 mod simple;
-mod stalls;
 mod steps;
 mod swarm;

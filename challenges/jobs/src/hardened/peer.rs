@@ -16,7 +16,7 @@ use crate::steps::Candidate;
 const HALF_LIFE: Duration = Duration::from_secs(1);
 
 /// The minimum reply timeout. As in TCP, the timeout is normally the mean round-trip time plus four mean deviations. A
-/// very short timeout would expire too often, because a process on a busy machine can stall for a while.
+/// very short timeout would expire too often, because a process on a busy machine can be paused for a while.
 const MIN_REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The round-trip time that is assumed before the first measurement.

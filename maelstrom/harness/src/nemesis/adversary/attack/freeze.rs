@@ -31,6 +31,9 @@ pub(super) enum FreezeState {
     Inactive,
 }
 
+/// The `:value` of a freeze in `history.edn`. Scripts may read it, so it does not follow the move's name.
+const HISTORY_KEYWORD: &str = "stall";
+
 impl Attack {
     /// Prepares the current round's freeze. `self.round.freeze` is the plan for the freeze, and `self.freeze` is its state.
     pub(super) fn plan_freeze(&mut self) {
@@ -80,7 +83,10 @@ impl Attack {
             Some(Freeze::AtCandidacy) => ", because an election seemed to begin",
             _ => "",
         };
-        self.record_description("stall", format!("Began to hold back all messages{reason}."));
+        self.record_description(
+            HISTORY_KEYWORD,
+            format!("Began to hold back all messages{reason}."),
+        );
         self.set_partition(&blocked, cx);
         self.freeze = FreezeState::Active(self.now);
         self.schedule(
@@ -108,7 +114,7 @@ impl Attack {
         });
         drop(faults);
         self.record_description(
-            "stall",
+            HISTORY_KEYWORD,
             "Delivered the messages that were held back.".to_owned(),
         );
         self.set_partition(&self.blocked_links.clone(), cx);

@@ -12,7 +12,7 @@ use crate::delivery::DeliveryTimes;
 
 /// Delays messages as Maelstrom does beside several compilers. There, round trips of 200 ms were measured at 229 ms in the
 /// median, 285 ms at the 99th percentile, and 302 ms at most.
-fn with_stalls(simulation: Simulation) -> Simulation {
+fn on_busy_machine(simulation: Simulation) -> Simulation {
     simulation
         .nemesis(Delays::of(1.0, ms(30)).always())
         .nemesis(Delays::of(0.05, ms(70)).always())
@@ -21,7 +21,7 @@ fn with_stalls(simulation: Simulation) -> Simulation {
 #[test]
 fn busy_machine_meets_challenge_3d_with_fewer_messages_than_the_one_file_solution() {
     for_seeds(5, |seed| {
-        let run = with_stalls(cluster(seed, 25, Windows::balanced())).run(load());
+        let run = on_busy_machine(cluster(seed, 25, Windows::balanced())).run(load());
         run.assert_valid();
         assert!(run.net().delayed > 500, "too few messages were delayed");
         let (median, max) = (run.stable_latency(0.5), run.stable_latency(1.0));
@@ -34,7 +34,7 @@ fn busy_machine_meets_challenge_3d_with_fewer_messages_than_the_one_file_solutio
             .latency(Latency::constant(ms(100)));
         let (cost, one_file_cost) = (
             run.messages_per_op(),
-            with_stalls(one_file).run(load()).messages_per_op(),
+            on_busy_machine(one_file).run(load()).messages_per_op(),
         );
         assert!(
             cost < one_file_cost,
@@ -58,13 +58,13 @@ fn print_costs() {
     let (balanced, frugal) = (Windows::balanced(), Windows::frugal());
     let scenarios: [(&str, Windows, Faults); 9] = [
         ("3d", balanced, |cluster| cluster),
-        ("3d, stalls", balanced, with_stalls),
+        ("3d, busy machine", balanced, on_busy_machine),
         ("3d, slow start", balanced, slow_start),
         ("3d, random latency", balanced, random_latency),
         ("3d, halves", balanced, halves),
         ("3d, ring", balanced, ring),
         ("3e", frugal, |cluster| cluster),
-        ("3e, stalls", frugal, with_stalls),
+        ("3e, busy machine", frugal, on_busy_machine),
         ("3e, halves", frugal, halves),
     ];
     for (name, windows, faults) in scenarios {
