@@ -8,6 +8,19 @@ use crate::edn::Value;
 /// The operation names (`:f`) that registers and key-value stores use.
 const KEY_VALUE_FUNCTIONS: [&str; 6] = ["read", "write", "cas", "get", "put", "append"];
 
+/// The keyword that serves as the key in a history that has no keys.
+const SOLE_REGISTER: &str = "register";
+
+/// Names a key in a sentence, such as `key 3`. The user never wrote the key of a history without keys, so that key is
+/// called `the register`.
+pub(crate) fn describe_key(key: &Value) -> String {
+    if key.as_keyword() == Some(SOLE_REGISTER) {
+        "the register".to_owned()
+    } else {
+        format!("key {key}")
+    }
+}
+
 impl History {
     /// Returns a copy of the history in which every operation's value is `[key value]`. The key comes from the
     /// operation's `key` field. If the history has no keys at all, every operation gets the key `:register`.
@@ -28,7 +41,7 @@ impl History {
             if operation.is_client() {
                 let invocation = self.invocation(&operation).unwrap_or(&operation);
                 let key = key_field(invocation).cloned();
-                let key = key.unwrap_or_else(|| Value::keyword("register"));
+                let key = key.unwrap_or_else(|| Value::keyword(SOLE_REGISTER));
                 operation.extra.retain(|(name, _)| *name != "key");
                 operation.value = Value::vector([key, operation.value]);
             }

@@ -22,6 +22,7 @@ use crate::edn::Value;
 use value_cache::ValueCache;
 
 pub use crate::reader::{Dialect, MAX_ENTRY_BYTES, MAX_TEXT_BYTES, Order, Transcript, read_text};
+pub(crate) use keys::describe_key;
 pub use latencies::{Latencies, quantile};
 pub use read::{read_bytes, read_edn, read_file, read_jsonl};
 pub use well_formed::NotWellFormed;

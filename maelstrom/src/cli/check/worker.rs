@@ -76,15 +76,10 @@ impl CheckOptions {
         options.on_key = Some(on_key);
         options.on_search = Some(on_search);
         let analysis = self.model.check_transcript(transcript, &options);
-        // If a history has only one register, the checker gives it the internal key `:register`. Hide that key from the
-        // user.
-        let explanation = analysis
-            .explanation()
-            .map(|text| text.replace("key :register", "the register"));
         FileOutcome {
             verdict: Some(analysis.verdict()),
             operation_count: transcript.operations(),
-            explanation,
+            explanation: analysis.explanation(),
             notes: analysis.remarks(),
             findings: findings::to_edn(&analysis.findings()).to_plain_json(),
             results: if self.json {

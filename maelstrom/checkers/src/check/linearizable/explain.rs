@@ -18,6 +18,7 @@ use super::register::KeyHistory;
 use super::unique_writes::{Precedes, Reason, Violation};
 use super::window::{self, Window};
 use crate::edn::Value;
+use crate::history::describe_key;
 
 /// The maximum number of indeterminate calls that are listed individually.
 const MAX_LISTED: usize = 8;
@@ -115,8 +116,8 @@ pub(super) fn explain_stale_read(key: &KeyHistory<'_>, overwritten: StaleReadPro
 fn headline(key: &KeyHistory<'_>, stuck: usize) -> String {
     let call = key.describe_call(&key.calls[stuck]);
     format!(
-        "key {} is not linearizable: {call} fits no order of the operations",
-        key.key
+        "{} is not linearizable: {call} fits no order of the operations",
+        describe_key(key.key)
     )
 }
 

@@ -13,7 +13,7 @@ use super::model::Symbol;
 use super::register::{INITIAL_SYMBOL, KeyHistory, key_and_argument};
 use crate::check::{Analysis, CheckerError, Contradiction, Flaw, Verdict};
 use crate::edn::Value;
-use crate::history::Operation;
+use crate::history::{Operation, describe_key};
 
 /// A report lists at most this many configurations, and at most this many paths.
 const MAX_EXAMPLES: usize = 10;
@@ -135,9 +135,9 @@ pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         .filter(|call| call.returned.is_none())
         .count();
     unknown_verdict(format!(
-        "key {} is undecided: the search for an order of its {} operations, of which {unanswered} were \
+        "{} is undecided: the search for an order of its {} operations, of which {unanswered} were \
          never answered, stopped at its bound of {budget} configurations",
-        key.key,
+        describe_key(key.key),
         key.calls.len(),
     ))
 }
@@ -146,8 +146,8 @@ pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 /// operation.
 pub(super) fn not_a_register(key: &KeyHistory<'_>, operation: &Operation) -> KeyAnalysis {
     unknown_verdict(format!(
-        "key {} is undecided: a register has no operation {}",
-        key.key,
+        "{} is undecided: a register has no operation {}",
+        describe_key(key.key),
         operation.edn_line()
     ))
 }

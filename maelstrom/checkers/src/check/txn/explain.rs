@@ -12,7 +12,7 @@ use super::search::Cycle;
 use super::transaction::{MicroOp, Transaction, Transactions};
 use super::words::format_transaction;
 use crate::edn::Value;
-use crate::history::Operation;
+use crate::history::{Operation, describe_key};
 
 /// The type of the objects that the transactions read and write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,9 +77,10 @@ impl Example {
     ) -> Example {
         let (operation, key) = (txn.operation, txns.keys[read.key as usize]);
         let text = format!(
-            "operation {} did {}\nit read key {key} as {value}, but {contradicted_fact}",
+            "operation {} did {}\nit read {} as {value}, but {contradicted_fact}",
             operation.index,
             format_transaction(&operation.value),
+            describe_key(key),
         );
         let summary = format!(
             "a transaction read {value} from key {}, but {contradicted_fact}",
@@ -262,36 +263,34 @@ impl<'h> Explainer<'_, 'h> {
     /// Explains a data dependency. `a` and `b` are the labels of the two transactions, such as
     /// `T1`.
     fn format_reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
-        let key = self.txns.keys[link.key as usize];
+        let key = describe_key(self.txns.keys[link.key as usize]);
         // `link.next` is `None` only for a `wr` dependency, whose text does not mention the next
         // version.
         let [version, next] = [link.version, link.next].map(|value| value.unwrap_or(&Value::Nil));
         match (self.data_type, link.relation) {
             (DataType::List, Relation::Ww) => {
-                format!("{a} appended {version} to key {key}, and {b} appended {next} after it")
+                format!("{a} appended {version} to {key}, and {b} appended {next} after it")
             }
             (DataType::List, Relation::Wr) => {
-                format!(
-                    "{a} appended {version} to key {key}, and {b} read a list that ends with it"
-                )
+                format!("{a} appended {version} to {key}, and {b} read a list that ends with it")
             }
             (DataType::List, _) if version.is_nil() => {
-                format!("{a} read key {key} as empty, and did not see {b} append {next}")
+                format!("{a} read {key} as empty, and did not see {b} append {next}")
             }
             (DataType::List, _) => format!(
-                "{a} read key {key} up to element {version}, and did not see {b} append {next} after it"
+                "{a} read {key} up to element {version}, and did not see {b} append {next} after it"
             ),
             (DataType::Register, Relation::Ww) => {
-                format!("{a} wrote value {version} to key {key}, and {b} overwrote it with {next}")
+                format!("{a} wrote value {version} to {key}, and {b} overwrote it with {next}")
             }
             (DataType::Register, Relation::Wr) => {
-                format!("{a} wrote value {version} to key {key}, and {b} read it")
+                format!("{a} wrote value {version} to {key}, and {b} read it")
             }
             (DataType::Register, _) if version.is_nil() => {
-                format!("{a} found key {key} empty, and did not see {b} write value {next}")
+                format!("{a} found {key} empty, and did not see {b} write value {next}")
             }
             (DataType::Register, _) => {
-                format!("{a} read value {version} from key {key}, and {b} overwrote it with {next}")
+                format!("{a} read value {version} from {key}, and {b} overwrote it with {next}")
             }
         }
     }

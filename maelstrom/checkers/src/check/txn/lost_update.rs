@@ -9,7 +9,7 @@ use super::graph::Node;
 use super::transaction::{Key, Transactions};
 use super::words::{format_list, format_transaction};
 use crate::edn::Value;
-use crate::history::Operation;
+use crate::history::{Operation, describe_key};
 
 /// A transaction that read a version of a key before it wrote the key.
 #[derive(Clone, Copy)]
@@ -80,7 +80,10 @@ fn build_example(txns: &Transactions<'_>, updates: &[Update<'_>]) -> Example {
     let operations = updates.iter();
     let operations = operations.map(|update| txns.all[update.node].operation);
     let version_text = format_list(version);
-    let mut text = format!("each of these read key {key} as {version_text} and then wrote it:");
+    let mut text = format!(
+        "each of these read {} as {version_text} and then wrote it:",
+        describe_key(key)
+    );
     for op in operations.clone() {
         text += &format!(
             "\n{} (operation {})",

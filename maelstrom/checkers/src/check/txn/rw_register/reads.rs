@@ -10,6 +10,7 @@ use crate::check::txn::graph::Access;
 use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
 use crate::check::txn::words::format_transaction;
 use crate::edn::Value;
+use crate::history::describe_key;
 
 /// Adds all non-cycle anomalies to `anomalies`.
 ///
@@ -48,9 +49,10 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
         }
     }
     let (txn, micro_op) = unwritten_reads.first()?;
-    let (key, index) = (txns.keys[micro_op.key as usize], txn.operation.index);
+    let key = describe_key(txns.keys[micro_op.key as usize]);
+    let index = txn.operation.index;
     Some(format!(
-        "{} of {read_count} reads returned a value that no transaction wrote, such as value {} from key {key} in \
+        "{} of {read_count} reads returned a value that no transaction wrote, such as value {} from {key} in \
          operation {index}; the isolation checker ignores these reads",
         unwritten_reads.len(),
         micro_op.value,

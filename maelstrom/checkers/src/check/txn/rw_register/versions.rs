@@ -12,6 +12,7 @@ use crate::check::txn::explain::Example;
 use crate::check::txn::graph::Access;
 use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
 use crate::edn::Value;
+use crate::history::describe_key;
 
 /// Returns a transaction's external reads: reads of keys that the transaction has not accessed
 /// before. Each read is paired with its position in the transaction.
@@ -155,8 +156,9 @@ impl<'h> Versions<'h> {
                 .map(|writer| txns.all[writer.1.node()].operation.index.to_string())
                 .collect();
             Some(format!(
-                "value {value} was read from key {key}, but several transactions wrote it: \
+                "value {value} was read from {}, but several transactions wrote it: \
                  operations {}",
+                describe_key(key),
                 writers.join(", "),
             ))
         })
@@ -195,7 +197,10 @@ fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Exam
             predecessor.expect("each version of a cycle has a predecessor in it");
         edges.push((*older, std::mem::replace(&mut newer, older), *operations));
     }
-    let mut text = format!("the versions of key {key} form a cycle, so they have no order");
+    let mut text = format!(
+        "the versions of {} form a cycle, so they have no order",
+        describe_key(key)
+    );
     let mut operations = Vec::new();
     for (older, newer, [a, b]) in edges.into_iter().skip_while(|edge| edge.1 != newer) {
         text += &if a == b {
