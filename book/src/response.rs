@@ -101,11 +101,7 @@ pub fn respond(request: &RunRequest) -> Result<RunResponse, String> {
     if request.own {
         return Err("a request with `own` set must go through a `Conversation`".to_owned());
     }
-    respond_resolved(request.resolve(Network::Independent)?)
-}
-
-/// Simulates a request whose defaults have been filled in.
-pub(crate) fn respond_resolved(resolved: ResolvedRequest) -> Result<RunResponse, String> {
+    let resolved = request.resolve(Network::Independent)?;
     let run = run_simulation(&resolved)?;
     Ok(RunResponse::from_run(&run, resolved))
 }
@@ -123,22 +119,25 @@ impl RunResponse {
             (json!(columns), bodies.collect())
         });
         let (columns, bodies) = recording.unwrap_or_default();
-        let failure = run
-            .failure()
-            .map(|failure| format!("the run was aborted: {failure:#}"));
         RunResponse {
             challenge: request.challenge.name.to_owned(),
             step: request.step.name,
             seed: request.seed,
             setting: request.setting,
             verdict: run.verdict().name(),
-            explanation: failure.or_else(|| run.results().explanation()),
+            explanation: describe_abort(run).or_else(|| run.results().explanation()),
             story: anomaly_explanation.map(AnomalyExplanation::from),
             figures: metrics(run, &table),
             run: columns,
             bodies,
         }
     }
+}
+
+/// Says why the run was aborted, if it was.
+pub(crate) fn describe_abort(run: &Run) -> Option<String> {
+    run.failure()
+        .map(|failure| format!("the run was aborted: {failure:#}"))
 }
 
 /// Runs the simulation for a resolved request.

@@ -73,6 +73,22 @@ fn partition_loses_values_with_flooding_but_not_with_retries() {
 /// `maelstrom` model, so a request for that model must report the same latency. In the `independent` model, messages do
 /// not queue behind each other, so the latency is lower.
 #[test]
+fn page_gets_a_one_line_reason_only_for_a_failed_run() {
+    let reason = |commands: &str| {
+        let request = json!({
+            "challenge": "broadcast", "step": "flood", "brief": true, "commands": commands,
+            "nodes": 3, "rate": 10, "seconds": 2,
+        });
+        let response = Conversation::default().handle_line(&request.to_string());
+        let response: Json = serde_json::from_str(&response).unwrap();
+        response["reason"].as_str().map(str::to_owned)
+    };
+    assert_eq!(reason(""), None);
+    let cut = r#"{"at":0,"do":"cut","groups":[["n0"],["n1","n2"]]}"#;
+    assert_eq!(reason(cut).map(|reason| reason.lines().count()), Some(1));
+}
+
+#[test]
 fn maelstrom_network_model_has_same_latency_as_plain_simulation() {
     let max_latency_ms = |network: &str| {
         let request = json!({

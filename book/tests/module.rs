@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use book::{RunRequest, respond};
+use book::Conversation;
 use eddy_harness::skip::skipped;
 use serde_json::Value as Json;
 use test_support::book_module;
@@ -87,8 +87,9 @@ fn module_gives_the_same_run_as_the_native_program() {
         .collect();
     assert_eq!(responses.len(), REQUESTS.len());
     for (request_json, wasm) in REQUESTS.iter().zip(responses) {
-        let request: RunRequest = serde_json::from_str(request_json).unwrap();
-        let native = serde_json::to_value(respond(&request).unwrap()).unwrap();
+        let native = Conversation::default().handle_line(request_json);
+        let native: Json = serde_json::from_str(&native).unwrap();
+        assert!(native.get("verdict").is_some(), "{native}");
         assert_eq!(first_difference(&native, &wasm, request_json), None);
     }
 }

@@ -35,6 +35,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  * @property {Setting} setting
  * @property {'valid' | 'invalid' | 'unknown'} verdict
  * @property {string | null} explanation
+ * @property {string | null} reason  the main reason for a verdict other than `valid`, in one line
  * @property {{ anomaly: string, headline: string, events: { time: number, text: string }[], wide: string, narrow: string } | null} story
  * @property {{ name: string, value: number }[]} figures
  * @property {import('../../../maelstrom/src/report/assets/player/load.js').RunData} run

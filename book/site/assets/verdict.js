@@ -35,20 +35,14 @@ function badge({ verdict }) {
   return element('span', { className: `verdict ${verdict}`, textContent: verdict });
 }
 
-/** Returns the first line that gives a reason, and not only announces one. @param {string} explanation */
-function firstReason(explanation) {
-  const lines = explanation.split('\n').map((line) => line.trim().replace(/^(workload|stats): /, ''));
-  return lines.find((line) => line && !line.endsWith(':')) ?? lines[0];
-}
-
 /**
  * Shows the verdict of a run.
  * @param {Answer} answer
  * @param {(time: number) => void} onTime  goes to a moment
  */
 export function showVerdict(answer, onTime) {
-  const { verdict, explanation, story } = answer;
-  const why = verdict === 'valid' ? 'The checker found no anomaly.' : story?.headline ?? firstReason(explanation ?? '');
+  const { verdict, reason, story } = answer;
+  const why = verdict === 'valid' ? 'The checker found no anomaly.' : story?.headline ?? reason ?? '';
   // Nodes that answer at once say nothing by it.
   const shown = figures(answer).filter(({ value }) => value !== undefined && value >= 0.05);
   by('verdict').replaceChildren(element('p', {}, badge(answer), ` ${why}`),

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use eddy_harness::seed::Seed;
+use eddy_harness::simulation::Run;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
@@ -14,13 +15,16 @@ use super::remote_host::{Mailbox, RemoteHost};
 use crate::catalog;
 use crate::network::Network;
 use crate::request::{ResolvedRequest, RunRequest};
-use crate::response::{RunResponse, prepare, respond_resolved, validate};
+use crate::response::{RunResponse, describe_abort, prepare, run_simulation, validate};
 
 /// The line that requests the list of challenges.
 const CATALOG_REQUEST: &str = r#""catalog""#;
 
 /// Handles requests, one per line. A request is either a [`RunRequest`] in JSON, or the line `"catalog"`, which asks
 /// for the list of [challenges](catalog::all).
+///
+/// The response to a run request is a [`RunResponse`] with an extra field `reason`. That is one line that says why the
+/// verdict is not `valid`, or `null`.
 ///
 /// A run request may have two extra fields:
 ///
@@ -33,7 +37,7 @@ const CATALOG_REQUEST: &str = r#""catalog""#;
 /// If the request sets [`own`](RunRequest::own), the caller runs the nodes itself, and the simulator provides the rest
 /// of the cluster. The simulator first returns an [`EventBatch`](super::EventBatch) for the nodes to process. The
 /// caller replies with a [`NodeOutput`](super::NodeOutput). These two steps repeat until the run ends. The simulator
-/// then returns a [`RunResponse`] that has an extra `warnings` field. If the caller sends a new request instead of node
+/// then returns the response, which also has a field `warnings`. If the caller sends a new request instead of node
 /// output, the run is abandoned.
 #[derive(Default)]
 pub struct Conversation {
@@ -54,12 +58,21 @@ struct SuspendedRun {
     mailbox: Rc<RefCell<Mailbox>>,
 }
 
+/// A [`RunResponse`] plus the field that only a [`Conversation`] returns.
+#[derive(Serialize)]
+struct PageResponse {
+    #[serde(flatten)]
+    response: RunResponse,
+    /// The main reason for a verdict other than `valid`, in one line.
+    reason: Option<String>,
+}
+
 /// The final response for a run that used the caller's nodes. It includes the warnings, because some kinds of warning
 /// mean that the caller's solution is incorrect.
 #[derive(Serialize)]
 struct ResponseWithWarnings {
     #[serde(flatten)]
-    response: RunResponse,
+    response: PageResponse,
     warnings: Vec<PageWarning>,
 }
 
@@ -100,7 +113,9 @@ impl Conversation {
         if request.run_request.own {
             self.resume(SuspendedRun::start(request.resolve()?)?)
         } else {
-            to_json(&respond_resolved(request.resolve()?)?)
+            let request = request.resolve()?;
+            let run = run_simulation(&request)?;
+            to_json(&PageResponse::from_run(&run, request))
         }
     }
 
@@ -115,6 +130,24 @@ impl Conversation {
         self.suspended = Some(suspended);
         to_json(&batch)
     }
+}
+
+impl PageResponse {
+    fn from_run(run: &Run, request: ResolvedRequest) -> PageResponse {
+        let report = describe_abort(run).or_else(|| run.results().main_reason());
+        PageResponse {
+            response: RunResponse::from_run(run, request),
+            reason: report.as_deref().and_then(first_item).map(str::to_owned),
+        }
+    }
+}
+
+/// Returns the first line of a report that is not the heading of a list.
+fn first_item(report: &str) -> Option<&str> {
+    report
+        .lines()
+        .map(str::trim)
+        .find(|line| !line.is_empty() && !line.ends_with(':'))
 }
 
 impl SuspendedRun {
@@ -135,7 +168,7 @@ impl SuspendedRun {
             });
             ResponseWithWarnings {
                 warnings: warnings.collect(),
-                response: RunResponse::from_run(&run, request),
+                response: PageResponse::from_run(&run, request),
             }
         };
         Ok(SuspendedRun {

@@ -54,11 +54,10 @@ export function targetsOf(test, { figures }) {
  * @returns {string[]}
  */
 export function objectionsTo(test, answer) {
-  const { verdict, story, explanation, warnings = [] } = answer;
+  const { verdict, story, warnings = [] } = answer;
   const disproofs = warnings.filter(({ disproves_solution }) => disproves_solution).map(({ text }) => `${text}.`);
   if (verdict !== 'valid') {
-    const lines = (explanation ?? '').split('\n').map((line) => line.trim().replace(/^(workload|stats): /, ''));
-    const reason = story?.headline ?? lines.find((line) => line && !line.endsWith(':')) ?? '';
+    const reason = story?.headline ?? answer.reason ?? '';
     const hasNoSuccess = answer.figures.some(({ name, value }) => name === 'ok-fraction' && value === 0);
     const advice = hasNoSuccess && !answer.output?.failures.length ? [NO_SUCCESS] : [];
     return [...advice, `The run is ${verdict === 'unknown' ? 'inconclusive' : verdict}: ${reason}`, ...disproofs];
