@@ -1,4 +1,4 @@
-//! A small caller of every library crate, for each release.
+//! Small callers of the library crates, for each release.
 //!
 //! Each module compiles against its release, and must compile unchanged against this one. If it does not, fix the
 //! library. The modules spell out parameter, field and return types, which `make api` does not compare.
@@ -8,3 +8,4 @@
 
 mod v0_1;
 mod v0_2;
+mod v0_2_1;
