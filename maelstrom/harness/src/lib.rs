@@ -18,6 +18,8 @@ mod panics;
 pub mod progress;
 pub mod seed;
 pub mod skip;
+#[doc(hidden)]
+pub mod stacks;
 pub mod stderr;
 pub mod svg;
 pub mod terminal;
@@ -49,6 +51,7 @@ pub mod workload;
 pub mod ending;
 pub mod evaluation;
 pub mod explanation;
+mod inquiry;
 pub mod values;
 
 // The search for failures across many runs.

@@ -10,7 +10,7 @@ mod unsuccessful;
 mod warnings;
 
 use eddy_harness::explanation::Explanation;
-use eddy_harness::store::{LOGS_FILE, RECOVERY_FILE, value_at};
+use eddy_harness::store::{LOGS_FILE, RECOVERY_FILE, STACKS_DIRECTORY, value_at};
 use eddy_harness::text::rounded;
 use eddy_harness::trace::latencies as latency_chart;
 use maud::{Markup, PreEscaped, html};
@@ -26,7 +26,8 @@ use crate::edn::{Float, Value};
 use crate::history::History;
 
 /// The styles that this page adds to the shared style sheet.
-const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2rem .6rem; font-size: 12px;
+const STYLE: &str = "pre.stacks { white-space: pre; overflow-x: auto; }
+#tip { position: fixed; z-index: 3; margin: 0; padding: .2rem .6rem; font-size: 12px;
   pointer-events: none; background: var(--panel); border: 1px solid var(--line); border-radius: 4px; }
 .bugs { padding: .1rem 1rem; border-left: 4px solid var(--wrong); background: var(--wrong-wash); }
 .bugs h2 { margin: .6rem 0 0; } .warnings { padding-left: 1.2rem; overflow-wrap: anywhere; }
@@ -38,7 +39,7 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 const MAX_EXTRA_DIAGRAMS: usize = 5;
 
 /// The files that may be in a run's directory, with their descriptions.
-const FILES: [(&str, &str); 17] = [
+const FILES: [(&str, &str); 18] = [
     (
         MESSAGES_FILE,
         "every message, as lines of JSON; eddy messages prints and filters them",
@@ -60,6 +61,7 @@ const FILES: [(&str, &str); 17] = [
     ("maelstrom-messages.svg", "Maelstrom's Lamport diagram"),
     ("node-logs", "what each node wrote to stderr"),
     (LOGS_FILE, "the same lines with their times, as JSON"),
+    (STACKS_DIRECTORY, "the whole stack dump of each node"),
     ("independent", "history and results of each key"),
     ("elle", "the anomalies of transactions, explained"),
 ];
@@ -97,6 +99,7 @@ pub(super) fn render_page(
                     span.quiet { (summary.description) }
                 }
                 (explanation::render_heading(main_explanation))
+                (render_stacks(directory))
                 (explanation::render_figure(main_explanation, &inputs.links))
                 (render_definition(summary.workload.name(), &main_explanation.anomaly))
             }
@@ -109,6 +112,7 @@ pub(super) fn render_page(
             }
         }
         (warnings::render_bug_warnings(summary.warnings, has_stall))
+        @if main_explanation.is_none() { (render_stacks(directory)) }
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
         (adversary::render_moves(summary.history, results.and_then(Results::diagnosis)))
         @if let Some(results) = results { (render_log_excerpt(results, &inputs.links)) }
@@ -165,6 +169,17 @@ fn render_failure_reason(
                 }
             }
         }
+    }
+}
+
+/// Renders where the nodes waited at the end of the run.
+fn render_stacks(directory: &RunDirectory) -> Markup {
+    let lines = match directory.stacks() {
+        Ok(stacks) => stacks.lines(),
+        Err(error) => vec![format!("The stacks cannot be read: {error:#}")],
+    };
+    html! {
+        @if !lines.is_empty() { pre.why.stacks { (lines.join("\n")) } }
     }
 }
 

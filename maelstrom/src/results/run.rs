@@ -41,6 +41,8 @@ pub struct RunResult {
     pub has_known_cause: bool,
     /// The events that explain a stall, and the last log lines of the nodes that were involved in a failure.
     pub evidence: Vec<String>,
+    /// The lines that say where the nodes waited at the end.
+    pub stacks: Vec<String>,
     /// The names of the anomalies that the checkers found.
     pub anomalies: BTreeSet<String>,
     /// The warnings, which are independent of the verdict.

@@ -13,6 +13,7 @@ use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
 use eddy_harness::explanation::Replay;
 use eddy_harness::host::Interrupts;
 use eddy_harness::phases::Recovery;
+use eddy_harness::stacks::Stacks;
 use eddy_harness::warning::{Warning, WarningKind};
 
 /// If an interrupted run has more messages than this and shows no anomaly, its report omits the messages. Reading and
@@ -34,6 +35,8 @@ pub struct FinishedRun {
     pub warnings: Vec<Warning>,
     /// Whether and how the cluster recovered after the run, or `None` if recovery was not checked.
     pub recovery: Option<Recovery>,
+    /// Where the nodes waited at the end, if the run failed.
+    pub stacks: Stacks,
     /// An error message for each file that could not be written.
     pub write_errors: Vec<String>,
     /// The directory of the run.

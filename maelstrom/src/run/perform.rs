@@ -22,8 +22,9 @@ use crate::spec::{
 };
 use crate::steering::InteractiveSteering;
 use eddy_harness::evaluation;
-use eddy_harness::host::{Interrupted, Interrupts};
+use eddy_harness::host::{Hang, Host, Interrupted, Interrupts};
 use eddy_harness::phases::{self, Outcome, Plan, RecordedPrefix, StormPolicy};
+use eddy_harness::stacks::Stacks;
 use eddy_supervised_host::SupervisedHost;
 
 /// Connects a run in progress to the browsers in which users watch and control it.
@@ -42,6 +43,8 @@ pub struct LiveSession<'a> {
 pub struct Crashed {
     /// The cause of the crash.
     pub cause: String,
+    /// Where the nodes waited, if they were still alive.
+    pub stacks: Stacks,
     /// The shell command that replays the run. Only a simulated run has such a command.
     replay: Option<String>,
     /// The directory of the run.
@@ -51,6 +54,9 @@ pub struct Crashed {
 impl fmt::Display for Crashed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "the run aborted. {}", self.cause)?;
+        for line in self.stacks.lines() {
+            write!(f, "\n{line}")?;
+        }
         if let Some(command) = &self.replay {
             write!(f, "\nreplay: {command}")?;
         }
@@ -131,7 +137,7 @@ pub fn run_and_check(
     };
     // Until the run ends, a user who quits has interrupted it.
     run.install_exit_hook(true);
-    let (mut outcome, mut console) = run.execute(session, verbosity)?;
+    let (Ended { mut outcome, host }, mut console) = run.execute(session, verbosity)?;
     let is_interrupted = outcome
         .failure
         .take_if(|error| error.is::<Interrupted>())
@@ -141,10 +147,18 @@ pub fn run_and_check(
     } else {
         "Run complete"
     });
-    match outcome.failure.take() {
-        Some(failure) => Err(run.abort(&outcome, failure, console)),
-        None => Ok(run.check(outcome, is_interrupted, console)),
+    if outcome.failure.is_none() {
+        return Ok(run.check(Ended { outcome, host }, is_interrupted, console));
     }
+    let stacks = run.stop_nodes(host, &outcome, None);
+    let failure = outcome.failure.take().expect("the run has aborted");
+    Err(run.abort(&outcome, failure, stacks, console))
+}
+
+/// A run whose record is complete. Its nodes are suspended, so that they can be asked for their stacks.
+struct Ended {
+    outcome: Outcome,
+    host: Box<dyn Host>,
 }
 
 /// A run that has a directory in the store, but no verdict yet.
@@ -176,7 +190,7 @@ impl StartedRun<'_> {
         &mut self,
         session: Option<LiveSession<'_>>,
         verbosity: Verbosity,
-    ) -> Result<(Outcome, Console)> {
+    ) -> Result<(Ended, Console)> {
         let directory = &self.directory;
         let reporter = session
             .as_ref()
@@ -185,16 +199,16 @@ impl StartedRun<'_> {
         recorder.console.info(&self.record.description);
         let launch_message = format!("launching {}", self.record.program.join(" "));
         recorder.console.info(&launch_message);
-        let outcome = run_cluster(self.plan, directory, session, &mut recorder);
+        let ended = run_cluster(self.plan, directory, session, &mut recorder);
         if !self.spec.config.is_simulated() {
             MachineLoad::store_current(directory.path());
         }
         let console = recorder.finish(&mut self.write_errors);
-        let outcome = outcome.inspect_err(|error| {
+        let ended = ended.inspect_err(|error| {
             // Ignore a write failure, because the run's error is printed anyway.
             let _ = directory.write_failure(&format!("{error:#}"));
         })?;
-        let write_result = directory.write_recovery(&outcome.recovery_record);
+        let write_result = directory.write_recovery(&ended.outcome.recovery_record);
         self.write_errors
             .extend(warnings_for_failed_writes([write_result]));
         if directory.omits_json_history() {
@@ -204,7 +218,21 @@ impl StartedRun<'_> {
                 own_program_name()
             ));
         }
-        Ok((outcome, console))
+        Ok((ended, console))
+    }
+
+    /// Stops the nodes. If the run failed, first gets and stores their stacks.
+    fn stop_nodes(
+        &mut self,
+        mut host: Box<dyn Host>,
+        outcome: &Outcome,
+        results: Option<&Results>,
+    ) -> Stacks {
+        let stacks = outcome.ask_for_stacks(&mut *host, &self.plan.settings.nodes, results);
+        let write_result = self.directory.write_stacks(&stacks);
+        self.write_errors
+            .extend(warnings_for_failed_writes([write_result]));
+        stacks
     }
 
     /// Stores the partial data and the report of a run that aborted. Returns the error to show to the user.
@@ -212,6 +240,7 @@ impl StartedRun<'_> {
         mut self,
         outcome: &Outcome,
         failure: anyhow::Error,
+        stacks: Stacks,
         mut console: Console,
     ) -> anyhow::Error {
         let directory = &self.directory;
@@ -222,7 +251,10 @@ impl StartedRun<'_> {
         if is_replayable {
             let cause = first_statement(&format!("{failure:#}")).unwrap_or_default();
             console.info(&format!("The run aborted. {cause}"));
-            verify_stored_replay(self.spec, self.seed, directory, &mut console);
+            // An endless loop takes seconds to detect, and CPU time decides when it is stopped.
+            if !failure.is::<Hang>() {
+                verify_stored_replay(self.spec, self.seed, directory, &mut console);
+            }
         }
         self.write_errors
             .extend(directory.write_history(&outcome.history));
@@ -241,6 +273,7 @@ impl StartedRun<'_> {
         let failure = if has_crashed {
             anyhow::Error::new(Crashed {
                 cause: format!("{failure:#}"),
+                stacks,
                 replay: self.record.command.filter(|_| is_replayable),
                 directory: directory.path().to_owned(),
             })
@@ -253,12 +286,8 @@ impl StartedRun<'_> {
     }
 
     /// Checks the history, explains a failure, and stores the verdict.
-    fn check(
-        mut self,
-        mut outcome: Outcome,
-        is_interrupted: bool,
-        mut console: Console,
-    ) -> CheckedRun {
+    fn check(mut self, ended: Ended, is_interrupted: bool, mut console: Console) -> CheckedRun {
+        let Ended { mut outcome, host } = ended;
         self.install_exit_hook(is_interrupted);
         if is_interrupted {
             // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process
@@ -267,6 +296,7 @@ impl StartedRun<'_> {
         }
         console.begin_analysis(outcome.history.len());
         let results = check_history(self.plan, &outcome, is_interrupted);
+        let stacks = self.stop_nodes(host, &outcome, Some(&results));
         let is_simulated = self.spec.config.is_simulated();
         if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {
             let reason = results.main_reason().as_deref().and_then(first_statement);
@@ -289,6 +319,7 @@ impl StartedRun<'_> {
                 record: self.record,
                 warnings: outcome.warnings,
                 recovery: outcome.recovery.ok(),
+                stacks,
                 write_errors: self.write_errors,
                 directory: self.directory.path().to_owned(),
                 is_interrupted,
@@ -334,7 +365,7 @@ fn run_cluster(
     directory: &RunDirectory,
     session: Option<LiveSession<'_>>,
     recorder: &mut Recorder,
-) -> Result<Outcome> {
+) -> Result<Ended> {
     let config = &run_plan.test.config;
     let log_dir = directory.file("node-logs");
     let mut runner_plan = Plan {
@@ -342,10 +373,10 @@ fn run_cluster(
         ..run_plan.runner_plan()
     };
     if config.is_simulated() {
-        let mut host = run_plan
+        let host = run_plan
             .supervised_host(Some(&log_dir))?
             .echo_stderr(config.log_stderr);
-        return Ok(phases::run(runner_plan, &mut host, recorder));
+        return Ok(run_on(Box::new(host), runner_plan, recorder));
     }
     let mut host = run_plan
         .process_host(&log_dir)?
@@ -360,5 +391,11 @@ fn run_cluster(
         runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
         runner_plan.steering = Some(Box::new(session.commands));
     }
-    Ok(phases::run(runner_plan, &mut host, recorder))
+    Ok(run_on(Box::new(host), runner_plan, recorder))
+}
+
+fn run_on(mut host: Box<dyn Host>, plan: Plan, recorder: &mut Recorder) -> Ended {
+    let outcome = phases::run(plan, &mut *host, recorder);
+    host.suspend();
+    Ended { outcome, host }
 }

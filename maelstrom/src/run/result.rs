@@ -106,6 +106,7 @@ pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> 
         termination,
         replay_command: Some(command_line(spec, seed)),
         directory: crash.map(|crash| crash.directory.clone()),
+        stacks: crash.map(|crash| crash.stacks.lines()).unwrap_or_default(),
         ..RunResult::aborted(cause)
     }
 }
@@ -118,6 +119,7 @@ impl FinishedRun {
             replay_command: self.record.command.clone(),
             directory: Some(self.directory.clone()),
             recovery: self.recovery.clone(),
+            stacks: self.stacks.lines(),
             ..result_from_checkers(
                 &self.results,
                 &self.history,
@@ -166,6 +168,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
         operations: run.operations(),
         virtual_time: run.virtual_time(),
         recovery: run.try_recovery().cloned(),
+        stacks: run.stacks().lines(),
         ..result
     }
 }

@@ -11,6 +11,7 @@ use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::results::format_handler_problems;
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
+use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{stable_latency, value_at};
 use eddy_harness::terminal::{Color, print_in};
@@ -35,6 +36,8 @@ pub struct ConsoleSummary<'a> {
     /// The parameters, the history and the warnings of the run.
     pub run: &'a RunSummary<'a>,
     pub results: &'a Results,
+    /// Where the nodes waited at the end.
+    pub stacks: &'a Stacks,
     /// Other problems, such as files that could not be written.
     pub problems: &'a [String],
     /// The path of the run's HTML report, if there is one.
@@ -71,6 +74,7 @@ impl FinishedRun {
         let summary = ConsoleSummary {
             run: &self.summary(),
             results: &self.results,
+            stacks: &self.stacks,
             problems: &self.write_errors,
             page: self.page(),
             directory: Some(&self.directory),
@@ -217,14 +221,14 @@ impl ConsoleSummary<'_> {
     /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's own diagnosis of the anomaly comes
     /// first, and the checkers' reports come last.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
-        let diagnosis = self.results.diagnosis().into_iter();
-        let diagnosis_lines = diagnosis.flat_map(|diagnosis| {
-            [diagnosis.headline()]
-                .into_iter()
-                .chain(diagnosis.lines())
-                .chain(diagnosis.replay_summary())
-        });
-        let mut lines: Vec<String> = diagnosis_lines.map(|line| truncate_line(&line)).collect();
+        let diagnosis = self.results.diagnosis();
+        let mut lines = Vec::from_iter(diagnosis.map(|diagnosis| diagnosis.headline()));
+        lines.extend(self.stacks.lines());
+        if let Some(diagnosis) = diagnosis {
+            lines.extend(diagnosis.lines());
+            lines.extend(diagnosis.replay_summary());
+        }
+        let mut lines: Vec<String> = lines.iter().map(|line| truncate_line(line)).collect();
         lines.extend(self.last_adversary_moves());
         lines.extend(self.results.log_lines());
         let reasons = self.results.reasons().unwrap_or_default();
@@ -374,6 +378,7 @@ mod tests {
         let summary = ConsoleSummary {
             run: &run,
             results: &results,
+            stacks: &Stacks::default(),
             problems,
             page: Some("store/index.html".into()),
             directory: Some(Path::new("store")),

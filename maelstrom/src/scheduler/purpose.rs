@@ -81,7 +81,7 @@ impl Purpose {
         }
     }
 
-    /// Returns the indices of the failed runs that should be stored. A survey stores the first run with each kind of
+    /// Returns the indices of the failed or doubtful runs that should be stored. A survey stores the first run with each kind of
     /// failure, and with each kind of warning that proves a bug.
     pub(super) fn failures_to_store(&self, result: &SuiteResult) -> Vec<usize> {
         let mut seen_kinds = BTreeSet::new();
@@ -93,7 +93,7 @@ impl Purpose {
         };
         match self {
             Purpose::Assess(Storage::Nothing) | Purpose::Show(..) => Vec::new(),
-            Purpose::Assess(_) | Purpose::Search(_) => Vec::from_iter(result.failing_run_index()),
+            Purpose::Assess(_) | Purpose::Search(_) => Vec::from_iter(result.notable_run_index()),
             Purpose::Survey => (0..result.runs.len())
                 .filter(|index| has_new_failure_kind(&result.runs[*index]))
                 .collect(),
@@ -125,6 +125,7 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
         result.stall_headline = stored_run.stall_headline;
         result.has_known_cause = stored_run.has_known_cause;
         result.evidence = stored_run.evidence;
+        result.stacks = stored_run.stacks;
         result.directory = stored_run.directory;
     }
 }

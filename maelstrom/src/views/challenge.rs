@@ -93,7 +93,7 @@ impl ChallengeReport<'_> {
         remarks.extend(
             featured_run
                 .into_iter()
-                .flat_map(|run| run.evidence.clone()),
+                .flat_map(|run| [&run.stacks[..], &run.evidence].concat()),
         );
         if assessment == Assessment::Solved && !spec.config.faults().is_empty() {
             remarks.extend(

@@ -166,7 +166,7 @@ impl SwarmReport<'_> {
         if let Some(run) = self.failing_run() {
             remarks.extend(run.bug_reason().map(|reason| wrap_text(&reason, "")));
             remarks.extend(crash_details(run));
-            remarks.extend(run.evidence.clone());
+            remarks.extend([&run.stacks[..], &run.evidence].concat());
             let stack_trace = run.warning(WarningKind::StackTrace);
             remarks.extend(stack_trace.map(|trace| wrap_text(&format!("warning: {trace}"), "")));
             let seed = Seed(run.seed.unwrap_or_default());
@@ -187,6 +187,12 @@ impl SwarmReport<'_> {
                 .into_iter()
                 .filter(|warning| is_handler_problem(warning));
             remarks.push(wrap_text(&caveat, ""));
+            let notable_run = self.result.notable_run_index();
+            remarks.extend(
+                notable_run
+                    .iter()
+                    .flat_map(|&index| self.result.runs[index].stacks.clone()),
+            );
             remarks.extend(problems.map(|warning| wrap_text(&format!("warning: {warning}"), "")));
         }
         if self.failing_run().is_none() {

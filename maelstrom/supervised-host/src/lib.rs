@@ -21,12 +21,13 @@ use anyhow::{Context, Result, bail};
 use eddy_supervisor::{Error, Guest};
 
 use eddy_harness::host::{
-    Command, Event, Host, Interrupted, Interrupts, Outputs, RecentOutput, SHELL_HINT, StderrLine,
-    TooManyMessages, file_names, raise_file_limit,
+    Command, Event, Hang, Host, Interrupted, Interrupts, Outputs, RecentOutput, SHELL_HINT,
+    StderrLine, TooManyMessages, file_names, raise_file_limit,
 };
 use eddy_harness::limits::BACKLOG_BYTES;
 use eddy_harness::net::parse_line;
 use eddy_harness::seed::Seed;
+use eddy_harness::stacks::Dump;
 use eddy_harness::text::cut_off;
 use environment::{Sandbox, replayable_command};
 use process::{Process, start_time};
@@ -171,10 +172,17 @@ impl SupervisedHost {
         let (now, node) = (self.now, &mut self.nodes[index]);
         let process = node.process.as_mut().expect("only a running node is due");
         let run_result = process.run(now);
-        let guest = &mut process.guest;
+        let (guest, is_spinning) = (&mut process.guest, process.is_spinning);
         self.outputs.push_stderr(index, &guest.take_stderr(), now)?;
         let mut lines = self.outputs.push_stdout(index, &guest.take_stdout())?;
-        run_result.map_err(|error| CannotSimulate::for_node(&node.name, error))?;
+        match run_result {
+            Ok(()) => {}
+            Err(error) if is_spinning => bail!(Hang {
+                node: index,
+                report: format!("Node {} is in an endless loop: {error}.", node.name),
+            }),
+            Err(error) => bail!(CannotSimulate::for_node(&node.name, error)),
+        }
         let exit_event = guest.exit_status().map(|status| {
             lines.extend(self.outputs.end_stdout(index));
             self.outputs.end_stderr(index, now);
@@ -376,5 +384,18 @@ impl Host for SupervisedHost {
 
     fn unlogged_bytes(&self, node: usize) -> u64 {
         self.outputs.unlogged_bytes(node)
+    }
+
+    fn suspend(&mut self) {
+        self.sandbox.supervisor.unpin();
+    }
+
+    fn dump_stacks(&mut self, nodes: &[usize]) -> Vec<(usize, Dump)> {
+        let dump_node = |&node: &usize| {
+            let mut process = self.nodes[node].process.take()?;
+            Some((node, process.dump_stacks(&self.command.program, self.now)?))
+        };
+        let nodes = nodes.iter().take_while(|_| !self.interrupts.arrived());
+        nodes.filter_map(dump_node).collect()
     }
 }

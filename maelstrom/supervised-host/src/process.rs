@@ -1,12 +1,16 @@
 //! A node process that runs in virtual time. A *supervisor* controls the process's clock, and decides when the process
 //! may run.
 
+use std::path::Path;
 use std::time::Duration;
 
 use eddy_supervisor::{Error, Guest};
 use glomers::stable_hash_with;
+use rustix::process::Pid;
 
+use eddy_harness::host::{StackRequest, Target};
 use eddy_harness::seed::Seed;
+use eddy_harness::stacks::Dump;
 
 /// The longest delay between the arrival of a message and its delivery to the node, in microseconds. It approximates
 /// the pipe and scheduler delays of a real run.
@@ -24,6 +28,9 @@ const MAX_WAKE_DELAY_US: u64 = 400;
 /// and election timeouts. A much larger delay would lengthen the downtime of a restarted node.
 const MAX_START_DELAY_NS: u64 = 10_000_000;
 
+/// The virtual time that a process gets for its stack dump. A program that handles the signal itself runs that long.
+const DUMP_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Returns the time at which a process that is spawned at `now` begins to run.
 pub(super) fn start_time(seed: Seed, now: Duration) -> Duration {
     now + Duration::from_nanos(seed.derive("start").0 % MAX_START_DELAY_NS)
@@ -34,6 +41,8 @@ pub(super) struct Process {
     /// The supervisor's handle to the node's program, including its threads and child processes.
     pub(super) guest: Guest,
     pub(super) is_paused: bool,
+    /// Whether the process has used up its CPU time, and was stopped.
+    pub(super) is_spinning: bool,
     seed: Seed,
     start_time: Duration,
     /// The input lines that have not been written to stdin yet.
@@ -47,6 +56,7 @@ impl Process {
         Process {
             guest,
             is_paused: false,
+            is_spinning: false,
             seed,
             start_time,
             pending_input: Vec::new(),
@@ -82,12 +92,40 @@ impl Process {
         wake_times.min().map(|wake| wake.max(self.start_time))
     }
 
+    /// Asks the process for its stacks, and runs it until it has answered. Returns `None` if its runtime is unknown, or
+    /// cannot answer. `program` is the file that started the node.
+    pub(super) fn dump_stacks(&mut self, program: &Path, now: Duration) -> Option<Dump> {
+        let guest = &mut self.guest;
+        let ids = guest.process_ids().into_iter().filter_map(Pid::from_raw);
+        let (request, mut dump) = Target::find(&Vec::from_iter(ids))?.prepare(program);
+        match request {
+            StackRequest::Signal(pid, signal) => {
+                guest.signal(pid.as_raw_nonzero().get(), signal.as_raw());
+            }
+            StackRequest::Line(_) if self.is_spinning => return None,
+            StackRequest::Line(line) => guest.write_stdin(format!("{line}\n").as_bytes()),
+        }
+        while let Some(wake) = guest.next_wake().filter(|wake| *wake <= now + DUMP_TIMEOUT)
+            && !dump.is_over()
+        {
+            // After an error, the guest has no next wake time.
+            let _ = guest.run(wake.max(now));
+            dump.push(&guest.take_stdout(), &guest.take_stderr());
+        }
+        if guest.exit_status().is_some() {
+            dump.end();
+        }
+        Some(dump)
+    }
+
     /// Runs the process until all its threads are blocked.
     pub(super) fn run(&mut self, now: Duration) -> Result<(), Error> {
         if self.input_due_at.take_if(|due| *due <= now).is_some() {
             self.guest.write_stdin(&self.pending_input);
             self.pending_input.clear();
         }
-        self.guest.run(now)
+        let result = self.guest.run(now);
+        self.is_spinning = matches!(result, Err(Error::Spin { .. } | Error::Busy { .. }));
+        result
     }
 }

@@ -66,12 +66,12 @@ impl fmt::Display for Error {
             Error::Unsupported { what } => write!(f, "it uses {what}, which cannot be simulated"),
             Error::Spin { cpu_time } => write!(
                 f,
-                "a thread spins: it computed for {} s without waiting",
+                "a thread computed for {} s without waiting",
                 cpu_time.as_secs()
             ),
             Error::Busy { cpu_time } => write!(
                 f,
-                "it computed for {} s in one virtual second. It may be in an endless loop",
+                "it computed for {} s in one virtual second",
                 cpu_time.as_secs()
             ),
             Error::Blocked { call } => write!(

@@ -135,6 +135,12 @@ impl Supervisor {
         self.0.set_preemption(enabled);
     }
 
+    /// Lets the calling thread use all cores again. The guests still work, but run more slowly.
+    #[doc(hidden)]
+    pub fn unpin(&self) {
+        self.0.unpin();
+    }
+
     /// Starts a program at the virtual time `now`, and leaves it stopped before its first instruction.
     ///
     /// The standard streams of `command` are replaced by pipes. To reproduce a run, use the same seed, the same
@@ -184,7 +190,8 @@ impl Guest {
     ///
     /// # Errors
     ///
-    /// Returns an error if the guest cannot be simulated. The guest is then killed, but its output remains available.
+    /// Returns an error if the guest cannot be simulated. The guest then has no next wake time, but its output remains
+    /// available.
     pub fn run(&mut self, now: Duration) -> Result<(), Error> {
         self.0.run(now)
     }
@@ -221,6 +228,20 @@ impl Guest {
     /// A later run may find what the guest created, and behave differently.
     pub fn has_created_real_files(&self) -> bool {
         self.0.has_created_real_files()
+    }
+
+    /// Returns the real IDs of the guest's live processes, oldest first.
+    #[doc(hidden)]
+    pub fn process_ids(&self) -> Vec<i32> {
+        self.0.process_ids()
+    }
+
+    /// Sends a signal to one of the guest's [processes](Guest::process_ids), and gives the guest a new budget of CPU
+    /// time. This also wakes a guest that failed with [`Error::Spin`] or [`Error::Busy`]. From then on, the guest's
+    /// run is not reproducible.
+    #[doc(hidden)]
+    pub fn signal(&mut self, process_id: i32, signal: i32) {
+        self.0.signal(process_id, signal);
     }
 
     /// Returns the number of ptrace stops so far. These stops account for most of a guest's running time.

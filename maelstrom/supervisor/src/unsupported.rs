@@ -33,6 +33,10 @@ impl Supervisor {
         match *self {}
     }
 
+    pub fn unpin(&self) {
+        match *self {}
+    }
+
     pub fn start(&self, _: Command, _: u64, _: Duration) -> Result<Guest, Error> {
         match *self {}
     }
@@ -83,6 +87,14 @@ impl Guest {
     }
 
     pub fn has_created_real_files(&self) -> bool {
+        match *self {}
+    }
+
+    pub fn process_ids(&self) -> Vec<i32> {
+        match *self {}
+    }
+
+    pub fn signal(&mut self, _: i32, _: i32) {
         match *self {}
     }
 

@@ -25,6 +25,7 @@ mod scripts;
 mod serve;
 mod shards;
 mod simulated;
+mod stacks;
 mod starters;
 mod store;
 mod suites;

@@ -7,6 +7,7 @@
 //! therefore works the same way with every host.
 
 mod file_name;
+mod hang;
 mod message_limit;
 #[cfg(unix)]
 mod output;
@@ -21,7 +22,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+use crate::stacks::Dump;
 pub use file_name::file_names;
+#[doc(hidden)]
+pub use hang::Hang;
 pub use message_limit::TooManyMessages;
 #[cfg(unix)]
 pub use output::Outputs;
@@ -32,6 +36,9 @@ pub use process::{
     Command, Interrupts, ProcessHost, SHELL_HINT, Waker, go_arch, is_executable, node_command,
     on_path, raise_file_limit, spawn,
 };
+#[cfg(unix)]
+#[doc(hidden)]
+pub use process::{StackRequest, Target};
 #[cfg(unix)]
 pub use scratch::scratch_directory;
 pub use simulated::{NodeFactory, SimulatedHost};
@@ -194,5 +201,17 @@ pub trait Host {
     /// Returns the number of stderr bytes that were omitted from a node's log because of the log's size limit.
     fn unlogged_bytes(&self, _node: usize) -> u64 {
         0
+    }
+
+    /// Keeps the nodes as they are after a run, and leaves the machine to the checkers. Only
+    /// [`dump_stacks`](Host::dump_stacks) may follow.
+    #[doc(hidden)]
+    fn suspend(&mut self) {}
+
+    /// Asks the runtimes of the nodes for their stacks, which may end the nodes. Returns the dumps in the order of
+    /// `nodes`, without the nodes that are down or whose runtime is unknown. The dumps are not logged.
+    #[doc(hidden)]
+    fn dump_stacks(&mut self, _nodes: &[usize]) -> Vec<(usize, Dump)> {
+        Vec::new()
     }
 }

@@ -4,7 +4,7 @@ use anyhow::{Result, anyhow, bail};
 
 use super::calls::CallOutcome;
 use crate::edn::json_text;
-use crate::host::{Host, RecentOutput};
+use crate::host::{Hang, Host, RecentOutput};
 use crate::net::{Message, Net};
 use crate::workload::Fields;
 
@@ -29,15 +29,14 @@ impl Symptoms {
         }
     }
 
-    /// Returns the error for a node that exited unexpectedly. `report` describes the exit, and this method appends the
-    /// last message that the node received.
-    pub fn exit_error(&self, report: &str, net: &Net) -> anyhow::Error {
+    /// Describes the last message that the node received.
+    pub fn describe_last_message(&self, net: &Net) -> String {
         match &self.last_delivered {
-            None => anyhow!("{report}\nIt had received no message."),
+            None => "It had received no message.".to_owned(),
             Some(message) => {
                 let src = net.name(message.src);
                 let body = excerpt(&message.body);
-                anyhow!("{report}\nThe last message that it received, from {src}:\n  {body}")
+                format!("The last message that it received, from {src}:\n  {body}")
             }
         }
     }
@@ -94,11 +93,14 @@ impl Suspect<'_> {
             CallOutcome::Error(code, text) => {
                 anyhow!("Node {name} refused {request_type} with error {code}: {text}")
             }
-            CallOutcome::Timeout => anyhow!(
-                "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
+            CallOutcome::Timeout => anyhow!(Hang {
+                node: self.index,
+                report: format!(
+                    "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
                  \"type\":\"{reply_type}\" and the request's msg_id as \"in_reply_to\".{}",
-                self.describe_symptoms()
-            ),
+                    self.describe_symptoms()
+                )
+            }),
         }
     }
 

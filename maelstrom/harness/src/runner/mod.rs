@@ -163,7 +163,7 @@ impl<'a> Runner<'a> {
         let until = earliest([until, self.net.next_wake(), self.calls.next_deadline()]);
         let event = poll_fn(|_| self.host.poll_wait(until)).await;
         self.collect_stderr();
-        match event? {
+        match event.map_err(|error| self.with_last_message(error))? {
             host::Event::Line { node, line } => {
                 self.handle_line(node, &line);
                 self.handle_alarm()?;

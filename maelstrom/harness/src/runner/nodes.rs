@@ -6,13 +6,14 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use serde_json::json;
 
 use super::Runner;
 use super::calls::{CallOutcome, Purpose};
 use super::diagnosis::{Suspect, Symptoms};
 use crate::edn::{Value, json_text};
+use crate::host::Hang;
 use crate::nemesis::{Action, FaultContext, FaultRecord};
 use crate::net::{EndpointId, Message};
 use crate::observer::Event;
@@ -174,9 +175,17 @@ impl Runner<'_> {
 
     /// Returns the error for a node that exited unexpectedly. `report` describes the exit.
     pub fn exit_error(&self, node: usize, report: &str) -> anyhow::Error {
-        self.nodes.states[node]
-            .symptoms
-            .exit_error(report, &self.net)
+        let symptoms = &self.nodes.states[node].symptoms;
+        anyhow!("{report}\n{}", symptoms.describe_last_message(&self.net))
+    }
+
+    /// If `error` is a [`Hang`], adds the last message that the node received.
+    pub(super) fn with_last_message(&self, mut error: anyhow::Error) -> anyhow::Error {
+        if let Some(Hang { node, report }) = error.downcast_mut() {
+            let symptoms = &self.nodes.states[*node].symptoms;
+            *report += &format!("\n{}", symptoms.describe_last_message(&self.net));
+        }
+        error
     }
 
     pub(super) fn suspect(&self, node: usize) -> Suspect<'_> {

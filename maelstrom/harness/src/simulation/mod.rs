@@ -426,9 +426,14 @@ impl<L> Builder<L> {
     /// Executes the run with the nodes on `host`, and checks the result. Fault scripts and clock skew are not handled
     /// here. `SimulatedHost` is responsible for them.
     fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
+        // Only the last replay of the shrinker is shown, and only that one records its messages.
+        let is_trial = closure::is_replaying_to_shrink() && self.recording != Recording::All;
         let (plan, check_outcome) = self.into_plan(load);
         let outcome = phases::run(plan, host, &mut NoopObserver);
-        check_outcome(outcome, host.now())
+        let virtual_time = host.now();
+        host.suspend();
+        let run = check_outcome(outcome, virtual_time);
+        if is_trial { run } else { run.with_stacks(host) }
     }
 
     /// Simulates the run exactly as configured, and checks it. By contrast, [`Simulation::run`] lets shrinking or an

@@ -16,6 +16,7 @@ use crate::net::{FaultCounts, Journal, MemoryLog, MessageLog};
 use crate::observer::NoopObserver;
 use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
+use crate::stacks::Stacks;
 use crate::store::{RunDirectory, RunRecord, RunSummary};
 use crate::trace::{MessageTable, NodeState, StateLog};
 use crate::warning::{Warning, WarningKind};
@@ -38,6 +39,8 @@ pub struct Run {
     pub(super) has_scripted_clients: bool,
     /// Whether fault scripts (async functions that the test supplied) controlled the network.
     pub(super) has_fault_scripts: bool,
+    /// Where the nodes waited at the end, if the run failed.
+    pub(super) stacks: Stacks,
 }
 
 /// Returns the first index at which two lists differ, and their items at that index.
@@ -75,6 +78,7 @@ impl Run {
             messages,
             has_scripted_clients,
             has_fault_scripts: false,
+            stacks: Stacks::default(),
         }
     }
 
@@ -85,10 +89,34 @@ impl Run {
         let check_outcome = Run::prepare(&mut plan, description, true);
         let outcome = phases::run(plan, &mut host, &mut NoopObserver);
         let virtual_time = host.now();
-        // Drop the host before checking, so that the checkers can use all cores. While the host exists, it may keep
-        // this thread pinned to one core.
-        drop(host);
-        check_outcome(outcome, virtual_time)
+        host.suspend();
+        let run = check_outcome(outcome, virtual_time);
+        // A simulated run is replayed for its report, so a search need not pay for its stacks.
+        if host.is_real_time() {
+            run.with_stacks(&mut host)
+        } else {
+            run
+        }
+    }
+
+    /// If the run failed, asks the nodes on `host` where they wait.
+    pub(super) fn with_stacks(self, host: &mut dyn Host) -> Run {
+        let (outcome, nodes) = (&self.outcome, &self.settings.nodes);
+        let stacks = outcome.ask_for_stacks(host, nodes, Some(&self.results));
+        Run { stacks, ..self }
+    }
+
+    /// Returns where the nodes waited at the end of a failed run.
+    #[doc(hidden)]
+    pub fn stacks(&self) -> &Stacks {
+        &self.stacks
+    }
+
+    /// Fails the test. The message has the seed, the problem, and where the nodes wait.
+    fn fail(&self, problem: String) -> ! {
+        let headline = format!("seed {}: {}", self.seed, self.description);
+        let lines = [vec![headline, problem], self.stacks.lines()].concat();
+        panic!("{}", lines.join("\n"));
     }
 
     /// If a fatal error aborted the run, returns that error. Otherwise returns the run unchanged. `is_fatal` decides
@@ -124,12 +152,10 @@ impl Run {
         }
         self.assert_valid();
         let warnings = Vec::from_iter(self.warnings().iter().map(Warning::to_string));
-        panic!(
-            "seed {}: {}\nthe run is valid, but did not pass ({ending:?}):\n{}",
-            self.seed,
-            self.description,
+        self.fail(format!(
+            "the run is valid, but did not pass ({ending:?}):\n{}",
             warnings.join("\n")
-        );
+        ));
     }
 
     /// Returns how the run ended.
@@ -176,17 +202,14 @@ impl Run {
 
     fn assert_not_aborted(&self) {
         if let Some(failure) = &self.outcome.failure {
-            panic!(
-                "seed {}: {}\nthe run was aborted: {failure:#}",
-                self.seed, self.description
-            );
+            self.fail(format!("the run was aborted: {failure:#}"));
         }
         let mut warnings = self.warnings().iter();
         if let Some(crash) = warnings.find(|warning| warning.kind == WarningKind::AbortedCheck) {
-            panic!(
-                "seed {}: {}\nthe run was aborted after its history: {}",
-                self.seed, self.description, crash.first
-            );
+            self.fail(format!(
+                "the run was aborted after its history: {}",
+                crash.first
+            ));
         }
     }
 
@@ -196,12 +219,7 @@ impl Run {
             Verdict::Invalid => "the run is invalid",
             Verdict::Unknown => "it is unknown whether the run is valid",
         };
-        panic!(
-            "seed {}: {}\n{summary}: {}",
-            self.seed,
-            self.description,
-            explanation.unwrap_or_default()
-        );
+        self.fail(format!("{summary}: {}", explanation.unwrap_or_default()));
     }
 
     /// Asserts that both runs have the same operations and the same recorded messages. The panic message shows the
@@ -401,6 +419,7 @@ impl Run {
         let mut problems = directory.write_history(self.history());
         let trace = self.trace();
         trace.write(&directory, self.message_log().as_deref().map(Vec::as_slice))?;
+        directory.write_stacks(&self.stacks)?;
         let run = RunSummary {
             journal: Some(self.journal()),
             failure: self.failure(),

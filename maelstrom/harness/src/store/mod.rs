@@ -13,6 +13,7 @@ mod pages;
 mod reading;
 mod record;
 mod results;
+mod stacks;
 mod stream;
 mod upstream;
 
@@ -40,6 +41,8 @@ pub(crate) use lookup::anomalies;
 pub use lookup::{failed_checkers, stable_latency, value_at};
 pub use pages::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
+#[doc(hidden)]
+pub use stacks::{STACKS_DIRECTORY, STACKS_FILE};
 pub use stream::LineStream;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 
@@ -70,6 +73,7 @@ const JSON_HISTORY_MAX_BYTES: u64 = 20_000_000;
 /// | `logs.jsonl` | the nodes' timestamped log lines from stderr, if any | during the run |
 /// | `history.txt` | the operations as text, as Maelstrom writes them | after the run |
 /// | `history.jsonl` | the operations as JSON, unless `history.edn` exceeds 20 MB | after the run |
+/// | `stacks.json`, `stacks/` | where the nodes waited, and their whole dumps | after a run that failed |
 /// | `failure.txt` | the reason why the run aborted | after a run that aborted |
 /// | `results.edn`, `results.json` | the verdict and the results of every checker | after the analysis |
 #[derive(Debug)]

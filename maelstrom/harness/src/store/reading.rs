@@ -98,7 +98,7 @@ impl RunDirectory {
         self.read_optional(super::RECOVERY_FILE, RecoveryRecord::read)
     }
 
-    fn read_optional<T: Default>(
+    pub(super) fn read_optional<T: Default>(
         &self,
         name: &str,
         read: fn(BufReader<File>) -> Result<T>,

@@ -2,6 +2,7 @@
 //! serve their clients only while they are in touch with n0.
 
 use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
 use eddy_harness::explanation::Explanation;
@@ -169,4 +170,18 @@ fn stuck_run_shrinks_to_its_outage() {
     let smallest = shrink(60, || simulate(Flaw::GivesUp)).expect("the run has a bug");
     assert!(smallest.operations() <= 2, "{}", smallest.operations());
     assert_eq!(explain(&smallest).cause_name, Some("silent-link"));
+}
+
+#[test]
+fn failed_assertion_shows_the_call_that_never_returns() {
+    let run = simulate(Flaw::WaitsForever);
+    let panic = catch_unwind(AssertUnwindSafe(|| run.assert_passed())).unwrap_err();
+    let message = panic.downcast::<String>().unwrap();
+    let mut lines = include_str!("stalls.rs").lines();
+    let line = lines
+        .position(|line| line.contains(".call_within"))
+        .unwrap()
+        + 1;
+    assert!(message.contains("Where n1 waits:"), "{message}");
+    assert!(message.contains(&format!("stalls.rs:{line} ")), "{message}");
 }

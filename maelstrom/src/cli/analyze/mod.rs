@@ -22,7 +22,9 @@ use crate::spec::{Output, SuiteTag};
 use crate::workload::Decoder;
 use eddy_harness::evaluation::{RunTrace, RunWriter};
 use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{LOGS_FILE, RECOVERY_FILE, STATES_FILE, warnings_for_failed_writes};
+use eddy_harness::store::{
+    LOGS_FILE, RECOVERY_FILE, STACKS_FILE, STATES_FILE, warnings_for_failed_writes,
+};
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {
@@ -114,6 +116,11 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         report::read_trace(directory, &summary, &mut problems)
     });
     trace.explain_with_paths(&summary, &mut results);
+    let stacks = input.run.as_ref().map(RunDirectory::stacks).transpose();
+    let stacks = stacks.unwrap_or_else(|error| {
+        problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
+        None
+    });
     let mut page = None;
     if let Some(report_dir) = &report_dir {
         let writer = RunWriter {
@@ -149,6 +156,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     let console_summary = ConsoleSummary {
         run: &summary,
         results: &results,
+        stacks: &stacks.unwrap_or_default(),
         problems: &input_warnings,
         page: page.clone().or_else(|| {
             let stored_page = directory?.join("index.html");
@@ -165,8 +173,14 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
 /// Returns a warning for each file that could not be copied.
 fn copy_run_files(run: Option<&RunDirectory>, report_dir: &RunDirectory) -> Vec<String> {
     let files = run.into_iter().flat_map(|run| {
-        [MESSAGES_FILE, RECOVERY_FILE, STATES_FILE, LOGS_FILE]
-            .map(|name| (run.file(name), report_dir.file(name)))
+        [
+            MESSAGES_FILE,
+            RECOVERY_FILE,
+            STATES_FILE,
+            LOGS_FILE,
+            STACKS_FILE,
+        ]
+        .map(|name| (run.file(name), report_dir.file(name)))
     });
     // Never overwrite a file, because the report directory may be the run's own directory.
     let files_to_copy = files.filter(|(from, to)| from.is_file() && !to.exists());

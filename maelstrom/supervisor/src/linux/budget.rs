@@ -50,7 +50,7 @@ impl Budget {
         }
     }
 
-    fn new(now: Duration, max_cpu_time: Duration) -> Budget {
+    pub fn new(now: Duration, max_cpu_time: Duration) -> Budget {
         Budget {
             end: now + Duration::from_secs(1),
             limit: max_cpu_time.mul_f64(LIMIT_FACTOR),

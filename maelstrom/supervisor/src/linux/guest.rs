@@ -75,6 +75,8 @@ pub struct Guest {
     /// The port that the guest requested for each socket. The supervisor binds the socket to an arbitrary free port
     /// instead.
     pub(super) ports: BTreeMap<Inode, u16>,
+    /// Whether the supervisor's caller has sent a signal. The rest of the guest's run need not be reproducible.
+    pub(super) was_signaled: bool,
     pub(super) exit_status: Option<ExitStatus>,
     /// The names of the system calls that failed with `ENOSYS` because the supervisor does not simulate them.
     pub(super) refused_calls: BTreeSet<&'static str>,
@@ -121,6 +123,7 @@ impl Guest {
             has_listened: false,
             has_created_real_files: false,
             ports: BTreeMap::new(),
+            was_signaled: false,
             exit_status: None,
             refused_calls: BTreeSet::new(),
             stops: 0,
@@ -188,6 +191,12 @@ impl Guest {
         self.shared.watchdog.begin_instant();
         self.pending_wake = None;
         let result = self.run_until_idle().and_then(|()| self.check_budget());
+        if let Err(Error::Spin { .. } | Error::Busy { .. }) = result {
+            // The guest stays stopped, so that a signal can still ask it for its stacks.
+            (self.pending_wake, self.next_timeout) = (None, None);
+            self.streams.drain();
+            return result;
+        }
         if result.is_err() || self.exit_status.is_some() {
             self.kill();
         }
@@ -221,6 +230,27 @@ impl Guest {
 
     pub fn has_created_real_files(&self) -> bool {
         self.has_created_real_files
+    }
+
+    pub fn process_ids(&self) -> Vec<i32> {
+        self.processes
+            .values()
+            .filter(|process| process.status.is_none())
+            .map(|process| process.leader.0)
+            .collect()
+    }
+
+    pub fn signal(&mut self, process_id: i32, signal: i32) {
+        let receiver = (self.processes.iter())
+            .find(|(_, process)| process.leader.0 == process_id && process.status.is_none());
+        if let Some((&id, process)) = receiver
+            && process.leader.signal_process(signal).is_ok()
+        {
+            self.record_signal(id);
+            self.was_signaled = true;
+            self.pending_wake = Some(self.clock.now());
+            self.budget = Budget::new(self.clock.now(), self.shared.max_cpu_time);
+        }
     }
 
     pub fn stops(&self) -> u64 {

@@ -51,8 +51,8 @@ struct SharedState {
     /// The locations of the lock operations in each guest binary. If preemption is enabled, the supervisor may pause a
     /// guest's thread at these locations.
     sync_points: RefCell<SyncPointCache>,
-    /// Keeps the supervisor's thread pinned to one core until this state is dropped.
-    _pin: PinGuard,
+    /// Keeps the supervisor's thread pinned to one core until this state is dropped, or the guard is taken.
+    pin: Cell<Option<PinGuard>>,
 }
 
 pub struct Supervisor(Rc<SharedState>);
@@ -61,7 +61,7 @@ impl Supervisor {
     pub fn new(max_cpu_time: Duration) -> Result<Supervisor, Error> {
         // Start the watchdog thread before pinning this thread, so that the watchdog does not inherit the CPU affinity.
         let watchdog = Watchdog::start(max_cpu_time).map_err(system_error("start its watchdog"))?;
-        let _pin =
+        let pin =
             PinGuard::pin_to_least_used_core().map_err(system_error("pin its thread to a core"))?;
         Ok(Supervisor(Rc::new(SharedState {
             watchdog,
@@ -69,7 +69,7 @@ impl Supervisor {
             mounts: RefCell::default(),
             preemption_enabled: Cell::new(false),
             sync_points: RefCell::default(),
-            _pin,
+            pin: Cell::new(Some(pin)),
         })))
     }
 
@@ -88,6 +88,10 @@ impl Supervisor {
 
     pub fn set_preemption(&self, preemption_enabled: bool) {
         self.0.preemption_enabled.set(preemption_enabled);
+    }
+
+    pub fn unpin(&self) {
+        self.0.pin.take();
     }
 
     pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {

@@ -393,7 +393,7 @@ impl Guest {
     fn handle_watchdog_alarm(&mut self, id: Id, time_slice: &mut TimeSlice) -> HandlerResult {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
-            Some(Alarm::CpuLimit(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
+            Some(Alarm::CpuLimit(cpu_time)) => Err(self.stop_spinning_thread(id, cpu_time).into()),
             Some(Alarm::PossibleSpin)
                 if time_slice.register_samples.add_and_detect_spin(registers) =>
             {
@@ -410,7 +410,11 @@ impl Guest {
                 let pipe = self.descriptor(id, registers.arguments()[0])?;
                 if let Some(output) = self.streams.find_output_stream(&pipe) {
                     output.drain();
-                    time_slice.has_filled_pipe = true;
+                    // Tracing each write makes the end of the time slice reproducible, but is slow: Go prints a stack
+                    // dump a few bytes at a time.
+                    let written =
+                        self.streams.buffered_output_len() - time_slice.initial_output_len;
+                    time_slice.has_filled_pipe = !self.was_signaled || written > MAX_OUTPUT_BYTES;
                     return Ok(Outcome::PROCEED);
                 }
                 let event = Event::Files(vec![(pipe, PollFlags::OUT)]);

@@ -1,6 +1,5 @@
 //! One node process and its pipes.
 
-use std::fs;
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
@@ -13,6 +12,7 @@ use rustix::process::{Pid, Signal};
 
 use super::command::{Command, SHELL, SHELL_HINT, node_command};
 use super::reaper::{RUN_ID_VAR, Reaper};
+use super::tree::descendants;
 
 /// One of a process's three standard streams.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -177,25 +177,6 @@ impl Process {
     pub(super) fn exit_hint(&self) -> Option<&'static str> {
         self.runs_in_shell.then_some(SHELL_HINT)
     }
-}
-
-/// Returns the descendants of a process, including those that have left its process group. On systems other than Linux,
-/// the result is empty, and the [`Reaper`] kills the descendants when the run ends.
-fn descendants(root: Pid) -> Vec<Pid> {
-    let mut pids = Vec::new();
-    let mut unvisited = vec![root];
-    while let Some(parent) = unvisited.pop() {
-        let threads = fs::read_dir(format!("/proc/{}/task", parent.as_raw_nonzero()));
-        for thread in threads.into_iter().flatten().flatten() {
-            let list = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
-            let children = list
-                .split_whitespace()
-                .filter_map(|child| Pid::from_raw(child.parse().ok()?));
-            pids.extend(children.clone());
-            unvisited.extend(children);
-        }
-    }
-    pids
 }
 
 /// The result of one read from a pipe.

@@ -30,6 +30,9 @@ const STATE_VAR: &str = "EDDY_STATE";
 /// when it does not ask for state reports, because the user may set [`STATE_VAR`] by hand.
 const STATE_CHANGES_VAR: &str = "EDDY_STATE_CHANGES";
 
+/// The environment variable that makes Python print its threads when it gets a fatal signal.
+const PYTHON_DUMP_VAR: &str = "PYTHONFAULTHANDLER";
+
 /// The program that runs as a node, with its arguments.
 #[derive(Clone, Debug)]
 pub struct Command {
@@ -131,6 +134,7 @@ pub fn node_command(
     command
         .env(DATA_DIR_VAR, data_dir)
         .env(STATE_CHANGES_VAR, "1")
+        .env(PYTHON_DUMP_VAR, "1")
         .envs(should_report_state.then_some((STATE_VAR, "1")));
     command
 }

@@ -6,11 +6,14 @@
 
 mod child;
 mod command;
+mod dumps;
 mod executable;
 mod memory;
 mod reaper;
 mod signals;
 mod spawn;
+mod target;
+mod tree;
 mod waker;
 
 use std::collections::VecDeque;
@@ -27,6 +30,7 @@ use super::output::Outputs;
 use super::{Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
 use crate::clock::Clock;
 use crate::limits::BACKLOG_BYTES;
+use crate::stacks::Dump;
 use child::{Chunk, Pipe, Process};
 use reaper::Reaper;
 use waker::WakeReceiver;
@@ -35,6 +39,7 @@ pub use command::{Command, SHELL_HINT, is_executable, node_command, on_path};
 pub use executable::go_arch;
 pub use signals::Interrupts;
 pub use spawn::spawn;
+pub use target::{StackRequest, Target};
 pub use waker::Waker;
 
 /// The interval between checks for exited processes.
@@ -471,6 +476,37 @@ impl Host for ProcessHost {
 
     fn unlogged_bytes(&self, node: usize) -> u64 {
         self.outputs.unlogged_bytes(node)
+    }
+
+    fn suspend(&mut self) {
+        for node in 0..self.nodes.len() {
+            // This fails only for a node that is down.
+            let _ = self.pause(node);
+        }
+    }
+
+    fn dump_stacks(&mut self, nodes: &[usize]) -> Vec<(usize, Dump)> {
+        let mut asked = Vec::new();
+        for &node in nodes {
+            // What the node has written so far belongs in its log. Its limits no longer matter.
+            let _ = self.drain(node, Pipe::Stderr);
+            self.outputs.end_stderr(node, self.now());
+            if let Some(mut process) = self.nodes[node].process.take() {
+                let dump = dumps::request(&mut process, &self.command.program);
+                asked.push((node, process, dump));
+            }
+        }
+        let pending = asked
+            .iter_mut()
+            .filter_map(|(_, process, dump)| Some((process, dump.as_mut()?)));
+        dumps::collect(pending.collect());
+        let mut dumps = Vec::new();
+        for (node, mut process, dump) in asked {
+            process.kill();
+            self.killed_processes.push(process);
+            dumps.extend(dump.map(|dump| (node, dump)));
+        }
+        dumps
     }
 }
 

@@ -89,6 +89,7 @@ impl<F: Future> Future for GatedFuture<F> {
         if self.poll_count > MAX_POLLS_PER_INSTANT {
             // Stop polling the node, so that the simulator regains control and can report that the node spins.
             self.spin_detector.spinning_node.set(Some(self.node));
+            self.gate.waker.replace(Some(cx.waker().clone()));
             return Poll::Pending;
         }
         self.heartbeat.begin_poll(self.node);

@@ -32,8 +32,9 @@ use tokio::sync::mpsc;
 use tokio::task::LocalSet;
 use tokio::time::Instant;
 
-use super::{Event, Host, StderrLine};
+use super::{Event, Hang, Host, StderrLine};
 use crate::seed::Seed;
+use crate::stacks::{self, Dump};
 use gate::{Gate, GatedFuture, MAX_POLLS_PER_INSTANT, SpinDetector};
 use heartbeat::Heartbeat;
 use idleness::IdleDetector;
@@ -201,10 +202,11 @@ impl SimulatedHost {
                 return Poll::Ready(Ok(output));
             }
             if let Some(node) = self.spin_detector.spinning_node() {
-                return Poll::Ready(Err(anyhow::anyhow!(
+                let report = format!(
                     "node {} spins: it was scheduled {MAX_POLLS_PER_INSTANT} times without letting time pass",
                     self.names[node]
-                )));
+                );
+                return Poll::Ready(Err(Hang { node, report }.into()));
             }
             if self.idle_detector.was_idle() {
                 return Poll::Ready(Ok(None));
@@ -445,5 +447,22 @@ impl Host for SimulatedHost {
     fn take_stderr(&mut self) -> Vec<StderrLine> {
         self.finalize_log_timestamps();
         std::mem::take(&mut self.log_lines)
+    }
+
+    fn dump_stacks(&mut self, nodes: &[usize]) -> Vec<(usize, Dump)> {
+        let program = std::env::current_exe().unwrap_or_default();
+        let dump_node = |&node: &usize| {
+            self.nodes[node].as_ref()?.gate.open();
+            self.deliver(node, glomers::LIST_TASKS.into());
+            self.spin_detector.advance_instant();
+            // A node that spins has usually answered by the time that it is stopped.
+            let _ = self.run_tasks(false);
+            let mut dump = Dump::new(stacks::Runtime::Glomers, program.clone());
+            for line in self.take_stderr().iter().filter(|line| line.node == node) {
+                dump.push(&[], format!("{}\n", line.text).as_bytes());
+            }
+            Some((node, dump))
+        };
+        nodes.iter().filter_map(dump_node).collect()
     }
 }

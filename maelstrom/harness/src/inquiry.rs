@@ -1,0 +1,81 @@
+//! After a failed run, asks the nodes where they wait. The record is complete by then, so the answers cannot change it.
+
+use crate::check::{Results, Verdict};
+use crate::ending::{has_anomaly, has_only_missing_values};
+use crate::host::{Hang, Host, TooManyMessages};
+use crate::phases::{Outcome, Storm};
+use crate::stacks::{Focus, Stacks};
+use crate::warning::WarningKind;
+
+/// The maximum number of nodes that are asked. It covers the largest cluster of Fly.io's challenges.
+const NODES_MAX: usize = 25;
+
+/// The warnings which show that something never happened or never ended.
+const WAITING_WARNINGS: [WarningKind; 6] = [
+    WarningKind::UnansweredRequest,
+    WarningKind::SilentNode,
+    WarningKind::Deadlock,
+    WarningKind::EndlessRetry,
+    WarningKind::RefusedRequests,
+    WarningKind::Storm,
+];
+
+impl Outcome {
+    /// Returns the stacks of the nodes if the run failed or left requests unanswered. The host cannot continue after
+    /// that. `results` is `None` if the run aborted before it was checked.
+    #[doc(hidden)]
+    pub fn ask_for_stacks(
+        &self,
+        host: &mut dyn Host,
+        node_names: &[String],
+        results: Option<&Results>,
+    ) -> Stacks {
+        let Some(focus) = self.focus(results) else {
+            return Stacks::default();
+        };
+        let mut nodes: Vec<usize> = (0..node_names.len()).collect();
+        nodes.sort_by_key(|&node| !self.is_suspect(node, &node_names[node]));
+        nodes.truncate(NODES_MAX);
+        let dumps = host.dump_stacks(&nodes).into_iter();
+        let dumps = dumps.map(|(node, dump)| (node_names[node].clone(), dump));
+        Stacks::summarize(dumps.collect(), focus)
+    }
+
+    /// Returns what the stacks could explain, or `None` if there is no reason to ask for them.
+    fn focus(&self, results: Option<&Results>) -> Option<Focus> {
+        if let Some(failure) = &self.failure {
+            // Other errors, such as a crash, explain themselves.
+            let is_alive =
+                failure.is::<Hang>() || failure.is::<Storm>() || failure.is::<TooManyMessages>();
+            return is_alive.then_some(Focus::AnyWait);
+        }
+        let results = results.filter(|results| !results.is_interrupted())?;
+        let kinds: Vec<WarningKind> = self.warnings.iter().map(|warning| warning.kind).collect();
+        let has_failed =
+            results.verdict() != Verdict::Valid || kinds.iter().any(|kind| kind.proves_bug());
+        let failures = results.failures();
+        let is_waiting = kinds.iter().any(|kind| WAITING_WARNINGS.contains(kind))
+            || has_only_missing_values(&failures)
+            || results.verdict() != Verdict::Valid && !has_anomaly(&failures);
+        if self.recovery_record.stall.is_some()
+            || kinds.contains(&WarningKind::UnansweredRequest)
+            || has_failed && is_waiting
+        {
+            Some(Focus::AnyWait)
+        } else {
+            has_failed.then_some(Focus::Blockage)
+        }
+    }
+
+    /// Returns whether the run has shown a problem on this node.
+    fn is_suspect(&self, node: usize, name: &String) -> bool {
+        let hang = self
+            .failure
+            .as_ref()
+            .and_then(|it| it.downcast_ref::<Hang>());
+        let stall = self.recovery_record.stall.as_ref();
+        hang.is_some_and(|hang| hang.node == node)
+            || stall.is_some_and(|stall| stall.nodes.contains(name))
+            || (self.warnings.iter()).any(|warning| warning.node.as_ref() == Some(name))
+    }
+}

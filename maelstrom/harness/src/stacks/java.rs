@@ -1,0 +1,110 @@
+//! Parses a thread dump of the JVM:
+//!
+//! ```text
+//! "pool-1-thread-1" #13 prio=5 os_prio=0 tid=0x00007f2b8c1e9000 nid=0x1d waiting for monitor entry
+//!    java.lang.Thread.State: BLOCKED (on object monitor)
+//!     at kafka.Node.poll(Node.java:33)
+//!     - waiting to lock <0x000000062a81c2f8> (a java.lang.Object)
+//!     at java.lang.Thread.run(java.base@17.0.15/Thread.java:840)
+//! ```
+
+use super::{Format, Sources, Stack, State};
+
+const END: &str = "JNI global ref";
+
+pub(super) const FORMAT: Format = Format {
+    unit: "thread",
+    start: "Full thread dump",
+    end: Some(END),
+    parse,
+};
+
+/// The packages of the JVM's languages. A dump does not tell other libraries from the user's code.
+const LIBRARY_PACKAGES: [&str; 9] = [
+    "java.", "javax.", "jdk.", "sun.", "com.sun.", "kotlin.", "kotlinx.", "scala.", "clojure.",
+];
+
+struct Call<'a> {
+    /// The class with its package.
+    class: &'a str,
+    method: &'a str,
+    /// The text in parentheses, such as `Node.java:33`.
+    location: &'a str,
+}
+
+fn parse(dump: &str, sources: &mut Sources) -> Vec<Stack> {
+    // A report of deadlocks may follow, which repeats some of the threads.
+    let threads = dump.split(END).next().unwrap_or(dump);
+    threads
+        .split("java.lang.Thread.State: ")
+        .skip(1)
+        .filter_map(|thread| parse_thread(thread, sources))
+        .collect()
+}
+
+fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
+    let calls: Vec<Call<'_>> = text.lines().filter_map(parse_call).collect();
+    let (library, rest) = calls.split_at(calls.iter().position(Call::is_users)?);
+    // The main loop, which waits for the next message.
+    if library
+        .first()
+        .is_some_and(|call| call.class == "java.io.FileInputStream")
+    {
+        return None;
+    }
+    let (state, call) = match library.last() {
+        _ if text.starts_with("RUNNABLE") => (State::Running, "running".to_owned()),
+        _ if text.starts_with("BLOCKED") => (State::WaitsForLock, "synchronized".to_owned()),
+        Some(call) if call.method.starts_with("lock") => (State::WaitsForLock, call.short_name()),
+        Some(call) => (State::Waits, call.short_name()),
+        None => (State::Waits, String::new()),
+    };
+    let frames = rest
+        .iter()
+        .filter(|call| call.is_users())
+        .filter_map(|call| {
+            let (file, line) = call.file_and_line()?;
+            Some(sources.frame(&file, line, &call.short_name()))
+        });
+    Some(Stack {
+        state,
+        call,
+        frames: frames.collect(),
+        role: None,
+    })
+}
+
+fn parse_call(line: &str) -> Option<Call<'_>> {
+    let (name, location) = line.strip_prefix("\tat ")?.split_once('(')?;
+    let (class, method) = name.rsplit_once('.')?;
+    Some(Call {
+        class,
+        method,
+        location: location.trim_end_matches(')'),
+    })
+}
+
+impl Call<'_> {
+    fn is_users(&self) -> bool {
+        let is_library = LIBRARY_PACKAGES
+            .iter()
+            .any(|package| self.class.starts_with(package));
+        !is_library && self.file_and_line().is_some()
+    }
+
+    /// Returns the path of the source file, relative to the root of the sources, and the line.
+    fn file_and_line(&self) -> Option<(String, usize)> {
+        // The name of a module may precede the file.
+        let (file, line) = self.location.rsplit('/').next()?.split_once(':')?;
+        let path = match self.class.rsplit_once('.') {
+            Some((package, _)) => format!("{}/{file}", package.replace('.', "/")),
+            None => file.to_owned(),
+        };
+        Some((path, line.parse().ok()?))
+    }
+
+    fn short_name(&self) -> String {
+        let class = self.class.rsplit(['.', '$']).next().unwrap_or(self.class);
+        format!("{class}.{}", self.method)
+    }
+}

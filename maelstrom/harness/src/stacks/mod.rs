@@ -1,0 +1,158 @@
+//! Turns the stack dumps of node programs into a few lines that say where the nodes wait.
+//!
+//! A host gets a [`Dump`] from each node's [`Runtime`]. That runtime's parser, one small module, extracts the stacks
+//! that pass through the user's code. [`Stacks`] groups and ranks them. Nothing here knows about runs or processes.
+
+mod go;
+mod java;
+mod python;
+mod sources;
+mod summary;
+mod table;
+mod tasks;
+
+#[cfg(test)]
+mod tests;
+
+use std::path::PathBuf;
+
+use memchr::memmem;
+use serde::{Deserialize, Serialize};
+
+use sources::Sources;
+pub(crate) use summary::Focus;
+pub use summary::Stacks;
+
+/// A dump is cut off at this size, which has room for about 2,000 goroutines. A larger pile only takes longer to print.
+const DUMP_BYTES_MAX: usize = 2 << 20;
+
+/// A runtime that can list its threads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Runtime {
+    /// Go, which prints its goroutines on `SIGQUIT`.
+    Go,
+    /// Python, whose `faulthandler` prints its threads on `SIGABRT`.
+    Python,
+    /// The JVM, which prints its threads to stdout on `SIGQUIT`.
+    Java,
+    /// This project's runtime, which lists its tasks when it reads [`glomers::LIST_TASKS`].
+    Glomers,
+}
+
+/// How to read the dumps of one runtime.
+struct Format {
+    /// What the runtime calls a thread.
+    unit: &'static str,
+    /// The text with which a dump begins.
+    start: &'static str,
+    /// The text that follows the last stack, or `None` if the program exits after its dump.
+    end: Option<&'static str>,
+    parse: fn(&str, &mut Sources) -> Vec<Stack>,
+}
+
+impl Runtime {
+    fn format(self) -> &'static Format {
+        match self {
+            Runtime::Go => &go::FORMAT,
+            Runtime::Python => &python::FORMAT,
+            Runtime::Java => &java::FORMAT,
+            Runtime::Glomers => &tasks::FORMAT,
+        }
+    }
+}
+
+/// The output of a node since it was asked for its stacks.
+#[derive(Clone, Debug)]
+pub struct Dump {
+    runtime: Runtime,
+    /// The compiled program, or the script that started the node. Source files are searched for beside it.
+    program: PathBuf,
+    /// The dump. Until it begins, this holds only the last few bytes of other output.
+    bytes: Vec<u8>,
+    has_begun: bool,
+    has_ended: bool,
+}
+
+impl Dump {
+    /// Creates an empty dump.
+    pub fn new(runtime: Runtime, program: PathBuf) -> Dump {
+        Dump {
+            runtime,
+            program,
+            bytes: Vec::new(),
+            has_begun: false,
+            has_ended: false,
+        }
+    }
+
+    /// Adds the node's latest output. Whatever precedes the dump is discarded.
+    pub fn push(&mut self, stdout: &[u8], stderr: &[u8]) {
+        let format = self.runtime.format();
+        let mut searched = self.bytes.len();
+        self.bytes.extend(match self.runtime {
+            Runtime::Java => stdout,
+            Runtime::Go | Runtime::Python | Runtime::Glomers => stderr,
+        });
+        if !self.has_begun {
+            let start = memmem::find(&self.bytes, format.start.as_bytes());
+            let incomplete_start = self.bytes.len().saturating_sub(format.start.len());
+            self.bytes.drain(..start.unwrap_or(incomplete_start));
+            self.has_begun = start.is_some();
+            searched = 0;
+        }
+        if let Some(end) = format.end.filter(|_| self.has_begun) {
+            let recent = &self.bytes[searched.saturating_sub(end.len())..];
+            self.has_ended |= memmem::find(recent, end.as_bytes()).is_some();
+        }
+    }
+
+    /// Records that the node has exited, and that all its output was added.
+    pub fn end(&mut self) {
+        self.has_ended = true;
+    }
+
+    /// Returns whether more output would add nothing.
+    pub fn is_over(&self) -> bool {
+        self.has_ended || self.bytes.len() > DUMP_BYTES_MAX
+    }
+
+    /// Returns the dump, or `None` if the node did not print one.
+    fn text(&self) -> Option<String> {
+        self.has_begun
+            .then(|| String::from_utf8_lossy(&self.bytes).into_owned())
+    }
+}
+
+/// One thread, goroutine or task.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Stack {
+    state: State,
+    /// The library call or the operation in which it waits, such as `Mutex.Lock` or `chan send`. Empty if unknown.
+    call: String,
+    /// The frames in the user's code, innermost first.
+    frames: Vec<Frame>,
+    /// Its purpose, such as `handler of send`, if the runtime knows that.
+    role: Option<String>,
+}
+
+/// What a thread is doing. The variants are ordered from the most to the least unusual.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum State {
+    Running,
+    WaitsForLock,
+    #[default]
+    Waits,
+}
+
+/// A line in the user's code.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Frame {
+    /// The path that the runtime gave.
+    file: String,
+    line: usize,
+    /// The function's name. Empty if unknown.
+    function: String,
+    /// The text of the line, if the file was found.
+    source: Option<String>,
+}

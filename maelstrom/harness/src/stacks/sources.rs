@@ -1,0 +1,82 @@
+//! Finds the source lines that a dump refers to.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use super::{Frame, Runtime};
+
+/// Where a project keeps its sources. Only the JVM's paths leave this part out.
+const SOURCE_DIRECTORIES: [&str; 4] = ["", "src", "src/main/java", "src/main/kotlin"];
+
+/// The source files of one program.
+pub(super) struct Sources {
+    /// The directories in which the project may begin, the most likely first.
+    roots: Vec<PathBuf>,
+    /// The time at which the program was compiled. The line numbers do not fit a file that has changed since.
+    compiled_at: Option<SystemTime>,
+    /// The text of each file that was looked for.
+    files: BTreeMap<String, Option<String>>,
+}
+
+impl Sources {
+    pub fn of(runtime: Runtime, program: &Path) -> Sources {
+        let program = fs::canonicalize(program).unwrap_or_else(|_| program.to_owned());
+        let directories = program.ancestors().skip(1).map(Path::to_owned);
+        let is_compiled = matches!(runtime, Runtime::Go | Runtime::Glomers);
+        Sources {
+            roots: directories.chain(std::env::current_dir()).collect(),
+            compiled_at: modified_at(&program).filter(|_| is_compiled),
+            files: BTreeMap::new(),
+        }
+    }
+
+    /// Returns a frame with its source line.
+    pub fn frame(&mut self, file: &str, line: usize, function: &str) -> Frame {
+        if !self.files.contains_key(file) {
+            self.files.insert(file.to_owned(), self.read(file));
+        }
+        let text = self.files[file].as_deref();
+        let source = text.and_then(|text| text.lines().nth(line.checked_sub(1)?));
+        Frame {
+            file: file.to_owned(),
+            line,
+            function: function.to_owned(),
+            source: source.map(|source| source.trim().to_owned()),
+        }
+    }
+
+    fn read(&self, file: &str) -> Option<String> {
+        let path = self.find(Path::new(file))?;
+        if self.compiled_at.is_some() && modified_at(&path) > self.compiled_at {
+            return None;
+        }
+        Some(String::from_utf8_lossy(&fs::read(path).ok()?).into_owned())
+    }
+
+    /// A path may be relative to the project, begin with the name of a Go module, or come from another machine, as in
+    /// a container. So this searches for the longest end of the path that exists.
+    fn find(&self, file: &Path) -> Option<PathBuf> {
+        let parts: Vec<_> = file.components().collect();
+        // The root and two directories, such as `/home/me`.
+        let is_from_this_machine =
+            file.is_absolute() && PathBuf::from_iter(parts.iter().take(3)).exists();
+        if is_from_this_machine {
+            return Some(file.to_owned()).filter(|file| file.is_file());
+        }
+        let ends = (0..parts.len()).map(|start| PathBuf::from_iter(&parts[start..]));
+        let mut candidates = ends.flat_map(|end| {
+            let directories = self
+                .roots
+                .iter()
+                .flat_map(|root| SOURCE_DIRECTORIES.map(|directory| root.join(directory)));
+            directories.map(move |directory| directory.join(&end))
+        });
+        candidates.find(|path| path.is_file())
+    }
+}
+
+fn modified_at(path: &Path) -> Option<SystemTime> {
+    fs::metadata(path).ok()?.modified().ok()
+}

@@ -1,0 +1,208 @@
+//! Groups equal stacks, and picks the nodes whose stacks are the most unusual.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Dump, Sources, Stack, State};
+
+/// The maximum numbers of nodes and of groups per node in a summary. They keep it to a third of a screen.
+const NODES_MAX: usize = 2;
+const GROUPS_MAX: usize = 6;
+
+/// A group is a pile if it has more stacks than this, and more than one per node of the cluster.
+const NORMAL_GROUP_MAX: usize = 4;
+
+/// Which nodes a summary shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Focus {
+    /// Something never happened, so any wait may be the reason.
+    AnyWait,
+    /// Something else went wrong, so a node is shown only if it computes, waits for a lock or has a pile.
+    Blockage,
+}
+
+/// Where the nodes of a failed run wait.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Stacks {
+    pub(super) nodes: Vec<NodeStacks>,
+    /// The name and the whole dump of each node that answered.
+    #[serde(skip)]
+    dumps: Vec<(String, String)>,
+}
+
+/// The stacks of one node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) struct NodeStacks {
+    pub node: String,
+    /// The other nodes that have the same groups, in any size.
+    pub similar_nodes: Vec<String>,
+    /// What the runtime calls a thread.
+    pub unit: String,
+    /// Whether the dump was cut off, so that the counts may be too low.
+    pub is_truncated: bool,
+    /// The groups, the most unusual first.
+    pub groups: Vec<Group>,
+}
+
+/// Equal stacks.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Group {
+    /// The number of stacks. It is 0 for a loop that runs on most nodes, but not on this one.
+    pub count: usize,
+    #[serde(flatten)]
+    pub stack: Stack,
+}
+
+/// Why a group deserves attention, from the best reason to the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Running,
+    WaitsForLock,
+    Pile,
+    DiffersFromPeers,
+    Ordinary,
+}
+
+impl Stacks {
+    /// Summarizes the dumps of the named nodes. If nodes are equally unusual, the earlier one is shown.
+    pub(crate) fn summarize(dumps: Vec<(String, Dump)>, focus: Focus) -> Stacks {
+        let mut stacks = Stacks::default();
+        let mut nodes = Vec::new();
+        for (name, dump) in dumps {
+            if let Some(text) = dump.text() {
+                nodes.push(NodeStacks::parse(&name, &dump, &text));
+                stacks.dumps.push((name, text));
+            }
+        }
+        let mut ranked: Vec<(Rank, NodeStacks)> = nodes
+            .iter()
+            .filter_map(|node| node.ranked_among(&nodes))
+            .filter(|(rank, _)| focus == Focus::AnyWait || *rank <= Rank::Pile)
+            .collect();
+        ranked.sort_by_key(|(rank, _)| *rank);
+        for (rank, node) in ranked {
+            stacks.add(rank, node);
+        }
+        for node in &mut stacks.nodes {
+            node.groups.truncate(GROUPS_MAX);
+        }
+        stacks
+    }
+
+    /// Adds a node, unless it would repeat the more unusual nodes.
+    fn add(&mut self, rank: Rank, node: NodeStacks) {
+        let kinds = node.kinds();
+        if let Some(twin) = self.nodes.iter_mut().find(|other| other.kinds() == kinds) {
+            twin.similar_nodes.push(node.node);
+            return;
+        }
+        let shown: BTreeSet<_> = self.nodes.iter().flat_map(NodeStacks::kinds).collect();
+        let adds_something = rank < Rank::Ordinary && !kinds.is_subset(&shown);
+        if self.nodes.is_empty() || adds_something && self.nodes.len() < NODES_MAX {
+            self.nodes.push(node);
+        }
+    }
+
+    /// Returns the name and the whole dump of each node that answered.
+    pub(crate) fn dumps(&self) -> &[(String, String)] {
+        &self.dumps
+    }
+}
+
+impl NodeStacks {
+    fn parse(name: &str, dump: &Dump, text: &str) -> NodeStacks {
+        let format = dump.runtime.format();
+        let mut counts: BTreeMap<Stack, usize> = BTreeMap::new();
+        for stack in (format.parse)(text, &mut Sources::of(dump.runtime, &dump.program)) {
+            *counts.entry(stack).or_default() += 1;
+        }
+        let groups = counts
+            .into_iter()
+            .map(|(stack, count)| Group { count, stack });
+        NodeStacks {
+            node: name.to_owned(),
+            similar_nodes: Vec::new(),
+            unit: format.unit.to_owned(),
+            // Python prints at most 100 threads, and then this line.
+            is_truncated: !dump.has_ended || text.contains("\n...\n"),
+            groups: groups.collect(),
+        }
+    }
+
+    /// Returns a copy whose groups are sorted, and the rank of the first. Returns `None` if there is no group.
+    fn ranked_among(&self, cluster: &[NodeStacks]) -> Option<(Rank, NodeStacks)> {
+        let peers: Vec<&NodeStacks> = cluster
+            .iter()
+            .filter(|peer| peer.node != self.node)
+            .collect();
+        let rank = |group: &Group| match group.stack.state {
+            State::Running => Rank::Running,
+            State::WaitsForLock => Rank::WaitsForLock,
+            State::Waits if group.count > NORMAL_GROUP_MAX.max(cluster.len()) => Rank::Pile,
+            State::Waits if cluster.iter().all(|node| node.has(&group.stack)) => Rank::Ordinary,
+            State::Waits => Rank::DiffersFromPeers,
+        };
+        let mut node = self.clone();
+        node.groups.extend(self.missing_loops(&peers));
+        node.groups
+            .sort_by_key(|group| (rank(group), Reverse(group.count)));
+        Some((rank(node.groups.first()?), node))
+    }
+
+    /// Returns the background loops that most peers have, and that have ended or never begun on this node.
+    fn missing_loops(&self, peers: &[&NodeStacks]) -> Vec<Group> {
+        let is_missing = |stack: &&Stack| {
+            let peers_with_loop = peers.iter().filter(|peer| peer.count_like(stack) == 1);
+            !self.is_truncated
+                && stack.state == State::Waits
+                && self.count_like(stack) == 0
+                && 2 * peers_with_loop.count() > peers.len()
+        };
+        let by_origin: BTreeMap<_, &Stack> = peers
+            .iter()
+            .flat_map(|peer| &peer.groups)
+            .map(|group| &group.stack)
+            .filter(is_missing)
+            .map(|stack| (stack.origin(), stack))
+            .collect();
+        by_origin
+            .into_values()
+            .map(|stack| Group {
+                count: 0,
+                stack: stack.clone(),
+            })
+            .collect()
+    }
+
+    fn has(&self, stack: &Stack) -> bool {
+        self.groups.iter().any(|group| group.stack == *stack)
+    }
+
+    /// Returns the number of stacks that began where `stack` did.
+    fn count_like(&self, stack: &Stack) -> usize {
+        self.groups
+            .iter()
+            .filter(|group| group.stack.origin() == stack.origin())
+            .map(|group| group.count)
+            .sum()
+    }
+
+    /// Returns each group's stack, and whether the node has that stack or lacks it.
+    fn kinds(&self) -> BTreeSet<(&Stack, bool)> {
+        self.groups
+            .iter()
+            .map(|group| (&group.stack, group.count > 0))
+            .collect()
+    }
+}
+
+impl Stack {
+    /// Returns the thread's purpose, or else the function in which it began.
+    fn origin(&self) -> Option<&String> {
+        let first_function = self.frames.last().map(|frame| &frame.function);
+        self.role.as_ref().or(first_function)
+    }
+}

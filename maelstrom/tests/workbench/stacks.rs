@@ -1,0 +1,207 @@
+//! Tests the stacks that Eddy gets from the installed runtimes. In each program of `stacks/`, the first request
+//! holds a lock forever, and a comment marks the lines at which the requests wait.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Command;
+
+use eddy_harness::skip::skipped;
+use eddy_supervised_host::SupervisedHost;
+use serde_json::{Value as Json, json};
+use tempfile::TempDir;
+
+const GO: (&str, &str) = ("main.go", include_str!("stacks/main.go"));
+const PYTHON: (&str, &str) = ("node.py", include_str!("stacks/node.py"));
+const JAVA: (&str, &str) = ("Node.java", include_str!("stacks/Node.java"));
+
+/// With `--preempt`, Eddy does not check the failure again in real time.
+const SIMULATED: &str = "--simulate --preempt";
+
+/// A directory with a program, and with the wrapper script `node` that starts it.
+struct Project {
+    directory: TempDir,
+    source: &'static str,
+}
+
+/// What a failed test printed and stored.
+struct Failure {
+    output: String,
+    /// The content of `stacks.json`, or `null`.
+    stacks: Json,
+}
+
+impl Project {
+    /// Returns `None`, and reports the test as skipped, if `tool` is missing or programs cannot be simulated.
+    fn build(tool: &str, file: (&str, &'static str), build: &str, start: &str) -> Option<Project> {
+        let directory = tempfile::tempdir().unwrap();
+        let succeeds = |command: &str| {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", command]).current_dir(directory.path());
+            shell.output().unwrap().status.success()
+        };
+        if !succeeds(&format!("command -v {tool}")) || SupervisedHost::check_available().is_err() {
+            skipped(&format!("{tool}, or ptrace on Linux"));
+            return None;
+        }
+        let (name, source) = file;
+        fs::write(directory.path().join(name), source).unwrap();
+        assert!(succeeds(build), "{build}");
+        // The `exit` keeps the shell from replacing itself with the program.
+        let wrapper = directory.path().join("node");
+        fs::write(&wrapper, format!("#!/bin/sh\n{start} \"$@\"\nexit\n")).unwrap();
+        fs::set_permissions(wrapper, fs::Permissions::from_mode(0o755)).unwrap();
+        Some(Project { directory, source })
+    }
+
+    fn go(flags: &str) -> Option<Project> {
+        let build = format!("go build {flags} -o program main.go");
+        Project::build("go", GO, &build, "./program")
+    }
+
+    fn python() -> Option<Project> {
+        Project::build("python3", PYTHON, "true", "python3 -S node.py")
+    }
+
+    fn path(&self) -> &Path {
+        self.directory.path()
+    }
+
+    fn test(&self, options: &str) -> Failure {
+        let test = "test -w unique-ids --bin ./node --node-count 1 --concurrency 3 --rate 100 --time-limit 1 --seed 1";
+        let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
+            .args(test.split(' ').chain(options.split_whitespace()))
+            .current_dir(self.path())
+            .output()
+            .unwrap();
+        assert!(!output.status.success());
+        let stacks = fs::read(self.path().join("store/current/stacks.json"));
+        Failure {
+            output: String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
+            stacks: stacks.map_or(Json::Null, |text| serde_json::from_slice(&text).unwrap()),
+        }
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.path().join("store/current").join(file)).unwrap()
+    }
+
+    /// Returns the number of the line whose comment has this word.
+    fn line(&self, mark: &str) -> usize {
+        let has_mark = |line: &str| {
+            let comment = line.split_once(" // ").or(line.split_once(" # "));
+            comment.is_some_and(|(_, comment)| comment.contains(mark))
+        };
+        self.source.lines().position(has_mark).unwrap() + 1
+    }
+
+    /// Asserts that the requests which wait for the lock come first, then its holder, and nothing else.
+    fn assert_finds_the_lock(&self, failure: &Failure, calls: [&str; 2]) {
+        let expected = json!([
+            [true, "waits-for-lock", calls[0], self.line("waits")],
+            [false, "waits", calls[1], self.line("holds")],
+        ]);
+        assert_eq!(failure.groups(), expected, "{}", failure.output);
+    }
+}
+
+impl Failure {
+    /// Returns for each group whether it has several threads, its state, its call and its first line.
+    fn groups(&self) -> Json {
+        let groups = self.stacks["nodes"][0]["groups"].as_array();
+        let summary = |group: &Json| {
+            let line = &group["frames"][0]["line"];
+            json!([group["count"] != 1, group["state"], group["call"], line])
+        };
+        groups.into_iter().flatten().map(summary).collect()
+    }
+
+    fn first_source_line(&self) -> &Json {
+        &self.stacks["nodes"][0]["groups"][0]["frames"][0]["source"]
+    }
+}
+
+#[test]
+fn goroutines_are_on_the_console_in_the_report_and_in_the_store_but_not_in_the_log() {
+    let Some(project) = Project::go("") else {
+        return;
+    };
+    let failure = project.test(SIMULATED);
+    project.assert_finds_the_lock(&failure, ["Mutex.Lock", "chan receive"]);
+    let row = "goroutines  Mutex.Lock    main.go:19  lock.Lock() // waits";
+    assert!(failure.output.contains(row), "{}", failure.output);
+    assert!(project.read("index.html").contains(row));
+    assert!(project.read("stacks/n0.txt").contains("main.generate("));
+    assert_eq!(project.read("node-logs/n0.log"), "");
+    assert!(!project.read("results.json").contains("stack-trace"));
+}
+
+#[test]
+fn stripped_go_program_without_its_source_answers_in_real_time() {
+    let Some(project) = Project::go("-ldflags=-s") else {
+        return;
+    };
+    fs::remove_file(project.path().join(GO.0)).unwrap();
+    let failure = project.test("");
+    project.assert_finds_the_lock(&failure, ["Mutex.Lock", "chan receive"]);
+    assert_eq!(*failure.first_source_line(), Json::Null);
+    assert_eq!(project.read("node-logs/n0.log"), "");
+}
+
+#[test]
+fn program_that_handles_the_signal_gets_the_same_run_without_stacks() {
+    let Some(project) = Project::go("") else {
+        return;
+    };
+    let failure = project.test(&format!("{SIMULATED} -- deaf"));
+    assert_eq!(failure.stacks, Json::Null);
+    let results: Json = serde_json::from_str(&project.read("results.json")).unwrap();
+    assert_eq!(results["verdict"], "invalid");
+}
+
+#[test]
+fn program_of_an_unknown_runtime_gets_no_signal() {
+    let script = r#"trap 'touch signaled' QUIT ABRT
+        read init
+        echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
+        while read request; do :; done"#;
+    let Some(project) = Project::build("sh", ("node.sh", script), "true", "sh node.sh") else {
+        return;
+    };
+    assert_eq!(project.test(SIMULATED).stacks, Json::Null);
+    assert!(project.read("results.json").contains("unanswered-request"));
+    assert!(!project.path().join("signaled").exists());
+}
+
+#[test]
+fn python_threads_are_listed() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let failure = project.test(SIMULATED);
+    project.assert_finds_the_lock(&failure, ["lock", "threading.wait"]);
+    assert_eq!(failure.first_source_line(), "with lock:  # waits");
+}
+
+#[test]
+fn java_threads_are_listed() {
+    let start = "java -cp . Node";
+    let Some(project) = Project::build("javac", JAVA, "javac Node.java", start) else {
+        return;
+    };
+    let failure = project.test(SIMULATED);
+    let calls = ["synchronized", "Semaphore.acquireUninterruptibly"];
+    project.assert_finds_the_lock(&failure, calls);
+    assert!(failure.first_source_line().is_string());
+}
+
+#[test]
+fn endless_loop_is_shown_with_its_line_its_message_and_a_replay() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let failure = project.test(&format!("{SIMULATED} -- spin"));
+    assert_eq!(failure.groups()[0][3], project.line("spins"));
+    assert!(project.read("failure.txt").contains(r#""type":"generate""#));
+    assert!(failure.output.contains("\nreplay: "), "{}", failure.output);
+}
