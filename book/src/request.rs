@@ -94,6 +94,8 @@ pub(crate) struct ResolvedRequest {
     /// The workload options from the challenge and from the request, as `(name, value)` pairs.
     pub options: Vec<(String, String)>,
     pub brief: bool,
+    /// Whether the run records the states that the nodes report.
+    pub watches_states: bool,
     /// If the request replays a minimized run, this field lists the operations and faults to keep. The *shrinker*
     /// minimizes a failing run by removing all operations and faults that the failure does not need.
     pub reduction: Option<Reduction>,
@@ -160,6 +162,7 @@ impl RunRequest {
             availability: availability.map_err(|problem| format!("availability: {problem}"))?,
             options: self.workload_options(&challenge)?,
             brief: self.brief,
+            watches_states: true,
             reduction: None,
             challenge,
             step,

@@ -168,8 +168,10 @@ pub(crate) fn prepare(request: &ResolvedRequest) -> (Simulation, Load) {
     }
     let mut simulation = Simulation::new(request.seed)
         .latency(Latency::constant(ms(setting.latency_ms)))
-        .record_all_messages()
-        .watch_states();
+        .record_all_messages();
+    if request.watches_states {
+        simulation = simulation.watch_states();
+    }
     // At rate 0, omit the command list if it has no effect. An empty list still has an effect if it selects independent
     // message delivery (`controls_messages`).
     //

@@ -10,9 +10,11 @@
 use std::collections::BTreeMap;
 use std::fs::{self, read_to_string};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 use book::Conversation;
 use book::pictures::{Lesson, list_runs, replay};
+use eddy_harness::simulation::find_on_all_cores;
 use expect_test::expect_file;
 use serde_json::{Value as Json, json};
 
@@ -34,9 +36,15 @@ fn challenge_folders() -> Vec<PathBuf> {
 /// the result against the claims in `lesson.toml`.
 #[test]
 fn lesson_pictures_and_metrics_match_their_runs() {
+    let lessons = Mutex::new(BTreeMap::new());
+    find_on_all_cores(challenge_folders().into_iter(), |folder| {
+        let lesson = Lesson::of(&folder);
+        lessons.lock().unwrap().insert(folder, lesson);
+        None::<()>
+    });
     let mut problems = Vec::new();
-    for folder in challenge_folders() {
-        match Lesson::of(&folder) {
+    for (folder, lesson) in lessons.into_inner().unwrap() {
+        match lesson {
             Ok(Some(lesson)) => {
                 // Print each run's metrics.
                 for line in lesson.figures {

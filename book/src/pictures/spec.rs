@@ -215,6 +215,19 @@ impl LessonRun {
             options: self.options.clone(),
             ..RunRequest::default()
         };
-        request.resolve(self.network())
+        Ok(ResolvedRequest {
+            watches_states: self.needs_states(),
+            ..request.resolve(self.network())?
+        })
+    }
+
+    /// Returns whether a picture or the report can show node states. The report shows them only if a fault has caused an
+    /// overwrite. Recording the states is about a quarter of the cost of a large run.
+    fn needs_states(&self) -> bool {
+        let may_have_faults = !self.faults.is_empty() || !self.commands.is_empty();
+        may_have_faults
+            || self.logs.is_some()
+            || self.overwrite.is_some()
+            || self.exchange.is_some()
     }
 }
