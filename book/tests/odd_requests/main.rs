@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use book::catalog::Challenge;
-use eddy_harness::simulation::{ms, secs};
+use eddy_harness::simulation::{find_on_all_cores, ms, secs};
 use eddy_harness::workload::Source;
 use serde_json::{Value, json};
 use tokio::runtime::Builder;
@@ -26,25 +26,35 @@ const SETTLE_TIME: Duration = secs(5);
 
 #[test]
 fn odd_value_in_any_field_halts_no_solution() {
+    // A solution cannot move to another thread, so each job creates its own.
+    let failures = find_on_all_cores(0..solutions().len(), |index| {
+        let failures = failures_after_odd_values(&solutions()[index]);
+        (!failures.is_empty()).then(|| failures.join("\n"))
+    });
+    if let Some(failures) = failures {
+        panic!("{failures}");
+    }
+}
+
+/// Puts odd values into each field of each request, with a new cluster per field. Returns what stopped working.
+fn failures_after_odd_values(solution: &Solution) -> Vec<String> {
     let mut failures = Vec::new();
-    for solution in solutions() {
-        for spec in solution.challenge.workload.requests() {
-            for pointer in odd::pointers(&spec.request) {
-                let failure = solution.failure_after(async |cluster| {
-                    let ordinary = spec.request.pointer(&pointer).expect("the value exists");
-                    for (number, value) in odd::values(ordinary).iter().enumerate() {
-                        // A repeated ID would make the solution ignore the request.
-                        let request = with_new_ids(&solution.challenge, &spec.request, number);
-                        send_to_all(cluster, &odd::replace(&request, &pointer, value)).await;
-                    }
-                    send_to_all(cluster, &odd::remove(&spec.request, &pointer)).await;
-                });
-                let cause = format!("odd values at {pointer} of {}", spec.request);
-                failures.extend(failure.map(|failure| format!("{failure}, after {cause}")));
-            }
+    for spec in solution.challenge.workload.requests() {
+        for pointer in odd::pointers(&spec.request) {
+            let failure = solution.failure_after(async |cluster| {
+                let ordinary = spec.request.pointer(&pointer).expect("the value exists");
+                for (number, value) in odd::values(ordinary).iter().enumerate() {
+                    // A repeated ID would make the solution ignore the request.
+                    let request = with_new_ids(&solution.challenge, &spec.request, number);
+                    send_to_all(cluster, &odd::replace(&request, &pointer, value)).await;
+                }
+                send_to_all(cluster, &odd::remove(&spec.request, &pointer)).await;
+            });
+            let cause = format!("odd values at {pointer} of {}", spec.request);
+            failures.extend(failure.map(|failure| format!("{failure}, after {cause}")));
         }
     }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    failures
 }
 
 #[test]
