@@ -176,10 +176,24 @@ impl Database {
                 }
             }
         }
-        let lists = self.lists.borrow().clone().into_iter().collect();
-        let copy = Request::Copy { lists };
+        let copy = Request::Copy {
+            lists: self.lists_to_replicate(&txn),
+        };
         cx.peers().iter().for_each(|peer| cx.send(peer, &copy));
         Ok(Reply::TxnOk { txn })
+    }
+
+    /// Sending all lists after every transaction takes quadratic time, so only the mutants whose other nodes use their
+    /// replicas do that. The rest send the lists that `txn` wrote.
+    fn lists_to_replicate(&self, txn: &[MicroOp]) -> Vec<(u64, Vec<u64>)> {
+        let uses_replicas = matches!(self.bug, Bug::StaleRead | Bug::SplitBrain);
+        let written_keys = written_keys(txn);
+        self.lists
+            .borrow()
+            .iter()
+            .filter(|(key, _)| uses_replicas || written_keys.contains(key))
+            .map(|(key, list)| (*key, list.clone()))
+            .collect()
     }
 
     fn roll_back(&self, txn: &[MicroOp]) {

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use databases::*;
 use eddy_harness::check::txn::TxnAnalysis;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Load, Run, Simulation, secs};
+use eddy_harness::simulation::{Load, Run, Simulation, for_seeds, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
 
@@ -177,9 +177,9 @@ fn correct_version_is_accepted() {
 #[test]
 fn mutants_pass_at_their_actual_isolation_levels() {
     let assert_accepted = |run: fn(&str, FaultProfile, Seed) -> Run, level: &str| {
-        for seed in 0..2 {
-            run(level, FaultProfile::NoFaults, Seed(seed)).assert_safe();
-        }
+        for_seeds(2, |seed| {
+            run(level, FaultProfile::NoFaults, seed).assert_safe()
+        });
     };
     assert_accepted(run::<RollsBack>, "read-uncommitted");
     assert_accepted(run::<WritesInPlace>, "read-uncommitted");
