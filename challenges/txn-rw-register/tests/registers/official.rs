@@ -52,28 +52,24 @@ fn two_nodes_converge_within_the_message_budget() {
     });
 }
 
-/// Runs the partition tests of challenge 6b (read uncommitted) and challenge 6c (read committed). Also checks a
-/// stronger consistency model, `monotonic-atomic-view`.
+/// The partition tests of challenge 6b (read uncommitted) and challenge 6c (read committed) differ only in their
+/// consistency model, so one run serves for both. Two stronger models hold too.
 #[test]
 fn partition_affects_neither_availability_nor_atomicity() {
-    for model in [
-        "read-uncommitted",
-        "read-committed",
-        "monotonic-atomic-view",
-    ] {
-        for_seeds(1, |seed| {
-            let run = run_official_load(seed, 2, true, model);
-            let (transactions, state) = assert_read_atomic(&run);
-            assert!(run.net().dropped > 0, "the partition dropped no messages");
-            assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
-            // In this test, each client stays with one node, so session guarantees such as read-your-writes also hold.
-            assert_checker_accepts(&run, "strong-session-read-committed");
-            assert_eq!(
-                find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
-                [""; 0]
-            );
-        });
-    }
+    for_seeds(1, |seed| {
+        let run = run_official_load(seed, 2, true, "read-committed");
+        let (transactions, state) = assert_read_atomic(&run);
+        assert!(run.net().dropped > 0, "the partition dropped no messages");
+        assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
+        assert_checker_accepts(&run, "read-uncommitted");
+        assert_checker_accepts(&run, "monotonic-atomic-view");
+        // In this test, each client stays with one node, so session guarantees such as read-your-writes also hold.
+        assert_checker_accepts(&run, "strong-session-read-committed");
+        assert_eq!(
+            find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
+            [""; 0]
+        );
+    });
 }
 
 /// No system that stays available during a partition can prevent lost updates or write skew (`G2-item`). This test
@@ -81,7 +77,15 @@ fn partition_affects_neither_availability_nor_atomicity() {
 #[test]
 fn lost_updates_and_write_skew_are_possible() {
     for_seeds(1, |seed| {
-        let run = run_official_load(seed, 2, true, "monotonic-atomic-view");
+        let load = txn_load("monotonic-atomic-view")
+            .rate(1000.0)
+            .concurrency(4)
+            .time_limit(secs(3));
+        let run = Simulation::new(seed)
+            .nodes(2, node)
+            .nemesis(Partition::halves().between(secs(1), secs(2)))
+            .run(load);
+        assert_eq!(run.ok_fraction(), 1.0);
         let anomaly_types = analysis(&run, "serializable").anomaly_types();
         assert!(anomaly_types.contains(&"lost-update"), "{anomaly_types:?}");
         assert!(anomaly_types.contains(&"G2-item"), "{anomaly_types:?}");
