@@ -21,8 +21,8 @@ fn idle_cluster_sends_only_capacity_reports() {
 fn each_job_needs_about_two_messages() {
     for_seeds(1, |seed| {
         let utilization = 0.7;
-        let run =
-            cluster(seed, Kind::Best, Scenario::Equal).run(load(Scenario::Equal, utilization));
+        let load = load(Scenario::Equal, utilization).time_limit(secs(6));
+        let run = cluster(seed, Kind::Best, Scenario::Equal).run(load);
         let messages = run.messages_per_op();
         assert!(messages < 2.2, "{messages}");
     });

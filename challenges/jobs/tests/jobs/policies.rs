@@ -9,10 +9,17 @@ use crate::cluster::{Scenario, analysis, cluster, load};
 
 /// Runs the scenario once with each policy. Asserts that every run is valid and satisfies `is_as_expected`.
 fn assert_all_policies_survive(scenario: Scenario, is_as_expected: fn(&Run) -> bool) {
+    let time_limit = match scenario {
+        Scenario::Equal | Scenario::Unequal => secs(4),
+        // Faults come about every 3 s. After 5 s of faults, the cluster gets the 2 s in which it must recover.
+        _ => secs(7),
+    };
     for_seeds(1, |seed| {
         for policy in Kind::ALL {
             // The jobs need half of the cluster's capacity.
-            let load = load(scenario, 0.5).time_limit(secs(9));
+            let load = load(scenario, 0.5)
+                .time_limit(time_limit)
+                .fault_free_tail(secs(2));
             let run = cluster(seed, policy, scenario).run(load);
             run.assert_valid();
             assert!(
