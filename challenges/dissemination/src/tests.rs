@@ -6,6 +6,7 @@ mod silence;
 mod star;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::{RngExt, SeedableRng};
@@ -117,29 +118,34 @@ impl<T: Item> Cluster<T> {
     /// Collects the messages that the nodes send now, and puts them on the network.
     fn send_pending_messages(&mut self) {
         for node in 0..self.nodes.len() {
-            for (peer, gossip) in self.nodes[node].poll(self.now) {
-                if matches!(gossip.anti_entropy, Some(Step::Offer(_))) {
-                    self.offer_count += 1;
-                    if !self.has_anti_entropy {
-                        continue;
-                    }
-                } else {
-                    self.total_sent += 1;
-                }
-                self.message_counts_by_node[node] += 1;
-                if let Some(head) = &gossip.head {
-                    self.named_hubs
-                        .insert((node, gossip.between.is_some()), head.hub);
-                }
-                let elapsed = self.now - self.start;
-                if (self.is_lost)(elapsed, node, peer, &mut self.rng) {
+            self.poll(node);
+        }
+    }
+
+    /// Puts the messages that one node sends now on the network.
+    fn poll(&mut self, node: usize) {
+        for (peer, gossip) in self.nodes[node].poll(self.now) {
+            if matches!(gossip.anti_entropy, Some(Step::Offer(_))) {
+                self.offer_count += 1;
+                if !self.has_anti_entropy {
                     continue;
                 }
-                let jitter = self.jitter.mul_f64(self.rng.random());
-                let number = self.total_sent + self.offer_count;
-                let key = (self.now + HOP + self.extra_delay + jitter, number);
-                self.in_flight.insert(key, (node, peer, gossip));
+            } else {
+                self.total_sent += 1;
             }
+            self.message_counts_by_node[node] += 1;
+            if let Some(head) = &gossip.head {
+                self.named_hubs
+                    .insert((node, gossip.between.is_some()), head.hub);
+            }
+            let elapsed = self.now - self.start;
+            if (self.is_lost)(elapsed, node, peer, &mut self.rng) {
+                continue;
+            }
+            let jitter = self.jitter.mul_f64(self.rng.random());
+            let number = self.total_sent + self.offer_count;
+            let key = (self.now + HOP + self.extra_delay + jitter, number);
+            self.in_flight.insert(key, (node, peer, gossip));
         }
     }
 
@@ -148,14 +154,22 @@ impl<T: Item> Cluster<T> {
     fn run_until(&mut self, end: Duration) -> bool {
         let end = self.start + end;
         let sent_before = self.total_sent;
+        // As in the runtime, a node is polled only after an event or at its deadline. Polling all nodes after every
+        // event would dominate the cost of a large cluster. The caller may have changed any node, so all start as due.
+        let mut deadlines = vec![Some(self.now); self.nodes.len()];
         loop {
-            self.send_pending_messages();
+            for (node, deadline) in deadlines.iter_mut().enumerate() {
+                if deadline.is_some_and(|deadline| deadline <= self.now) {
+                    self.poll(node);
+                    *deadline = self.nodes[node].next_deadline();
+                }
+            }
             let arrival = self
                 .in_flight
                 .keys()
                 .next()
                 .map(|(arrives_at, _)| *arrives_at);
-            let timer = self.nodes.iter().filter_map(Replica::next_deadline).min();
+            let timer = deadlines.iter().flatten().min().copied();
             let next = arrival.into_iter().chain(timer).min();
             let Some(next) = next.filter(|next| *next <= end) else {
                 self.now = end;
@@ -174,6 +188,7 @@ impl<T: Item> Cluster<T> {
                 let received = self.nodes[to].receive(from, gossip, self.now);
                 self.received_at[to].extend(received.iter().map(|_| self.now));
                 self.received[to].extend(received);
+                deadlines[to] = Some(self.now);
             }
         }
     }
@@ -199,6 +214,15 @@ impl Cluster<i64> {
         });
         latencies.max().expect("an item arrived")
     }
+}
+
+/// Returns the seeds of a random test. `EDDY_SEEDS_PERCENT` scales their number, as it does for simulated scenarios.
+fn seeds(count: u64) -> Range<u64> {
+    let percent = std::env::var("EDDY_SEEDS_PERCENT").map_or(100, |text| {
+        text.parse().expect("EDDY_SEEDS_PERCENT is a number")
+    });
+    assert!(percent > 0, "EDDY_SEEDS_PERCENT must be at least 1");
+    0..(count * percent).div_ceil(100)
 }
 
 fn secs(count: u64) -> Duration {

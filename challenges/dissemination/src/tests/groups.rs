@@ -30,7 +30,7 @@ impl Cluster<i64> {
 
 #[test]
 fn latency_is_at_most_three_hops_plus_one_round() {
-    for seed in 0..2 {
+    for seed in seeds(2) {
         let mut cluster = cluster(seed);
         cluster.publish_until(secs(5), |_| false);
         let measured_from = cluster.now;
@@ -70,7 +70,7 @@ fn busiest_node_handles_at_most_4_sqrt_n_messages_per_round() {
 
 #[test]
 fn lost_and_late_messages_are_repaired() {
-    for seed in 0..2 {
+    for seed in seeds(2) {
         let mut cluster = cluster(seed);
         cluster.jitter = Duration::from_millis(300);
         cluster.is_lost = Box::new(|elapsed, _, _, rng| elapsed < secs(10) && rng.random_bool(0.1));
@@ -88,7 +88,7 @@ fn lost_and_late_messages_are_repaired() {
 /// A dead node is simulated by dropping all messages to and from it.
 #[test]
 fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
-    for seed in 0..2 {
+    for seed in seeds(2) {
         let mut cluster = cluster(seed);
         // Take down the root (0), the next candidate for root (10), another hub (50), and that hub's successor (51).
         let is_down = |node| [0, 10, 50, 51].contains(&node);

@@ -7,7 +7,7 @@ use super::*;
 
 #[test]
 fn items_arrive_once_and_in_order_despite_loss_and_reordering() {
-    for seed in 0..20 {
+    for seed in seeds(20) {
         let mut cluster = Cluster::<i64>::new(7, WINDOWS, seed);
         cluster.jitter = Duration::from_millis(300);
         cluster.is_lost = Box::new(|elapsed, _, _, rng| elapsed < secs(20) && rng.random_bool(0.1));
@@ -278,7 +278,7 @@ fn late_items_wait_at_most_one_round_interval() {
 /// that one restart.
 #[test]
 fn items_reach_every_node_over_any_connected_network() {
-    for seed in 0..200 {
+    for seed in seeds(200) {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let node_count = rng.random_range(3..8);
         let mut order = Vec::from_iter(0..node_count);
@@ -320,7 +320,7 @@ fn cluster_converges_and_sends_only_offers_after_random_faults() {
         (66, WINDOWS, 2),
     ];
     for (node_count, windows, seed_count) in topologies {
-        for seed in 0..seed_count {
+        for seed in seeds(seed_count) {
             let mut cluster = Cluster::<i64>::new(node_count, windows, seed);
             cluster.jitter = ms(500);
             for step in 1..=20 {

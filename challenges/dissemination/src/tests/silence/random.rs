@@ -52,7 +52,7 @@ fn assert_convergence(node_count: usize, windows: Windows, seed_count: u64) {
         let schedule = random_schedule(node_count, &mut cluster.rng);
         cluster.converges_after(&schedule)
     };
-    for seed in 0..seed_count {
+    for seed in seeds(seed_count) {
         assert!(converges(seed, true), "{node_count} nodes, seed {seed}");
     }
     assert!(
