@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -13,6 +14,8 @@ use crate::lesson_steps::code_of_step;
 
 /// The only crates that a one-file solution may use.
 const DEPENDENCIES: [&str; 2] = ["glomers", "serde"];
+
+static DEPENDENCY_ARGUMENTS: LazyLock<Vec<String>> = LazyLock::new(dependency_arguments);
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -52,27 +55,27 @@ fn dependency_arguments() -> Vec<String> {
 }
 
 /// Compiles a challenge's one-file solution as a program, and returns its path.
-fn compile(challenge: &str, dependencies: &[String]) -> PathBuf {
+fn compile(challenge: &str) -> PathBuf {
     let file = root().join(format!("challenges/{challenge}/src/simple.rs"));
-    compile_text(challenge, &fs::read_to_string(file).unwrap(), dependencies)
+    compile_text(challenge, &fs::read_to_string(file).unwrap())
 }
 
 /// Compiles the text that a lesson shows as its first step. The starter's library is called `node`, and a module of
 /// that name stands in for it.
-fn compile_first_step(challenge: &str, dependencies: &[String]) -> PathBuf {
+fn compile_first_step(challenge: &str) -> PathBuf {
     let main = include_str!("../../maelstrom/starters/rust/src/main.rs");
     let text = format!("mod node {{\n{}}}\n{main}", code_of_step(challenge, 1));
-    compile_text(&format!("{challenge}-step-1"), &text, dependencies)
+    compile_text(&format!("{challenge}-step-1"), &text)
 }
 
-fn compile_text(name: &str, text: &str, dependencies: &[String]) -> PathBuf {
+fn compile_text(name: &str, text: &str) -> PathBuf {
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("one-file/{name}"));
     fs::create_dir_all(&directory).unwrap();
     fs::write(directory.join("main.rs"), text).unwrap();
 
     let output = Command::new(std::env::var_os("RUSTC").unwrap_or("rustc".into()))
         .args(["main.rs", "--edition=2024", "--deny=warnings", "-o", "node"])
-        .args(dependencies)
+        .args(&*DEPENDENCY_ARGUMENTS)
         .current_dir(&directory)
         .output()
         .unwrap();
@@ -122,65 +125,96 @@ fn last_reply(program: &Path, requests: &[Value]) -> Value {
     reply
 }
 
-#[test]
-fn first_step_of_a_lesson_runs_in_the_starter() {
-    let dependencies = dependency_arguments();
-    let ask = |challenge, requests: &[Value]| {
-        last_reply(&compile_first_step(challenge, &dependencies), requests)
-    };
-    let read = json!({"type": "read"});
+fn first_step_reply(challenge: &str, requests: &[Value]) -> Value {
+    last_reply(&compile_first_step(challenge), requests)
+}
 
-    let broadcast = json!({"type": "broadcast", "message": 7});
-    let reply = ask("broadcast", &[broadcast, read.clone()]);
-    assert_eq!(reply["messages"], json!([7]));
-
-    assert_eq!(ask("g-counter", &[read])["value"], 0);
-
-    let send = json!({"type": "send", "key": "a", "msg": 7});
-    let poll = json!({"type": "poll", "offsets": {"a": 0}});
-    assert_eq!(ask("kafka", &[send, poll])["msgs"], json!({"a": [[0, 7]]}));
+fn solution_reply(challenge: &str, requests: &[Value]) -> Value {
+    last_reply(&compile(challenge), requests)
 }
 
 #[test]
-fn each_solution_runs_in_a_crate_of_its_own() {
-    let dependencies = dependency_arguments();
-    let ask =
-        |challenge, requests: &[Value]| last_reply(&compile(challenge, &dependencies), requests);
+fn first_step_of_a_lesson_runs_in_the_starter() {
     let read = json!({"type": "read"});
 
-    let reply = ask("echo", &[json!({"type": "echo", "echo": 7})]);
-    assert_eq!(reply["echo"], 7);
-
-    let reply = ask("unique-ids", &[json!({"type": "generate"})]);
-    assert_eq!(reply["id"], "n0-1");
-
-    let add = json!({"type": "add", "element": 7});
-    assert_eq!(ask("g-set", &[add, read.clone()])["value"], json!([7]));
-
-    let add = json!({"type": "add", "delta": -7});
-    assert_eq!(ask("pn-counter", &[add, read.clone()])["value"], -7);
-
-    let write = json!({"type": "write", "key": 1, "value": 7});
-    let reply = ask("lin-kv", &[write, json!({"type": "read", "key": 1})]);
-    assert_eq!(reply["value"], 7);
-
-    let txn = json!({"type": "txn", "txn": [["r", 1, null]]});
-    assert_eq!(ask("txn-list-append", &[txn])["type"], "txn_ok");
-
     let broadcast = json!({"type": "broadcast", "message": 7});
-    let reply = ask("broadcast", &[broadcast, read.clone()]);
+    let reply = first_step_reply("broadcast", &[broadcast, read.clone()]);
     assert_eq!(reply["messages"], json!([7]));
 
-    // Any other add would need seq-kv.
-    let reply = ask("g-counter", &[json!({"type": "add", "delta": 0}), read]);
-    assert_eq!(reply["value"], 0);
+    assert_eq!(first_step_reply("g-counter", &[read])["value"], 0);
 
     let send = json!({"type": "send", "key": "a", "msg": 7});
     let poll = json!({"type": "poll", "offsets": {"a": 0}});
-    let reply = ask("kafka", &[send, poll]);
+    let reply = first_step_reply("kafka", &[send, poll]);
     assert_eq!(reply["msgs"], json!({"a": [[0, 7]]}));
+}
 
+#[test]
+fn echo_runs_in_a_crate_of_its_own() {
+    let reply = solution_reply("echo", &[json!({"type": "echo", "echo": 7})]);
+    assert_eq!(reply["echo"], 7);
+}
+
+#[test]
+fn unique_ids_runs_in_a_crate_of_its_own() {
+    let reply = solution_reply("unique-ids", &[json!({"type": "generate"})]);
+    assert_eq!(reply["id"], "n0-1");
+}
+
+#[test]
+fn g_set_runs_in_a_crate_of_its_own() {
+    let add = json!({"type": "add", "element": 7});
+    let reply = solution_reply("g-set", &[add, json!({"type": "read"})]);
+    assert_eq!(reply["value"], json!([7]));
+}
+
+#[test]
+fn pn_counter_runs_in_a_crate_of_its_own() {
+    let add = json!({"type": "add", "delta": -7});
+    let reply = solution_reply("pn-counter", &[add, json!({"type": "read"})]);
+    assert_eq!(reply["value"], -7);
+}
+
+#[test]
+fn lin_kv_runs_in_a_crate_of_its_own() {
+    let write = json!({"type": "write", "key": 1, "value": 7});
+    let reply = solution_reply("lin-kv", &[write, json!({"type": "read", "key": 1})]);
+    assert_eq!(reply["value"], 7);
+}
+
+#[test]
+fn txn_list_append_runs_in_a_crate_of_its_own() {
+    let txn = json!({"type": "txn", "txn": [["r", 1, null]]});
+    let reply = solution_reply("txn-list-append", &[txn]);
+    assert_eq!(reply["type"], "txn_ok");
+}
+
+#[test]
+fn broadcast_runs_in_a_crate_of_its_own() {
+    let broadcast = json!({"type": "broadcast", "message": 7});
+    let reply = solution_reply("broadcast", &[broadcast, json!({"type": "read"})]);
+    assert_eq!(reply["messages"], json!([7]));
+}
+
+#[test]
+fn g_counter_runs_in_a_crate_of_its_own() {
+    // Any other add would need seq-kv.
+    let add = json!({"type": "add", "delta": 0});
+    let reply = solution_reply("g-counter", &[add, json!({"type": "read"})]);
+    assert_eq!(reply["value"], 0);
+}
+
+#[test]
+fn kafka_runs_in_a_crate_of_its_own() {
+    let send = json!({"type": "send", "key": "a", "msg": 7});
+    let poll = json!({"type": "poll", "offsets": {"a": 0}});
+    let reply = solution_reply("kafka", &[send, poll]);
+    assert_eq!(reply["msgs"], json!({"a": [[0, 7]]}));
+}
+
+#[test]
+fn txn_rw_register_runs_in_a_crate_of_its_own() {
     let txn = json!({"type": "txn", "txn": [["w", 1, 7], ["r", 1, null]]});
-    let reply = ask("txn-rw-register", &[txn]);
+    let reply = solution_reply("txn-rw-register", &[txn]);
     assert_eq!(reply["txn"], json!([["w", 1, 7], ["r", 1, 7]]));
 }
