@@ -104,6 +104,8 @@ fn simulate(name: &str, request: &Json) -> Option<Json> {
 
 #[test]
 fn javascript_solutions_pass_the_official_tests() {
+    // Challenges 3d and 3e differ only in their targets, so they share a run.
+    let mut responses = BTreeMap::new();
     for (name, _) in CHALLENGES {
         for test in official_tests(repository(), name).unwrap() {
             let mut request = json!(test.question);
@@ -113,7 +115,10 @@ fn javascript_solutions_pass_the_official_tests() {
             request["challenge"] = name.into();
             // `own` runs the reader's own JavaScript nodes. `brief` omits messages and node states from the response.
             (request["own"], request["brief"]) = (true.into(), true.into());
-            let Some(response) = simulate(name, &request) else {
+            let response = responses
+                .entry(request.to_string())
+                .or_insert_with(|| simulate(name, &request));
+            let Some(response) = response else {
                 return;
             };
             let mut context = test.name.clone();
