@@ -63,7 +63,7 @@ fn idle_orders_are_archived_and_restored_on_request() {
     let storage = Storage::new();
     let run = storage
         .simulation(1, 3)
-        .run(load().rate(200.0).concurrency(50).time_limit(secs(20)));
+        .run(load().rate(200.0).concurrency(50).time_limit(secs(10)));
     run.assert_valid();
     let order_count = count_orders(&run);
     for node in ["n0", "n1", "n2"] {
