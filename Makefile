@@ -136,7 +136,7 @@ fuzz: ## Fuzzes the runtime (needs a nightly toolchain and `cargo install cargo-
 
 .PHONY: pictures
 pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadcast for one
-	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --nocapture
+	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --nocapture --skip downloaded_programs
 
 .PHONY: results
 results: ## Regenerates the tables of README.md and docs/ from the stored results

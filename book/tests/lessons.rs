@@ -9,12 +9,16 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, read_to_string};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Mutex;
+use std::thread;
 
 use book::Conversation;
 use book::pictures::{Lesson, list_runs, replay};
-use eddy_harness::simulation::find_on_all_cores;
+use eddy_harness::simulation::{find_on_all_cores, secs};
+use eddy_harness::{Test, workload};
 use expect_test::expect_file;
 use serde_json::{Value as Json, json};
 
@@ -60,6 +64,57 @@ fn lesson_pictures_and_metrics_match_their_runs() {
         }
     }
     assert!(problems.is_empty(), "{}", problems.join("\n\n"));
+}
+
+/// Runs a sample solution in JavaScript as the program that an editor page's Download button saves.
+fn assert_downloaded_program_passes(name: &str, test: Test) {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("own");
+    let output = Command::new("node")
+        .arg(folder.join("act.mjs"))
+        .arg(folder.join(format!("solutions/{name}.js")))
+        .arg("--program")
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("downloaded-{name}.js"));
+    fs::write(&program, output.stdout).unwrap();
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+    test.command(program, [""; 0])
+        .node_count(2)
+        .rate(50.0)
+        .time_limit(secs(2))
+        .run()
+        .unwrap()
+        .assert_valid();
+}
+
+/// The programs take 12 s of real time and are mostly idle, so this test shares a binary with the lessons' runs.
+#[test]
+fn downloaded_programs_pass_when_run_outside_the_simulator() {
+    let has_nodejs = Command::new("node").arg("--version").output().is_ok();
+    if !has_nodejs
+        || !Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("node_modules")
+            .is_dir()
+    {
+        eddy_harness::skip::skipped("nodes in JavaScript need Node.js and `npm ci --prefix book`");
+        return;
+    }
+    let run = assert_downloaded_program_passes;
+    thread::scope(|scope| {
+        scope.spawn(|| run("echo", Test::new(workload::Echo)));
+        scope.spawn(|| run("unique-ids", Test::new(workload::UniqueIds)));
+        scope.spawn(|| run("broadcast", Test::new(workload::Broadcast)));
+        scope.spawn(|| run("g-counter", Test::new(workload::GCounter)));
+        scope.spawn(|| run("kafka", Test::new(workload::Kafka)));
+        scope.spawn(|| {
+            let test = Test::new(workload::TxnRwRegister);
+            run(
+                "txn-rw-register",
+                test.option("consistency-models", "read-committed"),
+            );
+        });
+    });
 }
 
 /// Returns the lines of a text without their indentation.

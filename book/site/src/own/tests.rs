@@ -4,14 +4,9 @@
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write as _};
-use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::thread;
-use std::time::Duration;
 
 use book::Conversation;
-use eddy_harness::workload;
 use serde_json::{Value as Json, json};
 
 use super::*;
@@ -64,7 +59,7 @@ fn every_challenge_has_a_task_and_hints() {
 
 /// Returns a command that runs the sample solution to the challenge `name` under Node.js. Returns `None` if Node.js or
 /// the npm packages are missing.
-fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
+fn solution_command(name: &str) -> Option<Command> {
     let folder = repository().join("book/own");
     let has_nodejs = Command::new("node").arg("--version").output().is_ok();
     if !has_nodejs || !repository().join("book/node_modules").is_dir() {
@@ -73,17 +68,14 @@ fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     }
     let solution = folder.join("solutions").join(name).with_extension("js");
     let mut command = Command::new("node");
-    command
-        .arg(folder.join("act.mjs"))
-        .arg(solution)
-        .args(options);
+    command.arg(folder.join("act.mjs")).arg(solution);
     Some(command)
 }
 
 /// Runs a sample solution in the simulator, as the editor page does. Returns the simulator's final response, or `None`
 /// if Node.js or the npm packages are missing.
 fn simulate(name: &str, request: &Json) -> Option<Json> {
-    let mut nodejs_process = solution_command(name, &[])?
+    let mut nodejs_process = solution_command(name)?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
@@ -154,44 +146,4 @@ fn run_with_javascript_nodes_is_deterministic() {
         assert!(a["bodies"].as_array().unwrap().len() > 100);
         assert!(a == b, "the same request gives the same response");
     }
-}
-
-/// Writes a sample solution to `folder` as a standalone program. The editor page's Download button saves the same
-/// program. Returns the program's path, or `None` if Node.js or the npm packages are missing.
-fn write_program(folder: &Path, name: &str) -> Option<PathBuf> {
-    let program = solution_command(name, &["--program"])?
-        .output()
-        .unwrap()
-        .stdout;
-    let path = folder.join(name).with_extension("js");
-    fs::write(&path, program).unwrap();
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
-    Some(path)
-}
-
-#[test]
-fn downloaded_programs_pass_when_run_outside_the_simulator() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = |name: &str, test: eddy_harness::Test| {
-        let Some(program) = write_program(folder.path(), name) else {
-            return;
-        };
-        let test = test.command(program, [""; 0]).node_count(2).rate(50.0);
-        let run = test.time_limit(Duration::from_secs(2)).run().unwrap();
-        run.assert_valid();
-    };
-    thread::scope(|scope| {
-        scope.spawn(|| run("echo", eddy_harness::Test::new(workload::Echo)));
-        scope.spawn(|| run("unique-ids", eddy_harness::Test::new(workload::UniqueIds)));
-        scope.spawn(|| run("broadcast", eddy_harness::Test::new(workload::Broadcast)));
-        scope.spawn(|| run("g-counter", eddy_harness::Test::new(workload::GCounter)));
-        scope.spawn(|| run("kafka", eddy_harness::Test::new(workload::Kafka)));
-        scope.spawn(|| {
-            let test = eddy_harness::Test::new(workload::TxnRwRegister);
-            run(
-                "txn-rw-register",
-                test.option("consistency-models", "read-committed"),
-            );
-        });
-    });
 }
