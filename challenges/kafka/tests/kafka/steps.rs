@@ -9,7 +9,7 @@ use eddy_harness::history::Kind;
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Run, Simulation, for_seeds, ms, secs};
+use eddy_harness::simulation::{Run, Simulation, WarningKind, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
 use kafka::{Strategy, Variant};
@@ -74,23 +74,25 @@ fn later_strategies_are_valid_on_two_nodes_and_use_few_messages() {
     }
 }
 
-/// Returns the warnings of a short run with the recovery check, which `eddy test` also performs.
-fn warnings(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Vec<String> {
+/// Returns the kinds of the warnings of a short run with the recovery check, which `eddy test` also performs.
+fn warnings(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Vec<WarningKind> {
     let run = Simulation::new(1)
         .nodes(2, make_node)
         .latency(Latency::constant(ms(1)))
         .check_convergence()
         .run(load(2, 100.0).time_limit(secs(2)));
     run.assert_valid();
-    let warnings = run.warnings().iter();
-    warnings.map(|warning| warning.first.clone()).collect()
+    run.warnings().iter().map(|warning| warning.kind).collect()
 }
 
 /// The library's step has compare-and-set, but keeps committed offsets in memory, like the first half of step 3.
 #[test]
 fn committed_offsets_in_memory_are_not_listed_on_another_node() {
-    let warnings = warnings(|cx| Strategy::CompareAndSet.node(cx)).join("\n");
-    assert!(warnings.contains("did not list offset"), "{warnings}");
+    let warnings = warnings(|cx| Strategy::CompareAndSet.node(cx));
+    assert!(
+        warnings.contains(&WarningKind::UnreplicatedOffset),
+        "{warnings:?}"
+    );
 }
 
 #[test]

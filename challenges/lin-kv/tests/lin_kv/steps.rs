@@ -57,9 +57,8 @@ fn run(strategy: Strategy, seed: Seed, latency: Duration, schedule: &str) -> Run
 }
 
 fn assert_not_linearizable(run: &Run) {
-    let explanation = run.results().explanation().unwrap_or_default();
     assert_eq!(run.verdict(), Verdict::Invalid);
-    assert!(explanation.contains("linearizable"), "{explanation}");
+    assert_eq!(run.results().workload().verdict(), Verdict::Invalid);
 }
 
 /// Returns the fraction of operations that were answered. Counts only operations that began in `from..to`. Skips

@@ -32,11 +32,8 @@ fn key_per_list_strategy_exposes_partial_transactions() {
     for_seeds(1, |seed| {
         let run = run(Strategy::Keys, seed);
         assert_eq!(run.verdict(), Verdict::Invalid);
-        let explanation = run.results().explanation().unwrap_or_default();
-        assert!(
-            explanation.contains("G1b: an intermediate read"),
-            "{explanation}"
-        );
+        let anomalies = run.results().workload_failures();
+        assert!(anomalies.contains("G1b"), "{anomalies:?}");
     });
 }
 
