@@ -100,14 +100,14 @@ fn gossip_messages(run: &Run) -> Vec<(Duration, serde_json::Value)> {
     let send_events = send_events.filter(|event| event.kind == EventKind::Send);
     let bodies = send_events.map(|event| (event.time, &event.message.body));
     bodies
+        .filter(|(_, body)| body.contains(r#""gossip""#))
         .map(|(sent_at, body)| {
             (
                 sent_at,
                 serde_json::from_str(body).expect("bodies are JSON"),
             )
         })
-        .filter(|(_, body): &(_, serde_json::Value)| body["type"] == "gossip")
-        .filter(|(_, body)| body["anti_entropy"]["offer"].is_null())
+        .filter(|(_, body): &(_, serde_json::Value)| body["anti_entropy"]["offer"].is_null())
         .collect()
 }
 

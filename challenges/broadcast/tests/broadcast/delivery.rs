@@ -150,6 +150,10 @@ struct LogSegment {
 impl Replay {
     fn record(&mut self, event: &Event) {
         let message = &event.message;
+        // The replies to reads list every value, so they make up most of the bytes.
+        if message.body.contains(r#""read_ok""#) {
+            return;
+        }
         let body: Body = serde_json::from_str(&message.body).expect("bodies are JSON");
         match (body.r#type.as_str(), event.kind) {
             ("broadcast", EventKind::Send) => {

@@ -28,10 +28,11 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
     for windows in [Windows::frugal(), Windows::balanced()] {
         for kind in PARTITION_KINDS {
             for_seeds(2, |seed| {
+                // The run ends two frugal rounds after the nodes must have caught up.
                 let run = cluster(seed, 25, windows)
                     .nemesis(Partition::of([kind]).between(secs(4), secs(12)))
                     .record_all_messages()
-                    .run(load());
+                    .run(load().time_limit(secs(17)));
                 run.assert_valid();
                 let times = DeliveryTimes::from_run(&run, 25);
                 let catch_up_time = times.catch_up_time(secs(12));

@@ -1,7 +1,8 @@
-//! Tests the broadcast solutions in simulated clusters.
+//! Tests the broadcast solutions in simulated clusters, and once as real processes.
 
 mod adaptivity;
 mod adversary;
+mod as_processes;
 mod busy_machine;
 mod challenges;
 mod common;

@@ -2,6 +2,9 @@
 //!
 //! The test does not compare metrics, because they depend on the machine's load. To compare metrics, run
 //! `make bench ARGS=parity`.
+//!
+//! The real processes take 12 s and are mostly idle. Tests start in alphabetical order, so this module's name lets the
+//! simulated tests run during that time.
 
 use broadcast::Variant;
 use eddy_harness::Test;
