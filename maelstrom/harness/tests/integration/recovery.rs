@@ -18,6 +18,8 @@ use eddy_harness::simulation::{
     Load, Outage, RecoveryStatus, Run, Simulation, WarningKind, ms, secs,
 };
 use eddy_harness::steering::Schedule;
+use eddy_harness::store::RunDirectory;
+use eddy_harness::trace::{RecoveryRecord, Symptom};
 use eddy_harness::workload;
 use glomers::prelude::*;
 
@@ -35,13 +37,46 @@ fn warning_text(run: &Run, kind: WarningKind) -> Option<&str> {
     matching_warning.map(|warning| &*warning.first)
 }
 
-/// Asserts that the recovery check reported `status`, and that its explanation (`evidence`) contains `expected_text`.
 #[track_caller]
-fn assert_status(run: &Run, status: RecoveryStatus, expected_text: &str) {
+fn assert_status(run: &Run, status: RecoveryStatus) {
     let recovery = run.recovery();
     assert_eq!(recovery.status, status, "{recovery:?}");
-    let evidence = recovery.evidence.as_deref().unwrap_or_default();
+    let is_recovered = status == RecoveryStatus::Recovered;
+    assert_eq!(recovery.evidence.is_none(), is_recovered, "{recovery:?}");
+}
+
+/// Asserts that the explanation of the status contains `expected_text`. Use it only for facts that no field holds.
+#[track_caller]
+fn assert_evidence(run: &Run, expected_text: &str) {
+    let evidence = run.recovery().evidence.as_deref().unwrap_or_default();
     assert!(evidence.contains(expected_text), "{evidence}");
+}
+
+/// Stores the run, and reads back what happened after its history.
+fn recovery_record(run: &Run) -> RecoveryRecord {
+    let store = tempfile::tempdir().unwrap();
+    let results_path = run.write_report(store.path()).unwrap();
+    RunDirectory::open(results_path.parent().unwrap())
+        .recovery()
+        .unwrap()
+}
+
+/// Asserts that the cluster is stuck with this symptom, and returns the nodes that show the symptom.
+#[track_caller]
+fn stuck_nodes(run: &Run, symptom: Symptom) -> Vec<String> {
+    assert_status(run, RecoveryStatus::Stuck);
+    let stall = recovery_record(run).stall.expect("a stuck run has a stall");
+    assert_eq!(stall.symptom, symptom, "{stall:?}");
+    stall.nodes
+}
+
+/// Asserts that the check waited for about 60 s without progress before it gave up.
+#[track_caller]
+fn assert_gave_up_after_a_minute(run: &Run) {
+    let record = recovery_record(run);
+    let stall = record.stall.expect("a stuck run has a stall");
+    let waited = Duration::from_micros(record.ended_us - stall.since_us);
+    assert!((secs(60)..secs(70)).contains(&waited), "{waited:?}");
 }
 
 fn refusal() -> Value {
@@ -204,7 +239,7 @@ fn with_partition(simulation: Simulation) -> Simulation {
 fn late_values_are_distinguished_from_lost_values() {
     let fast_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(1)))).run(g_set_load());
     fast_run.assert_valid();
-    assert_status(&fast_run, RecoveryStatus::Recovered, "");
+    assert_status(&fast_run, RecoveryStatus::Recovered);
     // The values had arrived at some time before the final reads.
     assert_eq!(fast_run.recovery().measured_time, None);
 
@@ -214,14 +249,15 @@ fn late_values_are_distinguished_from_lost_values() {
     assert!((secs(21)..secs(28)).contains(&slow_run.recovery().time));
 
     let lossy_run = with_partition(g_set_cluster(SetBehavior::DropsValue)).run(g_set_load());
-    assert_status(&lossy_run, RecoveryStatus::Lost, "lacked value 3");
+    assert_status(&lossy_run, RecoveryStatus::Lost);
+    assert_evidence(&lossy_run, "value 3");
 }
 
 #[test]
 fn cluster_that_replicates_only_on_writes_is_reported_as_stuck() {
     let run = with_partition(g_set_cluster(SetBehavior::SendOnWrite)).run(g_set_load());
     assert!(run.net().dropped > 0);
-    assert_status(&run, RecoveryStatus::Stuck, "had it, with no progress");
+    assert_eq!(stuck_nodes(&run, Symptom::MissingValues).len(), 1);
 }
 
 #[test]
@@ -247,17 +283,33 @@ fn recovery_check_does_not_change_history_or_results() {
 fn replica_that_refuses_reads_is_reported_as_stuck() {
     let first_node_only_run =
         g_set_cluster(SetBehavior::OnlyFirstNodeServesReads).run(g_set_load());
-    // The check gives up after about 60 s. The exact duration varies, so the expected text includes only the first
-    // digit, 6.
-    let evidence = "n1 and n2 refused every read for 6";
-    assert_status(&first_node_only_run, RecoveryStatus::Stuck, evidence);
+    assert_eq!(
+        stuck_nodes(&first_node_only_run, Symptom::FailedRequests),
+        ["n1", "n2"]
+    );
+    assert_gave_up_after_a_minute(&first_node_only_run);
 
     let mostly_refused_run = g_set_cluster(SetBehavior::RefusesMostReads).run(g_set_load());
-    assert_status(
-        &mostly_refused_run,
-        RecoveryStatus::Stuck,
+    assert_status(&mostly_refused_run, RecoveryStatus::Stuck);
+    assert_eq!(
+        recovery_warning_kinds(&mostly_refused_run),
+        [WarningKind::RefusedRequests]
+    );
+}
+
+#[test]
+fn evidence_names_the_nodes_and_the_refused_requests() {
+    let set_run = |behavior| g_set_cluster(behavior).run(g_set_load());
+    assert_evidence(
+        &set_run(SetBehavior::OnlyFirstNodeServesReads),
+        "n1 and n2 refused every read",
+    );
+    assert_evidence(
+        &set_run(SetBehavior::RefusesMostReads),
         "of 16 read requests",
     );
+    let kv_run = kv_cluster(1, ServingPolicy::LosesOneNode).run(kv_load(10));
+    assert_evidence(&kv_run, "n2 refused every write");
 }
 
 #[test]
@@ -320,7 +372,8 @@ fn node_that_stays_empty_after_restart_is_reported_as_stuck() {
         .outages([Outage::Restart])
         .run(g_set_load());
     run.assert_valid();
-    assert_status(&run, RecoveryStatus::Stuck, "was restarted");
+    assert_eq!(stuck_nodes(&run, Symptom::MissingValues).len(), 1);
+    assert!(run.has_outage(), "the cluster was stuck before the restart");
 }
 
 #[test]
@@ -329,7 +382,7 @@ fn endless_retries_under_lag_cause_a_warning() {
         let run = g_set_cluster(behavior)
             .outages([Outage::Lag])
             .run(g_set_load());
-        assert_status(&run, RecoveryStatus::Recovered, "");
+        assert_status(&run, RecoveryStatus::Recovered);
         // During `Outage::Lag`, a round trip takes 1200 ms, which exceeds the 1 s timeout of `RetryUntilAcked`.
         warning_text(&run, WarningKind::EndlessRetry).is_some_and(|text| text.contains("1200 ms"))
     };
@@ -341,7 +394,7 @@ fn endless_retries_under_lag_cause_a_warning() {
 fn only_growing_traffic_causes_a_traffic_warning() {
     let has_traffic_warning = |behavior| {
         let run = g_set_cluster(behavior).run(g_set_load());
-        assert_status(&run, RecoveryStatus::Recovered, "");
+        assert_status(&run, RecoveryStatus::Recovered);
         warning_text(&run, WarningKind::GrowingTraffic).is_some()
     };
     assert!(has_traffic_warning(SetBehavior::GrowingGossip));
@@ -481,7 +534,7 @@ fn cluster_counts_as_recovered_if_each_key_is_served_by_one_node() {
     ] {
         let run = kv_cluster(1, policy).run(kv_load(20));
         assert!(run.ok_fraction() < 0.6, "{}", run.ok_fraction());
-        assert_status(&run, RecoveryStatus::Recovered, "");
+        assert_status(&run, RecoveryStatus::Recovered);
     }
 }
 
@@ -489,31 +542,40 @@ fn cluster_counts_as_recovered_if_each_key_is_served_by_one_node() {
 fn sharded_cluster_recovers_despite_low_success_rate() {
     let run = kv_cluster(1, ServingPolicy::Shards).run(kv_load(30).concurrency(24));
     assert!(run.ok_fraction() < 0.15, "{}", run.ok_fraction());
-    assert_status(&run, RecoveryStatus::Recovered, "");
+    assert_status(&run, RecoveryStatus::Recovered);
 }
 
 #[test]
 fn recovery_status_depends_on_how_long_nodes_refuse_requests() {
     let run = |end| kv_cluster(1, ServingPolicy::RefusesUntil(secs(end))).run(kv_load(5));
-    assert_status(&run(8), RecoveryStatus::Recovered, "");
-    assert_status(&run(40), RecoveryStatus::Slow, "full service returned");
-    // The check gives up after about 60 s. The exact duration varies, so the expected text includes only the first
-    // digit, 6.
-    let evidence = "n0, n1 and n2 refused every read for 6";
-    assert_status(&run(1000), RecoveryStatus::Stuck, evidence);
+    assert_status(&run(8), RecoveryStatus::Recovered);
+
+    let slow_run = run(40);
+    assert_status(&slow_run, RecoveryStatus::Slow);
+    assert_eq!(
+        recovery_warning_kinds(&slow_run),
+        [WarningKind::SlowRecovery]
+    );
+
+    let stuck_run = run(1000);
+    assert_eq!(
+        stuck_nodes(&stuck_run, Symptom::FailedRequests),
+        ["n0", "n1", "n2"]
+    );
+    assert_gave_up_after_a_minute(&stuck_run);
 }
 
 #[test]
 fn single_failed_node_is_reported_as_stuck() {
     let run = kv_cluster(1, ServingPolicy::LosesOneNode).run(kv_load(10));
     run.assert_valid();
-    assert_status(&run, RecoveryStatus::Stuck, "n2 refused every write");
+    assert_eq!(stuck_nodes(&run, Symptom::FailedRequests), ["n2"]);
 }
 
 #[test]
 fn crash_is_not_a_redirect() {
     let run = kv_cluster(1, ServingPolicy::CrashingFollowers).run(kv_load(5));
-    assert_status(&run, RecoveryStatus::Stuck, "n1 and n2 refused every read");
+    assert_eq!(stuck_nodes(&run, Symptom::FailedRequests), ["n1", "n2"]);
 }
 
 #[test]
@@ -522,7 +584,8 @@ fn cluster_that_refuses_most_requests_is_reported_as_stuck() {
     for (seconds, evidence) in [(20, "of a run without faults"), (5, "one at a time")] {
         let run = kv_cluster(1, ServingPolicy::OneInTwenty).run(kv_load(seconds));
         assert!(recovery_warning_kinds(&run).contains(&WarningKind::RefusedRequests));
-        assert_status(&run, RecoveryStatus::Stuck, evidence);
+        assert_status(&run, RecoveryStatus::Stuck);
+        assert_evidence(&run, evidence);
     }
 }
 
@@ -531,7 +594,8 @@ fn cluster_with_timeout_below_latency_is_reported_as_slow() {
     let cluster =
         kv_cluster(1, ServingPolicy::PingsPeers(ms(50))).latency(Latency::constant(ms(80)));
     let run = cluster.run(kv_load(5));
-    assert_status(&run, RecoveryStatus::Slow, "lowered the latency");
+    assert_status(&run, RecoveryStatus::Slow);
+    assert_evidence(&run, "lowered the latency");
 }
 
 #[test]
@@ -540,7 +604,7 @@ fn lack_of_failover_is_only_a_warning() {
     for seed in 1..=6 {
         let cluster = kv_cluster(seed, ServingPolicy::NeedsLeader);
         let run = cluster.outages([Outage::Crash]).run(kv_load(2));
-        assert_status(&run, RecoveryStatus::Recovered, "");
+        assert_status(&run, RecoveryStatus::Recovered);
         let failover = &run.recovery().failovers[0];
         // `minority` lists the nodes that crashed. `time` is `None` if the other nodes failed to resume service.
         let leader_crashed = failover.minority == ["n0"];

@@ -5,12 +5,13 @@ mod raft;
 
 use std::collections::BTreeSet;
 
-use eddy_harness::history::Kind;
+use eddy_harness::edn::Value;
+use eddy_harness::history::{Kind, Operation};
 use eddy_harness::nemesis::{Adversary, Fault};
 use eddy_harness::net::EventKind;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{FaultKind, Load, Run, Simulation, Swarm, for_seeds, secs, shrink};
-use eddy_harness::trace::adversary_moves;
+use eddy_harness::trace::fault_intervals;
 use eddy_harness::workload::{GCounter, LinKv};
 use glomers::Context;
 
@@ -33,53 +34,67 @@ fn run_with_adversary(seed: u64, flaw: Option<Flaw>) -> Run {
         .run(config.load())
 }
 
-/// Returns the first seed that produces a non-linearizable history, and panics if there is none. Even the most elusive
-/// flaw shows up in about 5% of runs, so 150 seeds are enough.
-fn first_failing_seed(flaw: Flaw) -> u64 {
+/// Returns a seed that produces a non-linearizable history, and panics if there is none. Even the most elusive flaw shows
+/// up in about 5% of runs, so 150 seeds are enough.
+///
+/// `known_seed` is tried first. If a change to the adversary makes it pass, the test only gets slower. With
+/// `--nocapture`, the test then prints the seed to use instead.
+fn failing_seed(flaw: Flaw, known_seed: u64) -> u64 {
     let fails = |seed: &u64| {
         let run = run_with_adversary(*seed, Some(flaw));
         // `failure` is an error that aborted the run. `workload_failures` are the anomalies that the checker found.
         assert!(run.failure().is_none(), "{flaw:?}: {:?}", run.failure());
         !run.results().workload_failures().is_empty()
     };
-    (0..150)
+    let seed = [known_seed]
+        .into_iter()
+        .chain(0..150)
         .find(fails)
-        .unwrap_or_else(|| panic!("{flaw:?} was not found"))
+        .unwrap_or_else(|| panic!("{flaw:?} was not found"));
+    if seed != known_seed {
+        eprintln!("{flaw:?}: replace the known seed {known_seed} with {seed}");
+    }
+    seed
+}
+
+/// Returns whether `entry` announces a *move* of this kind. A move is a step of the adversary's attack.
+fn is_move(entry: &Operation, kind: &str) -> bool {
+    entry.f == Adversary::NAME && entry.value == Value::keyword(kind)
 }
 
 #[test]
 fn election_flaws_are_found() {
-    for flaw in [
-        Flaw::VotesForAnyLog,
-        Flaw::VotesByLength,
-        Flaw::VotesByTerm,
-        Flaw::VotesTwice,
+    for (flaw, known_seed) in [
+        (Flaw::VotesForAnyLog, 1),
+        (Flaw::VotesByLength, 2),
+        (Flaw::VotesByTerm, 14),
+        (Flaw::VotesTwice, 8),
     ] {
-        first_failing_seed(flaw);
+        failing_seed(flaw, known_seed);
     }
 }
 
 #[test]
 fn replication_flaws_are_found() {
-    for flaw in [
-        Flaw::CommitsOldTerm,
-        Flaw::AlwaysTruncates,
-        Flaw::IgnoresPreviousTerm,
-        Flaw::AcceptsOldLeader,
+    for (flaw, known_seed) in [
+        (Flaw::CommitsOldTerm, 21),
+        (Flaw::AlwaysTruncates, 3),
+        (Flaw::IgnoresPreviousTerm, 0),
+        (Flaw::AcceptsOldLeader, 0),
     ] {
-        first_failing_seed(flaw);
+        failing_seed(flaw, known_seed);
     }
 }
 
 #[test]
 fn request_handling_flaws_are_found() {
-    for flaw in [
-        Flaw::LocalRead,
-        Flaw::LeaseStartsLate,
-        Flaw::AcknowledgesReplacedEntry,
-        Flaw::ForwardsAgain,
+    for (flaw, known_seed) in [
+        (Flaw::LocalRead, 0),
+        (Flaw::LeaseStartsLate, 3),
+        (Flaw::AcknowledgesReplacedEntry, 0),
+        (Flaw::ForwardsAgain, 13),
     ] {
-        first_failing_seed(flaw);
+        failing_seed(flaw, known_seed);
     }
 }
 
@@ -88,16 +103,14 @@ fn correct_raft_stays_linearizable_across_leader_changes() {
     for_seeds(4, |seed| {
         let run = run_with_adversary(seed.0, None);
         run.assert_safe();
-        // A *move* is a history entry in which the adversary describes a step of its attack.
-        let moves = adversary_moves(run.history());
-        assert!(moves.iter().any(|entry| entry.text.ends_with("took over.")));
+        assert!(run.history().iter().any(|entry| is_move(entry, "takeover")));
         assert!(run.net().dropped > 0);
     });
 }
 
 #[test]
 fn failure_shrinks_to_a_few_operations() {
-    let seed = first_failing_seed(Flaw::VotesByLength);
+    let seed = failing_seed(Flaw::VotesByLength, 2);
     // Shrinking may cost at most 10 times as much as the original run.
     let smallest_run = shrink(10, || run_with_adversary(seed, Some(Flaw::VotesByLength))).unwrap();
     assert!(
@@ -123,16 +136,25 @@ fn attack_is_deterministic_and_never_duplicates_messages() {
     let mut arrivals = events.filter(|event| event.kind == EventKind::Receive);
     let mut seen_ids = BTreeSet::new();
     assert!(arrivals.all(|event| seen_ids.insert(event.message.id)));
-    // The adversary sometimes delivers messages that a partition dropped earlier. It then records in the history how
-    // late those messages were.
-    let is_late = |text: &str| text.ends_with("s late.");
+    // The adversary sometimes delivers messages that a partition dropped earlier.
     assert!(
-        adversary_moves(run.history())
+        run.history()
             .iter()
-            .any(|entry| is_late(entry.text))
+            .any(|entry| is_move(entry, "late-messages"))
     );
     // The load has a rate of 0, so any successful operation is one of the adversary's own requests.
     assert!(run.history().iter().any(|op| op.kind == Kind::Ok));
+}
+
+/// Returns whether the move at `index` in the history cuts every link.
+fn cuts_every_link(run: &Run, index: usize) -> bool {
+    let node_count = run.settings().nodes.len();
+    // The move, the end of the previous partition, and the start of the next one have two entries each.
+    let own_entries = index..index + 6;
+    fault_intervals(run.history()).iter().any(|fault| {
+        let cut_count: usize = fault.blocked.values().map(BTreeSet::len).sum();
+        own_entries.contains(&fault.index) && cut_count == node_count * (node_count - 1)
+    })
 }
 
 /// In a *freeze*, the adversary holds back all messages for a while. The history gets one entry when a freeze starts, and
@@ -142,17 +164,18 @@ fn every_freeze_delivers_its_held_messages() {
     let mut total_freezes = 0;
     for seed in 0..6 {
         let run = run_with_adversary(seed, None);
-        let moves = adversary_moves(run.history());
-        let count_moves = |phrase: &str| {
-            moves
-                .iter()
-                .filter(|entry| entry.text.contains(phrase))
-                .count()
-        };
-        let started_freezes = count_moves("Began to hold back");
+        // Both entries have the same kind, but only the first cuts every link. Histories call a freeze a `stall`.
+        let are_starts: Vec<bool> = run
+            .history()
+            .iter()
+            .enumerate()
+            .filter(|(_, entry)| is_move(entry, "stall"))
+            .map(|(index, _)| cuts_every_link(&run, index))
+            .collect();
+        let started_freezes = are_starts.len() / 2;
         assert_eq!(
-            started_freezes,
-            count_moves("that were held back"),
+            are_starts,
+            [true, false].repeat(started_freezes),
             "seed {seed}"
         );
         total_freezes += started_freezes;
