@@ -6,7 +6,7 @@
 //! program and its process group.
 //!
 //! A signal after that window is a second shutdown request. The user evidently does not want to wait for the checker,
-//! so this process terminates. If no guard exists, every signal terminates the process.
+//! so this process terminates. If no guard exists, every signal outside that window terminates the process.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -66,11 +66,15 @@ impl Interrupts {
     }
 
     /// Returns whether a shutdown request is pending.
+    #[expect(clippy::disallowed_methods, reason = "signals come in real time")]
     pub fn arrived(&self) -> bool {
         if !self.0.was_signaled.load(Ordering::SeqCst) {
             return false;
         }
-        let state = self.0.state();
+        let mut state = self.0.state();
+        // The caller may drop its guard before the signal thread gets to `Handlers::handle`. Begin the request here, so
+        // that the thread does not mistake the signal for one that arrived without a guard.
+        state.requested_at.get_or_insert_with(Instant::now);
         // If the latest request has been handled, ignore any further signals within its debounce window.
         let handled_request_time = state.requested_at.filter(|_| state.is_handled);
         handled_request_time.is_none_or(|time| time.elapsed() >= DEBOUNCE_WINDOW)
@@ -124,15 +128,17 @@ impl Handlers {
     fn handle(&self, signal: i32) {
         let mut state = self.state();
         let now = Instant::now();
-        if state.guard_count > 0 {
-            let requested_at = *state.requested_at.get_or_insert(now);
-            if now - requested_at < DEBOUNCE_WINDOW {
-                return;
-            }
-            if std::mem::take(&mut state.is_handled) {
-                state.requested_at = Some(now);
-                return;
-            }
+        if state
+            .requested_at
+            .is_some_and(|time| now - time < DEBOUNCE_WINDOW)
+        {
+            return;
+        }
+        if state.guard_count > 0
+            && (state.requested_at.is_none() || std::mem::take(&mut state.is_handled))
+        {
+            state.requested_at = Some(now);
+            return;
         }
         let exit_hook = state.exit_hook.take();
         drop(state);
