@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value as Json;
 
-use crate::processes::{Eddy, ProcessOutput};
+use crate::processes::{Eddy, ProcessOutput, for_each_concurrently};
 
 pub(super) fn parse_json(text: &str) -> Json {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error} in {text}"))
@@ -61,7 +61,7 @@ fn verdict_is_printed_even_if_the_disk_is_full() {
 #[test]
 fn stored_runs_can_be_analyzed_compared_and_listed() {
     let eddy = Eddy::new();
-    let echo = "test -w echo --bin NODE --node-count 2 --time-limit 1 --seed 7 --quiet";
+    let echo = "test SIMULATE_IF_POSSIBLE -w echo --bin NODE --node-count 2 --time-limit 1 --seed 7 --quiet";
     eddy.run(&format!("{echo} --rate 20 --junit a.xml"))
         .expect(0, &["seed 7: echo, 2 nodes, 2 clients"]);
     let first_run = eddy.path("store/latest").canonicalize().expect("a run");
@@ -241,7 +241,12 @@ fn node_subcommand_runs_a_built_in_demo_node() {
 #[test]
 fn extreme_nemesis_intervals_still_yield_a_verdict() {
     let test = "test -w echo --bin NODE --node-count 2 --time-limit 1 --nemesis partition";
-    let run = |interval| Eddy::new().run(&format!("{test} --nemesis-interval {interval}"));
-    run("1e19").expect(0, &["looks good"]);
-    run("1e-9").expect(2, &["0 operations"]);
+    for_each_concurrently([("1e19", 0), ("1e-9", 2)], |(interval, exit_code)| {
+        let eddy = Eddy::new();
+        eddy.run(&format!("{test} --nemesis-interval {interval}"))
+            .expect(exit_code, &[]);
+        // With the short interval, the faults leave no time for an operation.
+        let has_operations = eddy.results()["stats"]["count"].as_u64().unwrap() > 0;
+        assert_eq!(has_operations, exit_code == 0, "{interval}");
+    });
 }

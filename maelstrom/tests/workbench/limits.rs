@@ -13,7 +13,7 @@ use eddy_harness::limits::*;
 use crate::processes::{Eddy, ProcessOutput};
 
 /// Shell commands that read the `init` message and reply to it.
-const INIT_HANDLER: &str = r#"read -r line
+pub(crate) const INIT_HANDLER: &str = r#"read -r line
 echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 "#;
 
@@ -167,8 +167,10 @@ fn closed_pipe_on_stdout_is_not_an_error() {
 #[test]
 fn truncated_history_yields_an_unknown_verdict() {
     let eddy = Eddy::new();
-    eddy.run("test -q -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100")
-        .expect(0, &["VALID"]);
+    eddy.run(
+        "test SIMULATE_IF_POSSIBLE -q -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100",
+    )
+    .expect(0, &["VALID"]);
     let path = eddy.path("store/latest/history.edn");
     let text = fs::read(&path).unwrap();
     fs::write(&path, &text[..text.len() / 2]).unwrap();

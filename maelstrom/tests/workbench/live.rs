@@ -19,10 +19,8 @@ use cluster::http_request;
 #[test]
 fn cluster_can_be_controlled_over_http() {
     let eddy = Eddy::new();
-    let cluster = Cluster::start(
-        &eddy,
-        "-w echo --bin NODE --node-count 3 --rate 20 --seed 5",
-    );
+    // The clients start only after the restart below. A request to the killed node would take 5 s to time out.
+    let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 3 --rate 0 --seed 5");
     let echo = json!({ "type": "echo", "echo": "by hand" });
     let (status, reply) = cluster.post("nodes/n1", &echo);
     assert_eq!(
@@ -52,6 +50,8 @@ fn cluster_can_be_controlled_over_http() {
         200
     );
     assert_eq!(cluster.post("nodes/n1", &echo).0, 200);
+    let traffic_command = json!({ "do": "traffic", "rate": 50 });
+    assert_eq!(cluster.post("commands", &traffic_command).0, 200);
 
     for (path, body, expected_status, expected_text) in [
         ("commands", json!({ "do": "explode" }), 400, "explode"),
@@ -116,12 +116,12 @@ fn cluster_can_be_controlled_over_http() {
 
     // The run saved the commands that it received over HTTP. `eddy test` can replay them.
     let run = eddy.run(
-        "test -w echo --bin NODE --node-count 3 --rate 20 --schedule store/latest/schedule.jsonl",
+        "test -w echo --bin NODE --node-count 3 --rate 0 --schedule store/latest/schedule.jsonl",
     );
     run.expect(0, &["looks good"]);
     let schedule = std::fs::read_to_string(eddy.path("store/latest/schedule.jsonl")).unwrap();
     let commands: Vec<&str> = schedule.lines().collect();
-    assert_eq!(commands.len(), 9, "{schedule}");
+    assert_eq!(commands.len(), 10, "{schedule}");
     assert!(
         commands[1].contains(r#""do":"kill","node":"n1""#),
         "{schedule}"
@@ -206,14 +206,14 @@ fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
 #[test]
 fn replay_of_a_stored_run_reports_replies_that_differ() {
     let eddy = Eddy::new();
-    let run = "test -w echo --bin NODE --node-count 2 --rate 20 --time-limit 3 --seed 4";
+    let run = "test -w echo --bin NODE --node-count 2 --rate 40 --time-limit 2 --seed 4";
     eddy.run(run).expect(0, &["looks good"]);
-    let cluster = Cluster::start(&eddy, "--from store/latest --at 2");
+    let cluster = Cluster::start(&eddy, "--from store/latest --at 1");
     let reply = cluster
         .post("nodes/n1", &json!({ "type": "echo", "echo": "now" }))
         .1;
     assert_eq!(reply["echo"], "now");
-    let state = cluster.wait_until("time advances", |state| state["time"].as_f64() > Some(2.5));
+    let state = cluster.wait_until("time advances", |state| state["time"].as_f64() > Some(1.25));
     assert!(
         state["figures"]["ok"].as_u64() > Some(20),
         "replayed operations are counted: {state}"
@@ -238,7 +238,7 @@ fn replay_of_a_stored_run_reports_replies_that_differ() {
     std::fs::write(&other_program, script).expect("a file can be written");
     let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
     std::fs::set_permissions(&other_program, executable).expect("a mode can be set");
-    let cluster = Cluster::start(&eddy, "--from store/latest --at 2 --bin ./other");
+    let cluster = Cluster::start(&eddy, "--from store/latest --at 1 --bin ./other");
     cluster.wait_until("the new program answers differently", |state| {
         let notes = state["notes"].to_string();
         notes.contains("n1 answers differently this time") && notes.contains("echo_ok")

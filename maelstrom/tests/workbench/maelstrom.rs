@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use super::limited::find_program;
-use super::processes::wait_for;
+use super::processes::{for_each_concurrently, wait_for};
 
 /// The script of the fake Maelstrom. It creates a new run by copying the directory `recorded` into Maelstrom's `store`
 /// directory. The script counts its runs by appending a line to the file `started`. The count is part of each run's
@@ -284,9 +284,9 @@ fn error_of_a_program_that_cannot_start_is_shown_once_on_eddy_too() {
 
 #[test]
 fn no_signal_lets_nodes_outlive_eddy() {
-    for signal in [Signal::HUP, Signal::KILL] {
+    for_each_concurrently([Signal::HUP, Signal::KILL], |signal| {
         signal_eddy_and_wait_for_node(signal);
-    }
+    });
 }
 
 #[test]

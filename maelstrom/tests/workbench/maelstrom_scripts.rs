@@ -57,6 +57,7 @@ fn run_succeeds_with_a_warning_if_store_latest_is_not_a_symlink() {
     }
     let warning = "store/latest is a directory, not a link";
     // `expect` checks the exit code, and checks that the output contains each of the strings.
-    eddy.run(ECHO_TEST).expect(0, &[warning, SUCCESS_LINE]);
+    eddy.run(&format!("{ECHO_TEST} SIMULATE_IF_POSSIBLE"))
+        .expect(0, &[warning, SUCCESS_LINE]);
     eddy.run("analyze").expect(0, &[SUCCESS_LINE]);
 }

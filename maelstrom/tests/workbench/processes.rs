@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use eddy_supervised_host::SupervisedHost;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
@@ -27,10 +28,17 @@ pub(super) fn misbehaving_node_path() -> PathBuf {
 
 /// Splits a command line at whitespace, and replaces `NODE` with the path of the misbehaving node. The replacement
 /// comes after the split, because the path may contain spaces.
+///
+/// `SIMULATE_IF_POSSIBLE` stands for `--simulate`, or for nothing where simulation is not available. It spares the wait
+/// in a test that does not depend on real time, without skipping that test on other platforms.
 pub(super) fn split_arguments(arguments: &str) -> impl Iterator<Item = String> {
     let node = misbehaving_node_path().display().to_string();
     arguments
         .split_whitespace()
+        .filter_map(|argument| match argument {
+            "SIMULATE_IF_POSSIBLE" => SupervisedHost::check_available().ok().map(|_| "--simulate"),
+            _ => Some(argument),
+        })
         .map(move |argument| argument.replace("NODE", &node))
 }
 
@@ -98,6 +106,18 @@ impl ProcessOutput {
             );
         }
     }
+}
+
+/// Calls `test` for all `cases` at the same time, so that their waits in real time overlap.
+pub(super) fn for_each_concurrently<T: Send>(
+    cases: impl IntoIterator<Item = T>,
+    test: impl Fn(T) + Sync,
+) {
+    std::thread::scope(|scope| {
+        for case in cases {
+            scope.spawn(|| test(case));
+        }
+    });
 }
 
 /// The timeout of `wait_for`. It is long enough for a busy machine, so a timeout indicates a bug.
@@ -227,7 +247,8 @@ fn run_aborts_and_shows_the_last_output_if_a_node_exits() {
 
 #[test]
 fn bad_output_line_is_reported_and_the_run_continues() {
-    for (misbehavior, expected_text) in [("garbage", "this is no message"), ("stranger", "n99")] {
+    let cases = [("garbage", "this is no message"), ("stranger", "n99")];
+    for_each_concurrently(cases, |(misbehavior, expected_text)| {
         let eddy = Eddy::new();
         let run = eddy.run(&format!(
             "test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 50 -- {misbehavior}"
@@ -237,13 +258,13 @@ fn bad_output_line_is_reported_and_the_run_continues() {
             &["n0 wrote a bad line on stdout", expected_text, "looks good"],
         );
         assert_eq!(eddy.results()["availability"]["ok-fraction"], 1.0);
-    }
+    });
 }
 
 #[test]
 fn reply_with_an_unknown_field_is_recorded_as_an_exception() {
     let eddy = Eddy::new();
-    let run = eddy.run("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 20 -- extra");
+    let run = eddy.run("test SIMULATE_IF_POSSIBLE -w echo --bin NODE --node-count 1 --time-limit 1 --rate 20 -- extra");
     run.expect(1, &["unexpected field surprise", "Analysis invalid!"]);
     let results = eddy.results();
     assert_eq!(results["stats"]["ok-count"], 0);
@@ -256,8 +277,11 @@ fn reply_with_an_unknown_field_is_recorded_as_an_exception() {
 #[test]
 fn definite_errors_are_recorded_as_failed_operations() {
     let eddy = Eddy::new();
-    let run = eddy.run("test -w unique-ids --bin NODE --node-count 1 --time-limit 1 -- deny");
-    run.expect(1, &["0% ok"]);
+    let run = eddy.run(
+        "test SIMULATE_IF_POSSIBLE -w unique-ids --bin NODE --node-count 1 --time-limit 1 -- deny",
+    );
+    run.expect(1, &[]);
+    assert_eq!(eddy.results()["figures"]["ok-fraction"], 0.0);
     let history = std::fs::read_to_string(eddy.path("store/latest/history.edn"));
     assert!(
         history
@@ -270,19 +294,19 @@ fn definite_errors_are_recorded_as_failed_operations() {
 fn lost_values_are_listed() {
     let eddy = Eddy::new();
     let run =
-        eddy.run("test -w broadcast --bin NODE --node-count 1 --time-limit 1 --rate 60 -- forget");
-    run.expect(
-        1,
-        &["Analysis invalid!", "values are missing on n0: 3, 10, 17"],
-    );
+        eddy.run("test SIMULATE_IF_POSSIBLE -w broadcast --bin NODE --node-count 1 --time-limit 1 --rate 60 -- forget");
+    run.expect(1, &["Analysis invalid!", "3, 10, 17"]);
+    let results = eddy.results();
+    let lost = results["workload"]["lost"].as_array().expect("a list");
+    assert_eq!(lost[..3], [3, 10, 17]);
 }
 
 #[test]
 fn killed_nodes_restart_and_paused_nodes_resume() {
     let eddy = Eddy::new();
     let run = eddy.run(
-        "test -w echo --bin NODE --node-count 3 --time-limit 4 --rate 50 \
-         --nemesis kill,pause --nemesis-interval 0.5",
+        "test -w echo --bin NODE --node-count 3 --time-limit 2 --rate 50 \
+         --nemesis kill,pause --nemesis-interval 0.25",
     );
     let code = run.code.expect("eddy ends by itself");
     assert!([0, 1].contains(&code), "{}", run.text);
@@ -393,19 +417,20 @@ pub(super) fn is_running(pid: &str) -> bool {
 
 #[test]
 fn verdict_is_printed_even_if_stderr_is_closed() {
-    let eddy = Eddy::new();
     let echo = "-w echo --node-count 1 --time-limit 1 --log-stderr";
-    for arguments in [
+    let cases = [
         format!("test {echo} --bin NODE"),
         format!("test {echo} --bin NODE --quiet --log-net-send"),
-    ] {
+    ];
+    for_each_concurrently(cases, |arguments| {
+        let eddy = Eddy::new();
         let mut command = eddy.command(&arguments);
         command.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("eddy runs");
         drop(child.stderr.take());
         let output = child.wait_with_output().expect("eddy ends");
         ProcessOutput::from(output).expect(0, &["Everything looks good!"]);
-    }
+    });
 }
 
 /// A node's arguments may be relative paths, as in `--bin /usr/bin/python3 -- node.py`. If the program is a symlink, as
@@ -440,8 +465,8 @@ fn command_scheduled_past_the_time_limit_is_reported() {
     let schedule = r#"{"at":0.5,"do":"heal"}
 {"at":5,"do":"kill","node":"n0"}"#;
     std::fs::write(eddy.path("schedule.jsonl"), schedule).expect("a file is written");
-    let arguments =
-        "test -w echo --bin NODE --node-count 1 --time-limit 1 --schedule schedule.jsonl";
+    let arguments = "test SIMULATE_IF_POSSIBLE -w echo --bin NODE --node-count 1 --time-limit 1 \
+                     --schedule schedule.jsonl";
     eddy.run(arguments).expect(
         0,
         &[

@@ -7,6 +7,8 @@ use std::process::{Command, Stdio};
 
 use eddy_supervised_host::SupervisedHost;
 
+use crate::console::parse_json;
+
 /// How to build, extend and run the starter of one language.
 struct Language {
     /// The value for `eddy new --lang`.
@@ -95,18 +97,18 @@ fn is_installed(program: &str) -> bool {
     status.is_ok_and(|status| status.success())
 }
 
-fn assert_succeeds(command: &mut Command) -> String {
+fn assert_succeeds(command: &mut Command) {
     let output = command.output().expect("the program can be started");
     let text = [output.stdout, output.stderr].concat();
-    let text = String::from_utf8_lossy(&text).into_owned();
+    let text = String::from_utf8_lossy(&text);
     assert!(output.status.success(), "{command:?}:\n{text}");
-    text
 }
 
-/// Runs a workload against the node for one second, and asserts that the run is valid.
+/// Runs a workload against the node for one second, and asserts that the run is valid. The run is stored in
+/// `store/WORKLOAD/latest`.
 fn assert_passes(language: &Language, directory: &Path, workload: &str) {
     // A lin-kv run is valid only if at least one compare-and-set succeeds. A high rate makes that likely.
-    let text = assert_succeeds(
+    assert_succeeds(
         Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args(["test", "-w", workload, "--node-count", "1", "--rate", "200"])
             .args(["--time-limit", "1", "--bin"])
@@ -114,8 +116,9 @@ fn assert_passes(language: &Language, directory: &Path, workload: &str) {
             .env("EDDY_STATE", "1")
             .current_dir(directory),
     );
-    let name = language.name;
-    assert!(text.contains("Everything looks good!"), "{name}: {text}");
+    let results = directory.join(format!("store/{workload}/latest/results.json"));
+    let results = parse_json(&fs::read_to_string(results).unwrap());
+    assert_eq!(results["verdict"], "valid", "{}", language.name);
 }
 
 /// Simulates two runs with the same seed, and asserts that their messages are identical. The node handles concurrent
@@ -149,7 +152,7 @@ fn assert_deterministic(language: &Language, directory: &Path) {
                 .arg(format!("./{}", language.program))
                 .current_dir(directory),
         );
-        fs::read(directory.join("store/latest/messages.jsonl")).unwrap()
+        fs::read(directory.join("store/lin-kv/latest/messages.jsonl")).unwrap()
     };
     assert!(record_messages() == record_messages(), "{}", language.name);
 }
@@ -183,11 +186,14 @@ fn starter_nodes_reply_and_forward_requests() {
                 .args(build_arguments)
                 .current_dir(&directory),
         );
-        assert_passes(language, &directory, "echo");
+        // The echo run mostly waits, and passes on a busy machine too, so the simulations can run meanwhile.
+        std::thread::scope(|scope| {
+            scope.spawn(|| assert_passes(language, &directory, "echo"));
+            assert_deterministic(language, &directory);
+        });
         // `assert_passes` sets `EDDY_STATE`, which makes the starter node report its state.
-        let states = fs::read_to_string(directory.join("store/latest/states.jsonl")).unwrap();
+        let states = fs::read_to_string(directory.join("store/echo/latest/states.jsonl")).unwrap();
         assert!(states.contains("{\"last\":"), "{name}: {states}");
         assert_passes(language, &directory, "lin-kv");
-        assert_deterministic(language, &directory);
     }
 }

@@ -56,7 +56,7 @@ fn states_are_stored_as_deltas_and_exported_in_full() {
 #[test]
 fn stored_json_history_matches_the_export_except_for_the_edn_key() {
     let eddy = Eddy::new();
-    eddy.run("test -w lin-kv --bin NODE --node-count 1 --concurrency 2 --time-limit 1 --rate 50");
+    eddy.run("test SIMULATE_IF_POSSIBLE -w lin-kv --bin NODE --node-count 1 --concurrency 2 --time-limit 1 --rate 50");
     let parse_rows = |text: &str| -> Vec<Json> {
         let mut rows: Vec<Json> = text.lines().map(|line| line.parse().unwrap()).collect();
         for row in &mut rows {
@@ -140,10 +140,11 @@ fn watch_mode_replaces_only_its_own_previous_run() {
         });
     };
     write_node(&eddy, "");
-    let mut watcher = EddyProcess::start(&eddy, &format!("{ECHO_TEST} --watch"));
+    let test = format!("{ECHO_TEST} SIMULATE_IF_POSSIBLE");
+    let mut watcher = EddyProcess::start(&eddy, &format!("{test} --watch"));
     wait_for_tests(1);
     let initial_runs = stored_runs();
-    eddy.run(ECHO_TEST).expect(0, &[]);
+    eddy.run(&test).expect(0, &[]);
     let unrelated_runs = &stored_runs() - &initial_runs;
 
     write_node(&eddy, "# changed");
@@ -175,9 +176,12 @@ fn large_store_is_reported_once_but_not_deleted() {
     let large_file = fs::File::create(eddy.path("store/old/run/history.edn")).unwrap();
     for (bytes, expected_mentions) in [(900_000_000, 0), (1_200_000_000, 1)] {
         large_file.set_len(bytes).unwrap();
-        let output = EddyProcess::start(&eddy, &format!("{ECHO_TEST} --test-count 2"))
-            .wait()
-            .text;
+        let output = EddyProcess::start(
+            &eddy,
+            &format!("{ECHO_TEST} SIMULATE_IF_POSSIBLE --test-count 2"),
+        )
+        .wait()
+        .text;
         assert_eq!(
             output.matches("rm -r store").count(),
             expected_mentions,
