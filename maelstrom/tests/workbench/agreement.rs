@@ -29,7 +29,7 @@ for line in sys.stdin:
     elif "refuses-in-large-clusters" in sys.argv and size > 3:
         reply.update(type="error", code=11)
     if body["type"] == "echo":
-        reply["echo"] = body["echo"]
+        reply["echo"] = "wrong" if "garbles" in sys.argv else body["echo"]
     if body["type"] == "read":
         reply["value"] = 0
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
@@ -149,16 +149,16 @@ const CASES: [Case; 5] = [
         exit_codes: [1, 1, 1, 0],
         ..CORRECT
     },
-    // The commands begin with seed 28, the first whose load ends during a partition.
     Case {
-        test: COUNTER,
+        flaw: "garbles",
         seed_count: 1,
-        expected_seeds: &[28],
+        expected_seeds: &[1],
         assessment: "not solved",
         exit_codes: [1; 4],
         ..CORRECT
     },
-    // The commands differ on purpose: after a crash, `suite` and `test -w` exit with Maelstrom's code, 255.
+    // The commands differ on purpose: after a crash, `suite` and `test -w` exit with Maelstrom's code, 255. All
+    // commands begin with seed 28, the first whose load ends during a partition.
     Case {
         test: COUNTER,
         flaw: "crashes",
@@ -219,20 +219,21 @@ fn commands_report_the_expected_seeds_assessment_and_exit_code() {
         }
         // Each of the four commands appends one line to `shards.jsonl`, the file that `EDDY_RESULTS` names.
         assert_eq!(test_dir.read("shards.jsonl").lines().count(), 4, "{name}");
+    }
+}
 
-        // `rank` works only for a challenge with several solutions, so it is tested only with the counter challenge.
-        // `rank` deliberately exits with 0, because a ranking cannot pass or fail.
-        if case.test == COUNTER {
-            let rank = test_dir.eddy(&format!(
-                "rank {challenge} --bin node {seeds_option} --json -- {flaw}"
-            ));
-            assert_eq!(
-                rank.json()[0]["status"][challenge],
-                case.assessment,
-                "{name}"
-            );
-            assert_eq!(rank.code, 0, "{name}");
-        }
+/// `rank` works only for a challenge with several solutions, such as the counter challenge. It deliberately exits with
+/// 0, because a ranking cannot pass or fail.
+#[test]
+fn ranking_reports_an_anomaly_and_a_crash_as_not_solved() {
+    if !can_simulate() {
+        return;
+    }
+    for flaw in ["", "crashes"] {
+        let rank =
+            TestDirectory::new().eddy(&format!("rank 4 --bin node --seeds 1 --json -- {flaw}"));
+        assert_eq!(rank.json()[0]["status"]["4"], "not solved", "{flaw}");
+        assert_eq!(rank.code, 0, "{flaw}");
     }
 }
 
@@ -308,9 +309,11 @@ fn kill_and_pause_faults_disable_the_availability_requirement() {
         return;
     }
     let test_dir = TestDirectory::new();
+    // Any failure yields a replay command, and a node that exits at once fails soonest.
+    test_dir.write("node", "#!/bin/sh\nexit 3\n");
     let replay_command = |arguments: &str| {
         let command_output = test_dir.eddy(&format!(
-            "test {arguments} --bin node --seeds 1 --time-limit 1 --json -- crashes"
+            "test {arguments} --bin node --seeds 1 --time-limit 1 --json"
         ));
         let json = command_output.json();
         let commands = [

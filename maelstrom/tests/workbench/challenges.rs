@@ -13,7 +13,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use crate::comparing::{can_simulate, create_test_directory, run_eddy};
+use crate::comparing::{can_simulate, create_test_directory, eddy_command, run_eddy};
+use crate::processes::wait_for;
+use crate::simulated::python_path;
 
 /// A Python script that disables ptrace and then executes its arguments as a command. Like a container runtime, the
 /// script blocks ptrace with a seccomp filter. Eddy needs ptrace to simulate a node.
@@ -174,7 +176,7 @@ fn missing_ptrace_falls_back_to_real_time_unless_simulation_is_requested() {
     }
     let dir = create_test_directory();
     let run = |arguments: &str| {
-        let output = Command::new("python3")
+        let output = Command::new(python_path().unwrap())
             .args(["-c", WITHOUT_PTRACE, env!("CARGO_BIN_EXE_eddy")])
             .args(arguments.split(' '))
             .current_dir(dir.path())
@@ -321,21 +323,22 @@ fn interrupted_scorecard_keeps_the_finished_rows() {
         return;
     }
     let dir = create_test_directory();
-    // As soon as the node for challenge 3a starts, it sends SIGINT to Eddy. `--jobs 1` runs one challenge at a time, so
-    // challenge 1 has already finished by then.
-    let interrupting_node = "#!/bin/sh\nkill -INT $(cat \"$1\")\nexec cat > /dev/null\n";
-    fs::write(dir.path().join("maelstrom-broadcast"), interrupting_node).unwrap();
-    let pid_file = dir.path().join("pid");
-    let config = format!("3a = 'maelstrom-broadcast {}'", pid_file.display());
-    fs::write(dir.path().join("scorecard.toml"), config).unwrap();
-    let child = Command::new(env!("CARGO_BIN_EXE_eddy"))
-        .args("scorecard --only 1,3a --bench eddy --jobs 1 --init-timeout 60 --json".split(' '))
-        .current_dir(dir.path())
+    // The node for challenge 3a does not begin to work until the test has sent SIGINT to Eddy. `--jobs 1` runs one
+    // challenge at a time, so challenge 1 has already finished by then.
+    let waiting_node =
+        ": > started\nuntil [ -e interrupted ]; do :; done\nexec ./maelstrom-broadcast\n";
+    fs::write(dir.path().join("wait.sh"), waiting_node).unwrap();
+    fs::write(dir.path().join("scorecard.toml"), "3a = '/bin/sh wait.sh'").unwrap();
+    let child = eddy_command(&dir, "scorecard --only 1,3a --seeds 1 --jobs 1 --json")
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    fs::write(pid_file, child.id().to_string()).unwrap();
+    wait_for("the node for 3a", || {
+        dir.path().join("started").exists().then_some(())
+    });
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    fs::write(dir.path().join("interrupted"), "").unwrap();
     let output = child.wait_with_output().unwrap();
     let scorecard = parse_json(&String::from_utf8(output.stdout).unwrap());
     let statuses = [0, 1].map(|row| scorecard["challenges"][row]["status"].clone());

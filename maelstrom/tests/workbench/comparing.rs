@@ -10,6 +10,7 @@ use std::process::Command;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
+use crate::console::parse_json;
 use crate::simulated::python_path;
 
 /// A broadcast node that sends each value to its peers once and never retries. A partition therefore causes lost
@@ -35,7 +36,7 @@ for line in sys.stdin:
 
 /// An echo node. With the argument `noisy`, it also prints a debug line to stdout. Eddy treats that line as a bug,
 /// because stdout is reserved for messages.
-const ECHO_NODE: &str = r#"#!/usr/bin/env python3
+const ECHO_NODE: &str = r#"
 import json, sys
 for line in sys.stdin:
     message = json.loads(line)
@@ -49,7 +50,7 @@ for line in sys.stdin:
 
 /// A node for the unique-ids workload. It builds IDs from its start time, so the IDs are unique only if the nodes start
 /// at different times.
-const START_TIME_ID_NODE: &str = r#"#!/usr/bin/env python3
+const START_TIME_ID_NODE: &str = r#"
 import json, sys, time
 start = time.time_ns()
 for count, line in enumerate(sys.stdin):
@@ -76,7 +77,7 @@ for line in sys.stdin:
 "#;
 
 /// A node that calls `chroot`, which the simulator does not support.
-const UNSUPPORTED_SYSCALL_NODE: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
+const UNSUPPORTED_SYSCALL_NODE: &str = "import os\nos.chroot('missing')\n";
 
 /// A stand-in for Maelstrom. It always reports a valid broadcast run with 24 messages per operation, which is within
 /// the limit of challenge 3d but not of 3e.
@@ -93,37 +94,48 @@ ln -s broadcast/run$$ store/latest
 /// Creates a temporary directory that contains the node scripts above and the fake Maelstrom.
 pub(crate) fn create_test_directory() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    // A broadcast test has up to 25 nodes, so they need to start quickly. The shebang line names the real Python
-    // binary, because `python3` may be a slow wrapper script. `-S` skips importing the `site` module.
-    let with_fast_python = |script| format!("#!{} -S{script}", python_path().unwrap_or("python3"));
-    for (name, text) in [
-        ("maelstrom-broadcast", &*with_fast_python(NO_RETRY_NODE)),
+    for (name, source) in [
+        ("maelstrom-broadcast", NO_RETRY_NODE),
         ("maelstrom-echo", ECHO_NODE),
         ("ids", START_TIME_ID_NODE),
-        (
-            "wasteful/maelstrom-broadcast",
-            &with_fast_python(WASTEFUL_NODE),
-        ),
+        ("wasteful/maelstrom-broadcast", WASTEFUL_NODE),
         ("maelstrom-kafka", UNSUPPORTED_SYSCALL_NODE),
-        ("maelstrom", FAKE_MAELSTROM),
     ] {
-        let path = directory.path().join(name);
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(&path, text).unwrap();
-        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+        write_python_program(&directory, name, source);
     }
+    write_program(&directory, "maelstrom", FAKE_MAELSTROM);
     directory
+}
+
+/// Writes an executable Python script that starts quickly.
+pub(crate) fn write_python_program(dir: &TempDir, name: &str, source: &str) {
+    // Eddy starts a node again for every run, replay and shrinking step. The shebang line names the real Python binary,
+    // because `python3` may be a slow wrapper script. `-S` skips importing the `site` module.
+    let python = python_path().unwrap_or("python3");
+    write_program(dir, name, &format!("#!{python} -S\n{source}"));
+}
+
+fn write_program(dir: &TempDir, name: &str, text: &str) {
+    let path = dir.path().join(name);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(&path, text).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+/// Returns a command that runs Eddy in `dir`, with the fake Maelstrom.
+pub(crate) fn eddy_command(dir: &TempDir, arguments: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_eddy"));
+    command
+        .args(arguments.split(' '))
+        .current_dir(dir.path())
+        .env("MAELSTROM", dir.path().join("maelstrom"))
+        .env("MAELSTROM_SKIP_CHECKS", "1");
+    command
 }
 
 /// Runs Eddy and asserts its exit code. Returns stderr if the code is 254 (a usage error), and stdout otherwise.
 pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, expected_code: i32) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
-        .args(arguments.split(' '))
-        .current_dir(dir.path())
-        .env("MAELSTROM", dir.path().join("maelstrom"))
-        .env("MAELSTROM_SKIP_CHECKS", "1")
-        .output()
-        .unwrap();
+    let output = eddy_command(dir, arguments).output().unwrap();
     let [stdout, stderr] =
         [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert_eq!(
@@ -132,6 +144,11 @@ pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, expected_code: i32) -> St
         "{stdout}{stderr}"
     );
     if expected_code == 254 { stderr } else { stdout }
+}
+
+/// Runs Eddy with `arguments`, which must include `--json`. Asserts the exit code, and returns the parsed output.
+pub(crate) fn run_eddy_json(dir: &TempDir, arguments: &str, expected_code: i32) -> Json {
+    parse_json(&run_eddy(dir, arguments, expected_code))
 }
 
 /// Returns whether Python nodes can be simulated here. If not, also reports the calling test as skipped.
@@ -168,9 +185,9 @@ fn simulated_nodes_have_different_start_times() {
     if !can_simulate() {
         return;
     }
-    let test = "test --simulate -w unique-ids --bin ./ids --node-count 3 --time-limit 2 --rate 20 --seed 1";
-    let output = run_eddy(&create_test_directory(), test, 0);
-    assert!(output.contains("VALID"), "{output}");
+    let test = "test --simulate -w unique-ids --bin ./ids --node-count 3 --time-limit 2 --rate 20 --seed 1 --json";
+    let results = run_eddy_json(&create_test_directory(), test, 0);
+    assert_eq!(results["verdict"], "valid");
 }
 
 #[test]

@@ -2,11 +2,18 @@
 //! *recovered*, *slow* (it recovers, but late) or *stuck* (it does not recover). Some tests use a swarm (`--swarm`),
 //! which is a search over many randomized runs. `3b` and `3c` are the names of Fly.io's broadcast challenges.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader};
 
-use serde_json::Value as Json;
+use flate2::read::GzDecoder;
+use serde_json::{Value as Json, json};
+use tempfile::TempDir;
 
-use crate::comparing::{can_simulate, create_test_directory, run_eddy};
+use crate::comparing::{
+    can_simulate, create_test_directory, run_eddy, run_eddy_json, write_python_program,
+};
+use crate::console::parse_json;
+use crate::limits::INIT_HANDLER;
 
 /// A broadcast node that periodically sends its whole set to all peers. Its arguments are the gossip interval in
 /// seconds, followed by the names of any nodes that should reject all reads.
@@ -81,16 +88,32 @@ while True:
                     print("giving up on", peer, file=sys.stderr, flush=True)
 "#;
 
-/// Runs `eddy test` on a small cluster of `GOSSIP_NODE`s, and asserts that it exits with `expected_exit_code`. Returns
-/// the output, with consecutive whitespace collapsed into one space.
-fn run_gossip_test(eddy_options: &str, node_arguments: &str, expected_exit_code: i32) -> String {
+/// The options for a small cluster of `GOSSIP_NODE`s.
+const SMALL_CLUSTER: &str = "--node-count 3 --rate 10 --time-limit 3 --bin node";
+
+/// Returns a test directory in which the program `node` has the Python code `source`.
+fn directory_with_node(source: &str) -> TempDir {
     let dir = create_test_directory();
-    fs::write(dir.path().join("gossip.py"), GOSSIP_NODE).unwrap();
-    let small_cluster = "--node-count 3 --rate 10 --time-limit 3 --bin /usr/bin/env";
-    let command =
-        format!("test {eddy_options} {small_cluster} -- python3 -S gossip.py {node_arguments}");
-    let console_output = run_eddy(&dir, &command, expected_exit_code);
-    Vec::from_iter(console_output.split_whitespace()).join(" ")
+    write_python_program(&dir, "node", source);
+    dir
+}
+
+fn stored_results(dir: &TempDir) -> Json {
+    parse_json(&fs::read_to_string(dir.path().join("store/latest/results.json")).unwrap())
+}
+
+/// Returns whether the latest stored run has a warning of this kind.
+fn has_stored_warning(dir: &TempDir, kind: &str) -> bool {
+    let results = stored_results(dir);
+    let warnings = results["warnings"].as_array().unwrap();
+    warnings.iter().any(|warning| warning["kind"] == kind)
+}
+
+/// Returns what the recovery check of the latest stored run recorded about a stuck cluster.
+pub(crate) fn stored_stall(dir: &TempDir) -> Json {
+    let file = File::open(dir.path().join("store/latest/recovery.jsonl.gz")).unwrap();
+    let header = BufReader::new(GzDecoder::new(file)).lines().next().unwrap();
+    parse_json(&header.unwrap())["stall"].take()
 }
 
 #[test]
@@ -98,25 +121,18 @@ fn slow_recovery_fails_a_single_run_but_not_a_swarm() {
     if !can_simulate() {
         return;
     }
-    let challenge_output = run_gossip_test("3b --seed 1", "20", 1);
-    assert!(
-        challenge_output.contains("Slow, which makes the run invalid: "),
-        "{challenge_output}"
-    );
-    let swarm_output = run_gossip_test("3b --swarm --seed 1", "20", 0);
-    for text in ["Recovery: 1 run slow.", "note: slow in 1 run. Seed 1: "] {
-        assert!(swarm_output.contains(text), "{swarm_output}");
-    }
-}
+    let dir = directory_with_node(GOSSIP_NODE);
+    run_eddy(&dir, &format!("test 3b --seed 1 {SMALL_CLUSTER} -- 20"), 1);
+    assert_eq!(stored_results(&dir)["verdict"], "invalid");
+    assert!(has_stored_warning(&dir, "late-values"));
 
-#[test]
-fn node_rejecting_all_reads_is_reported_as_stuck() {
-    if !can_simulate() {
-        return;
+    // A swarm stores no passing run, and its note is what tells the user about the slow recovery.
+    let swarm = format!("test 3b --swarm --seed 1 {SMALL_CLUSTER} -- 20");
+    let output = run_eddy(&dir, &swarm, 0);
+    let words = Vec::from_iter(output.split_whitespace()).join(" ");
+    for text in ["Recovery: 1 run slow.", "note: slow in 1 run. Seed 1: "] {
+        assert!(words.contains(text), "{output}");
     }
-    let console_output = run_gossip_test("3b --seed 1", "1 n2", 1);
-    let reason = "Stuck, although the run is valid: n2 refused every read for 6";
-    assert!(console_output.contains(reason), "{console_output}");
 }
 
 /// Returns the arguments of the replay command in Eddy's output.
@@ -130,14 +146,26 @@ fn failure_in_an_outage_is_recorded_explained_shrunk_and_replayed() {
     if !can_simulate() {
         return;
     }
-    let dir = create_test_directory();
-    fs::write(dir.path().join("node.py"), IMPATIENT_NODE).unwrap();
-    let options = "--swarm --seed 3 --shrink --node-count 3 --time-limit 1 --bin /usr/bin/env";
-    let shrunk = run_eddy(&dir, &format!("test 3c {options} -- python3 -S node.py"), 1);
+    let dir = directory_with_node(IMPATIENT_NODE);
+    let options = "--swarm --seed 3 --shrink --node-count 3 --time-limit 1 --bin node";
+    let shrunk = run_eddy(&dir, &format!("test 3c {options}"), 1);
     assert!(
         shrunk.contains("to 1 operation and 1 fault on 2 nodes"),
         "{shrunk}"
     );
+
+    let results = stored_results(&dir);
+    let story = &results["story"];
+    assert_eq!(story["cause"], "silent-link", "{story}");
+    let partition = &story["events"][0];
+    assert!(partition["fault"].is_u64(), "{story}");
+    let evidence = [
+        &story["headline"],
+        &partition["text"],
+        &results["node-logs"][0]["text"],
+    ]
+    .map(|text| text.as_str().unwrap());
+    assert!(evidence[2].starts_with("giving up on"), "{evidence:?}");
 
     let replayed = run_eddy(&dir, replay_arguments(&shrunk), 1);
     let page = fs::read_to_string(dir.path().join("store/latest/index.html")).unwrap();
@@ -145,12 +173,8 @@ fn failure_in_an_outage_is_recorded_explained_shrunk_and_replayed() {
     let analyzed = run_eddy(&dir, "analyze", 2);
     for text in [shrunk, replayed, page, analyzed] {
         let text = Vec::from_iter(text.split_whitespace()).join(" ");
-        for evidence in [
-            "stopped sending gossip",
-            "A partition separated",
-            "giving up on",
-        ] {
-            assert!(text.contains(evidence), "{evidence}: {text}");
+        for part in evidence {
+            assert!(text.contains(part), "{part}: {text}");
         }
     }
     let messages = run_eddy(&dir, "messages", 0);
@@ -162,24 +186,39 @@ fn failure_in_an_outage_is_recorded_explained_shrunk_and_replayed() {
 }
 
 #[test]
-fn replay_of_a_valid_but_stuck_run_fails() {
+fn node_rejecting_all_reads_is_stuck_in_a_valid_run_and_in_its_replays() {
     if !can_simulate() {
         return;
     }
-    let dir = create_test_directory();
-    fs::write(dir.path().join("gossip.py"), GOSSIP_NODE).unwrap();
-    let options =
-        "--seed 1 --node-count 3 --time-limit 1 --bin /usr/bin/env -- python3 -S gossip.py 1 n2";
-    let assessed = run_eddy(&dir, &format!("test 3b {options}"), 1);
-    assert!(run_eddy(&dir, replay_arguments(&assessed), 1).contains("n2 refused every read"));
+    let dir = directory_with_node(GOSSIP_NODE);
+    let run_stuck_test = |arguments: &str, expected_exit_code| {
+        let output = run_eddy(&dir, arguments, expected_exit_code);
+        assert_eq!(stored_results(&dir)["verdict"], "valid");
+        assert!(has_stored_warning(&dir, "stuck"), "{output}");
+        let stall = stored_stall(&dir);
+        assert_eq!(stall["symptom"], "failed-requests", "{stall}");
+        assert_eq!(stall["nodes"], json!(["n2"]), "{stall}");
+        let claim = stall["claim"].as_str().unwrap();
+        let words = Vec::from_iter(output.split_whitespace()).join(" ");
+        assert!(
+            claim.contains("read") && words.contains(claim),
+            "{claim}: {output}"
+        );
+        // The next run must not pass because of this run's files.
+        fs::remove_dir_all(dir.path().join("store")).unwrap();
+        output
+    };
+    let options = "--seed 1 --node-count 3 --time-limit 1 --bin node -- 1 n2";
+    let assessed = run_stuck_test(&format!("test 3b {options}"), 1);
+    run_stuck_test(replay_arguments(&assessed), 1);
 
     // With `-w`, the exit code is Maelstrom's, so the printed command needs another option.
-    let summary = run_eddy(&dir, &format!("test --simulate -w broadcast {options}"), 0);
+    let summary = run_stuck_test(&format!("test --simulate -w broadcast {options}"), 0);
     let (_, command) = summary
         .lines()
         .find_map(|line| line.strip_prefix("repeat:")?.split_once("eddy "))
         .unwrap();
-    assert!(run_eddy(&dir, command, 1).contains("n2 refused every read"));
+    run_stuck_test(command, 1);
 }
 
 #[test]
@@ -188,20 +227,15 @@ fn storm_is_the_nodes_bug_and_has_a_replay() {
         return;
     }
     let dir = create_test_directory();
-    // Every message but `init` goes to n0, even on n0.
-    let node = r#"
-import json, sys
-for line in sys.stdin:
-    message = json.loads(line)
-    reply = {"type": "init_ok", "in_reply_to": message["body"]["msg_id"]}
-    if message["body"]["type"] == "init":
-        message = {"src": message["dest"], "dest": message["src"], "body": reply}
-    print(json.dumps(message), flush=True)
-"#;
-    fs::write(dir.path().join("node.py"), node).unwrap();
+    // Every message but `init` goes to n0, even on n0. `cat` forwards the messages of a storm much faster than Python.
+    fs::write(
+        dir.path().join("node.sh"),
+        format!("{INIT_HANDLER}exec cat"),
+    )
+    .unwrap();
     let output = run_eddy(
         &dir,
-        "test 1 --swarm --seed 1 --rate 5 --bin /usr/bin/env -- python3 -S node.py",
+        "test 1 --swarm --seed 1 --rate 5 --bin /bin/sh -- node.sh",
         1,
     );
     for text in [
@@ -226,15 +260,12 @@ fn crash_after_the_history_is_not_solved_and_its_run_is_stored() {
         "values.add(body[\"message\"]); due < started + 8 or sys.exit(1)",
     );
     let crashing_node = format!("import time; started = time.monotonic(){crashing_node}");
-    let options =
-        "--node-count 2 --rate 10 --time-limit 2 --bin /usr/bin/env -- python3 -S node.py 1";
+    let options = "--node-count 2 --rate 10 --time-limit 2 --bin node -- 1";
     // With `-w`, the exit code is Maelstrom's.
     for (command, exit_code) in [("3b --swarm --seed 2", 1), ("-w broadcast --seeds 2", 0)] {
-        let dir = create_test_directory();
-        fs::write(dir.path().join("node.py"), &crashing_node).unwrap();
+        let dir = directory_with_node(&crashing_node);
         run_eddy(&dir, &format!("test {command} {options}"), exit_code);
-        let results = fs::read_to_string(dir.path().join("store/latest/results.json")).unwrap();
-        assert!(results.contains("\"aborted-check\""), "{results}");
+        assert!(has_stored_warning(&dir, "aborted-check"), "{command}");
     }
 }
 
@@ -243,8 +274,8 @@ fn swarm_reports_the_recovery_time_and_the_failovers() {
     if !can_simulate() {
         return;
     }
-    let result: Json =
-        serde_json::from_str(&run_gossip_test("3c --swarm --seed 3 --json", "2", 0)).unwrap();
+    let swarm = format!("test 3c --swarm --seed 3 --json {SMALL_CLUSTER} -- 2");
+    let result = run_eddy_json(&directory_with_node(GOSSIP_NODE), &swarm, 0);
     let recovery = &result["recovery"];
     assert_eq!(recovery["recovered"], 1, "{recovery}");
     assert!(recovery["worst-s"].as_f64().unwrap() < 3.0, "{recovery}");

@@ -6,14 +6,16 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use crate::comparing::{can_simulate, create_test_directory};
+use crate::processes::misbehaving_node_path;
 
 /// Makes `ids` a correct broadcast node that first flips a coin and runs the shell command `bug`. The seed determines
 /// the coin. The node is a shell script, because Eddy starts it up to 50 times, and Python would start much more slowly.
 fn write_node(dir: &TempDir, bug: &str) {
+    // Without an argument, the misbehaving node is correct.
     let script = format!(
         "#!/bin/sh\ncoin=$(($(od -An -N1 -tu1 /dev/urandom) % 2))\n\
-         serve() {{ exec '{}' node fixed-broadcast; }}\n{bug}\nserve\n",
-        env!("CARGO_BIN_EXE_eddy")
+         serve() {{ exec '{}'; }}\n{bug}\nserve\n",
+        misbehaving_node_path().display()
     );
     fs::write(dir.path().join("ids"), script).unwrap();
 }

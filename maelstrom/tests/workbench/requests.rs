@@ -1,13 +1,11 @@
 //! Tests how Eddy reports requests that a node never answers, or whose handler panics.
 
-use std::fs;
-
 use eddy::nemesis::{Fault, Partition, Schedule};
 use eddy::simulation::{Load, Simulation, Warning, WarningKind, secs};
 use eddy::workload::UniqueIds;
 use glomers::prelude::*;
 
-use crate::comparing::{can_simulate, create_test_directory, run_eddy};
+use crate::comparing::{can_simulate, create_test_directory, run_eddy, write_python_program};
 
 /// What a node does with its third request.
 #[derive(Clone, Copy, Debug)]
@@ -130,9 +128,9 @@ fn first_line_of_a_solved_challenge_counts_the_unanswered_requests() {
         return;
     }
     let dir = create_test_directory();
-    fs::write(dir.path().join("node.py"), IGNORING_NODE).unwrap();
+    write_python_program(&dir, "node", IGNORING_NODE);
     for options in ["--seeds 2", "--swarm --seeds 2 --rate 20"] {
-        let command = format!("test 3a {options} --bin /usr/bin/env -- python3 -S node.py");
+        let command = format!("test 3a {options} --bin node");
         let output = run_eddy(&dir, &command, 0);
         let (first_line, details) = output.split_once('\n').unwrap();
         assert!(first_line.contains("2 unanswered requests"), "{output}");

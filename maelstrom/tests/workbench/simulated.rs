@@ -284,7 +284,12 @@ fn requests_overlap_even_with_zero_latency() {
     eddy.run(&format!(
         "test --simulate -w unique-ids --bin ./node {options} -- racy"
     ))
-    .expect(1, &["INVALID", "ids handed out more than once"]);
+    .expect(1, &[]);
+    let workload = &eddy.results()["workload"];
+    assert!(
+        workload["duplicated-count"].as_u64() > Some(0),
+        "{workload}"
+    );
 }
 
 #[test]
@@ -328,11 +333,14 @@ fn partition_diagnosis_is_confirmed_by_replay() {
     eddy.run(&format!(
         "test --simulate -w g-set --bin ./node {options} -- once"
     ))
-    .expect(
-        1,
-        &["a partition dropped the message", "Confirmed by replay"],
+    .expect(1, &["Confirmed by replay"]);
+    let story = &eddy.results()["story"];
+    assert_eq!(story["cause"], "never-resent");
+    let events = story["events"].as_array().unwrap();
+    assert!(
+        events.iter().any(|event| event["fault"].is_u64()),
+        "{story}"
     );
-    assert_eq!(eddy.results()["story"]["cause"], "never-resent");
 }
 
 #[test]
