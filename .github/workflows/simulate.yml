@@ -1,5 +1,5 @@
 # Once a week: the simulated scenarios over many seeds and those of the adversary over ten times as many, each split
-# evenly over 16 machines, and the use of all this from outside the repository.
+# evenly over 16 machines, the use of all this from outside the repository, and the searches that `make test` samples.
 name: weekly
 on:
   schedule: [{ cron: "0 3 * * 0" }]
@@ -47,3 +47,7 @@ jobs:
       - name: Every seed of every step gives its shipped reference result
         run: |
           cargo test --locked --workspace --test workbench -- --ignored reference::
+      - name: The swarm finds each flaw of the extended Raft at the seed that `make test` replays
+        if: ${{ !cancelled() }}
+        run: |
+          cargo test --locked --workspace --test workbench -- --ignored swarm::

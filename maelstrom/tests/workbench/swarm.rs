@@ -8,7 +8,11 @@ use std::fs;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use crate::comparing::{can_simulate, create_test_directory, run_eddy};
+use crate::comparing::{
+    can_simulate, create_test_directory, eddy_command, run_eddy, run_eddy_json,
+    write_python_program,
+};
+use crate::recovery::stored_stall;
 
 /// A node that answers only `init`.
 const UNRESPONSIVE_NODE: &str = r#"
@@ -36,53 +40,158 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// Returns a test directory that contains `raft.py`, a deliberately buggy Raft node. The script's argument selects the
-/// bug.
-fn directory_with_raft_node() -> TempDir {
+/// Starts the Raft node in the module `MODULE`, so that a seed gives the same run with any build of Python. Builds
+/// differ in the random numbers that they get, and in how much virtual time their startup takes.
+const RAFT_LAUNCHER: &str = r#"
+import os, random, time, MODULE
+random.seed(os.environ["EDDY_DATA_DIR"])
+time.sleep(0.125 - time.monotonic() % 0.125)
+MODULE.main()
+"#;
+
+/// Returns a test directory in which `node` runs a deliberately buggy Raft. `module` is `raft` or `extended_raft`. The
+/// node's argument selects the bug.
+fn directory_with_raft_node(module: &str) -> TempDir {
     let dir = create_test_directory();
     let flawed_nodes = concat!(env!("CARGO_MANIFEST_DIR"), "/../benchmarks/nodes/flawed");
     for file in ["raft.py", "extended_raft.py"] {
         fs::copy(format!("{flawed_nodes}/{file}"), dir.path().join(file)).unwrap();
     }
+    write_python_program(&dir, "node", &RAFT_LAUNCHER.replace("MODULE", module));
     dir
 }
 
-/// Asserts that a swarm finds a flaw of `extended_raft.py`, and that the same seed passes without the flaw.
-fn assert_swarm_finds(flaw: &str, finding: &str) {
+/// A flaw of `extended_raft.py`, and the first seed with which the swarm finds it.
+///
+/// A search takes many runs, so the ordinary tests replay that seed. A change to the swarm or the adversary can make
+/// the seed pass. Its test then falls back to the search, and becomes slow. To refresh the seeds, run this command, and
+/// copy the seeds that it reports into the constants below:
+///
+/// ```sh
+/// cargo test --workspace --test workbench -- --ignored swarm::
+/// ```
+struct KnownFailure {
+    flaw: &'static str,
+    seed: u64,
+    /// Returns whether the result of a swarm shows this flaw.
+    is_found: fn(&Json) -> bool,
+}
+
+const HEARTBEAT_RACE: KnownFailure = KnownFailure {
+    flaw: "heartbeat-race",
+    seed: 3,
+    is_found: |result| {
+        result["reason"]
+            .as_str()
+            .is_some_and(|reason| reason.contains("committed log entry"))
+    },
+};
+
+const RETRIED_READ: KnownFailure = KnownFailure {
+    flaw: "retried-read",
+    seed: 3,
+    is_found: |result| result["failure"]["anomalies"][0] == "not-linearizable",
+};
+
+const SNAPSHOT_TAIL: KnownFailure = KnownFailure {
+    flaw: "snapshot-tail",
+    seed: 8,
+    is_found: is_stuck_in_an_outage,
+};
+
+const STALE_PRE_VOTE: KnownFailure = KnownFailure {
+    flaw: "stale-pre-vote",
+    seed: 6,
+    is_found: is_stuck_in_an_outage,
+};
+
+fn is_stuck_in_an_outage(result: &Json) -> bool {
+    let recovery = &result["recovery"];
+    recovery["stuck"] == 1 && recovery["failovers"].as_u64() < recovery["outages"].as_u64()
+}
+
+impl KnownFailure {
+    const SWARM: &str = "test lin-kv --bin node --swarm --require-failover --node-count 3 --json";
+
+    /// Asserts that a swarm finds the flaw within 100 seeds, and returns the seed.
+    fn search(&self, dir: &TempDir) -> u64 {
+        let search = format!("{} --seeds 100 -- {}", Self::SWARM, self.flaw);
+        let result = run_eddy_json(dir, &search, 1);
+        assert!((self.is_found)(&result), "{result:#}");
+        result["failure"]["seed"].as_u64().unwrap()
+    }
+
+    /// Returns whether the stored seed still shows the flaw.
+    fn replays(&self, dir: &TempDir) -> bool {
+        let replay = format!("{} --seed {} -- {}", Self::SWARM, self.seed, self.flaw);
+        let output = eddy_command(dir, &replay).output().unwrap();
+        let result = serde_json::from_slice(&output.stdout);
+        output.status.code() == Some(1) && result.is_ok_and(|result| (self.is_found)(&result))
+    }
+
+    fn assert_passes_when_fixed(&self, dir: &TempDir, seed: u64) {
+        let control = format!("{} --seed {seed} -- {} fixed", Self::SWARM, self.flaw);
+        run_eddy(dir, &control, 0);
+    }
+}
+
+/// Asserts that a swarm finds a flaw, and that the same seed passes without the flaw.
+fn assert_swarm_finds(failure: &KnownFailure) {
     if !can_simulate() {
         return;
     }
-    let dir = directory_with_raft_node();
-    let test = "test lin-kv --bin /usr/bin/env --swarm --require-failover --node-count 3";
-    let node = format!("python3 -S extended_raft.py {flaw}");
-    let output = run_eddy(&dir, &format!("{test} --seeds 100 --json -- {node}"), 1);
-    let results: Json = output.parse().unwrap();
-    assert!(
-        results["reason"].as_str().unwrap().contains(finding),
-        "{output}"
-    );
-    let seed = &results["failure"]["seed"];
-    run_eddy(&dir, &format!("{test} --seed {seed} -- {node} fixed"), 0);
+    let dir = directory_with_raft_node("extended_raft");
+    // A file named `store` keeps Eddy from replaying the failure up to six times for a report that nobody reads.
+    fs::write(dir.path().join("store"), "").unwrap();
+    let seed = if failure.replays(&dir) {
+        failure.seed
+    } else {
+        failure.search(&dir)
+    };
+    failure.assert_passes_when_fixed(&dir, seed);
 }
 
 #[test]
 fn swarm_finds_a_race_with_heartbeats() {
-    assert_swarm_finds("heartbeat-race", "committed log entry");
+    assert_swarm_finds(&HEARTBEAT_RACE);
 }
 
 #[test]
 fn swarm_finds_an_old_acknowledgement_of_a_retried_read() {
-    assert_swarm_finds("retried-read", "Invalid");
+    assert_swarm_finds(&RETRIED_READ);
 }
 
 #[test]
 fn swarm_finds_a_follower_that_a_snapshot_does_not_repair() {
-    assert_swarm_finds("snapshot-tail", "cut off");
+    assert_swarm_finds(&SNAPSHOT_TAIL);
 }
 
 #[test]
 fn swarm_finds_a_deadlock_of_pre_votes() {
-    assert_swarm_finds("stale-pre-vote", "cut off");
+    assert_swarm_finds(&STALE_PRE_VOTE);
+}
+
+#[test]
+#[ignore = "searches up to 100 seeds for each flaw; the weekly workflow runs it"]
+fn search_finds_each_flaw_at_its_stored_seed() {
+    if !can_simulate() {
+        return;
+    }
+    let mut changes = Vec::new();
+    for failure in [HEARTBEAT_RACE, RETRIED_READ, SNAPSHOT_TAIL, STALE_PRE_VOTE] {
+        let dir = directory_with_raft_node("extended_raft");
+        let seed = failure.search(&dir);
+        failure.assert_passes_when_fixed(&dir, seed);
+        if seed != failure.seed {
+            changes.push(format!("{} to {seed}", failure.flaw));
+        }
+    }
+    assert!(
+        changes.is_empty(),
+        "the swarm finds every flaw, but with other seeds. In {}, set the seed of {}",
+        file!(),
+        changes.join(", ")
+    );
 }
 
 #[test]
@@ -90,13 +199,10 @@ fn swarm_stops_at_a_failure_and_the_replay_shows_what_the_adversary_did() {
     if !can_simulate() {
         return;
     }
-    let dir = directory_with_raft_node();
-    let arguments = "test lin-kv --bin /usr/bin/env --swarm --seeds 30 --time-limit 6";
-    let console_output = run_eddy(
-        &dir,
-        &format!("{arguments} -- python3 raft.py local-read"),
-        1,
-    );
+    let dir = directory_with_raft_node("raft");
+    let arguments =
+        "test lin-kv --bin node --swarm --seeds 30 --node-count 3 --time-limit 6 -- local-read";
+    let console_output = run_eddy(&dir, arguments, 1);
     assert!(
         console_output.starts_with("lin-kv under the swarm: NOT SOLVED")
             && console_output.lines().count() <= 24,
@@ -125,7 +231,7 @@ fn swarm_is_suggested_on_success_and_its_faults_depend_on_the_challenge() {
     let run_swarm = |challenge: &str, expected_exit_code| -> Json {
         let options = "--swarm --seeds 6 --node-count 3 --rate 20 --time-limit 4 --json";
         let command = format!("test {challenge} --bin maelstrom-broadcast {options}");
-        serde_json::from_str(&run_eddy(&dir, &command, expected_exit_code)).unwrap()
+        run_eddy_json(&dir, &command, expected_exit_code)
     };
     let passing_result = run_swarm("3b", 0);
     assert_eq!(passing_result["runs"], 6);
@@ -142,23 +248,30 @@ fn unresponsive_program_fails_the_swarm() {
         return;
     }
     let dir = create_test_directory();
-    fs::write(dir.path().join("mute.py"), UNRESPONSIVE_NODE).unwrap();
-    let command = "test 5a --bin /usr/bin/env --swarm --seeds 2 --rate 20 -- python3 mute.py";
-    let console_output = run_eddy(&dir, command, 1);
+    write_python_program(&dir, "mute", UNRESPONSIVE_NODE);
+    let command = "test 5a --bin mute --swarm --seeds 2 --rate 20 --json";
+    let result = run_eddy_json(&dir, command, 1);
+    assert_eq!(result["assessment"], "not solved", "{result}");
+    assert_eq!(result["recovery"]["stuck"], 1, "{result}");
+    let stall = stored_stall(&dir);
+    assert_eq!(stall["symptom"], "failed-requests", "{stall}");
+    assert_eq!(stall["nodes"][0], "n0", "{stall}");
     assert!(
-        console_output.contains("NOT SOLVED")
-            && console_output.contains("Stuck: n0 ignored every send"),
-        "{console_output}"
+        stall["claim"]
+            .as_str()
+            .unwrap()
+            .contains("ignored every send"),
+        "{stall}"
     );
 }
 
 /// Tests [`WRONG_ECHO_NODE`] with a swarm, and returns the JSON result. `--bench eddy` selects the real-time test
 /// harness instead of the simulator. `argument` is passed to the node.
 fn run_real_time_swarm(dir: &TempDir, argument: &str) -> Json {
-    fs::write(dir.path().join("echo.py"), WRONG_ECHO_NODE).unwrap();
+    write_python_program(dir, "echo", WRONG_ECHO_NODE);
     let options = "--swarm --bench eddy --seeds 2 --rate 20 --json";
-    let command = format!("test 1 --bin /usr/bin/env {options} -- python3 echo.py {argument}");
-    serde_json::from_str(&run_eddy(dir, &command, 1)).unwrap()
+    let command = format!("test 1 --bin ./echo {options} -- {argument}");
+    run_eddy_json(dir, &command, 1)
 }
 
 #[test]
