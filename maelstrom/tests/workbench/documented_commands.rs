@@ -7,7 +7,7 @@
 //!
 //! `make lesson-NAME` has its own tests in `book/tests/lessons.rs`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -87,8 +87,8 @@ fn commands_in_page(page: &str) -> Vec<String> {
 }
 
 /// A temporary directory that contains the `eddy` binary, a stub for the user's program, and a stub for each
-/// challenge's solution. The stub for a solution runs the real binary with empty input. If that binary rejects its
-/// arguments, the stub writes the error to a file named `rejected`.
+/// challenge's solution. The stub for a solution appends its name and arguments to a file named `started`, separated
+/// by tabs.
 struct Sandbox(TempDir);
 
 impl Sandbox {
@@ -105,12 +105,8 @@ impl Sandbox {
         }
         let sandbox = Sandbox(TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap());
         for solution in solutions {
-            // The real binary validates its arguments, and then exits because it has no input. Exit code 2 means that
-            // the arguments were invalid.
-            let script = format!(
-                "errors=$(\"$BUILT/{solution}\" \"$@\" 2>&1 </dev/null)\n\
-                 [ $? -ne 2 ] || echo \"$errors\" >>\"$SANDBOX/rejected\""
-            );
+            let script =
+                format!("IFS='\t'; set -- {solution} \"$@\"; echo \"$*\" >>\"$SANDBOX/started\"");
             sandbox.write_script(&format!("target/release/{solution}"), &script);
         }
         // Eddy looks for the solutions next to its own executable. Use a hard link, so that Eddy finds the stubs. A
@@ -132,7 +128,6 @@ impl Sandbox {
             .args(["-c", command])
             .current_dir(directory)
             .env("SANDBOX", self.0.path())
-            .env("BUILT", build_directory())
             .env_remove("MAELSTROM")
             // If this test runs under `make`, `command` must not inherit the flags and variables of that `make`
             // process.
@@ -180,6 +175,11 @@ impl Sandbox {
         let directory = self.0.path().join("work");
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir(&directory).unwrap();
+        if words[0] == "test" {
+            // A file named `store` makes Eddy give up when it tries to store the first run, after it has accepted the
+            // arguments. Eddy would otherwise start the stubs several times to investigate why they exit.
+            fs::write(directory.join("store"), "").unwrap();
+        }
         let extra_arguments = match program {
             _ if !should_run => "--help",
             None if words[0] == "test" => "--bin /usr/bin/true",
@@ -189,20 +189,20 @@ impl Sandbox {
             }
             _ => "",
         };
-        let arguments = match arguments.split_once(" -- ") {
-            Some((options, rest)) => format!("{options} {extra_arguments} -- {rest}"),
-            None => format!("{arguments} {extra_arguments}"),
-        };
+        let (options, rest) = arguments.split_once(" -- ").unwrap_or((arguments, ""));
+        let mut arguments = format!("{options} {extra_arguments}");
+        if should_run && words[0] == "suite" {
+            // A suite has to start its stubs, but all of its nodes get the same arguments, so one node is enough.
+            arguments += &format!(" -- --node-count 1 {rest}");
+        } else if !rest.is_empty() {
+            arguments += &format!(" -- {rest}");
+        }
         let output = self.run_shell(
             &directory,
             &format!("../target/release/eddy {arguments} </dev/null"),
         );
 
-        let rejection_file = self.0.path().join("rejected");
-        if let Ok(error) = fs::read_to_string(&rejection_file) {
-            fs::remove_file(rejection_file).unwrap();
-            return Err(error);
-        }
+        self.check_started_solutions()?;
         let error = String::from_utf8_lossy(&output.stderr);
         match output.status.code() {
             // The stubs are not working nodes, so Eddy's run may fail (exit code 1) or abort (255). In both cases, Eddy
@@ -216,6 +216,27 @@ impl Sandbox {
             }
             _ => Err(format!("{}: {error}", output.status)),
         }
+    }
+
+    /// Checks that the real solutions accept the arguments with which Eddy has started their stubs since the last call.
+    fn check_started_solutions(&self) -> Result<(), String> {
+        let path = self.0.path().join("started");
+        let started = fs::read_to_string(&path).unwrap_or_default();
+        fs::write(path, "").unwrap();
+        for line in BTreeSet::from_iter(started.lines()) {
+            let mut words = line.split('\t');
+            // The solution validates its arguments, and then exits because it has no input. Exit code 2 means that the
+            // arguments were invalid.
+            let output = Command::new(build_directory().join(words.next().unwrap()))
+                .args(words)
+                .current_dir(self.0.path())
+                .output()
+                .unwrap();
+            if output.status.code() == Some(2) {
+                return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+            }
+        }
+        Ok(())
     }
 }
 
@@ -253,6 +274,7 @@ fn invalid_commands_are_detected() {
     for (command, expected_text) in [
         ("eddy tset 3c", "tset"),
         ("eddy test 3z", "3z"),
+        ("eddy test 1 --bin ./node --key-count 3", "--key-count"),
         ("eddy test 3c --bin ./node --wach", "--wach"),
         ("eddy traffic --seeds 3", "--seeds"),
         ("make tset", "tset"),
