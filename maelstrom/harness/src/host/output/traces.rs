@@ -26,6 +26,12 @@ const PYTHON_TRACEBACK: &str = "Traceback (most recent call last)";
 /// Starts the traceback of a Python `ExceptionGroup`, such as the one that `asyncio.TaskGroup` raises.
 const PYTHON_GROUP_TRACEBACK: &str = "Exception Group Traceback (most recent call last)";
 
+/// The lines with which Python joins the tracebacks of a chained exception.
+const PYTHON_CHAIN_PREFIXES: &[&str] = &[
+    "During handling of the above exception",
+    "The above exception was the direct cause",
+];
+
 /// The prefixes of unindented lines that follow an error message and say nothing themselves, by language.
 const FILLER_PREFIXES: &[&str] = &[
     "stack backtrace:",             // Rust
@@ -55,6 +61,8 @@ pub(super) struct TraceDetector {
     is_in_trace: bool,
     /// Whether the last line belonged to the traceback of a Python exception group.
     is_in_exception_group: bool,
+    /// Whether the next traceback continues the latest trace, because Python has chained the two.
+    is_chained: bool,
 }
 
 impl TraceDetector {
@@ -62,6 +70,18 @@ impl TraceDetector {
     pub(super) fn scan_line(&mut self, line: &str) {
         if self.scan_exception_group_line(line) || is_filler(line) {
             return;
+        }
+        if PYTHON_CHAIN_PREFIXES
+            .iter()
+            .any(|prefix| line.starts_with(prefix))
+        {
+            self.is_chained = self.latest_summary.is_some();
+            return;
+        }
+        // Go follows a line such as "SIGSEGV: segmentation violation" with the program counter, and ends with the
+        // registers. The process then dies, so the dump is only the cause of a crash, and is not counted.
+        if line.starts_with("PC=0x") && self.last_unindented_line.starts_with("SIG") {
+            self.latest_summary = Some(self.last_unindented_line.clone());
         }
         let is_indented = line.starts_with([' ', '\t']);
         // JVM languages, C# and JavaScript print a stack frame as "   at function (file:line)".
@@ -84,7 +104,8 @@ impl TraceDetector {
             self.begin_trace(&message);
             self.is_in_trace = true;
         } else if !is_indented {
-            self.is_in_trace = false;
+            // The JVM prints the frames of a cause as part of the same trace.
+            self.is_in_trace &= line.starts_with("Caused by: ");
         }
         let is_state_report = line.starts_with("state {") || line.starts_with("state += {");
         if !is_indented && !line.is_empty() && !is_state_report && !is_message_echo(line) {
@@ -152,6 +173,9 @@ impl TraceDetector {
     }
 
     fn begin_trace(&mut self, line: &str) {
+        if std::mem::take(&mut self.is_chained) {
+            return self.add_message("then");
+        }
         let (count, _) = self
             .count_and_first_summary
             .get_or_insert_with(|| (0, truncate_line(line)));
@@ -260,6 +284,19 @@ mod tests {
                 rust,
                 "thread 'main' (7) panicked at src/main.rs:3:5: already borrowed",
             ),
+            (
+                &format!(
+                    "{java}Caused by: java.io.IOException: closed\n\tat Node.read(Node.java:9)\n\t... 2 more\n"
+                ),
+                "java.lang.IllegalStateException: no",
+            ),
+            (
+                &format!(
+                    "{python}\nDuring handling of the above exception, another exception occurred:\n\n\
+                     Traceback (most recent call last):\n  File \"n.py\", line 5, in f\nValueError: 2\n"
+                ),
+                "Traceback (most recent call last): KeyError: 'message' then ValueError: 2",
+            ),
             (java, "java.lang.IllegalStateException: no"),
             (javascript, "TypeError: x is undefined"),
             (go, "panic: runtime error: index out of range"),
@@ -270,6 +307,14 @@ mod tests {
                 Some((3, first_summary.to_owned()))
             );
         }
+    }
+
+    #[test]
+    fn go_crash_by_signal_is_summarized_by_the_signal() {
+        let log = "SIGABRT: abort\nPC=0x462a21 m=0 sigcode=0\n\ngoroutine 0 [idle]:\nruntime.futex()\nfs     0x0\ngs     0x0";
+        let mut detector = TraceDetector::default();
+        log.lines().for_each(|line| detector.scan_line(line));
+        assert_eq!(detector.latest_summary(), Some("SIGABRT: abort"));
     }
 
     #[test]
