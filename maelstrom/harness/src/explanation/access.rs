@@ -14,6 +14,9 @@ use crate::trace::{EndpointRole, MessageTable, role};
 const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// A completed read or write of a key in a key-value service. A successful compare-and-set counts as a write.
+///
+/// A write that changes nothing counts as a read. `seq-kv` may evaluate it in an old state, so it neither changes the
+/// newest value nor shows it.
 pub(super) struct Access {
     /// The node that sent the request, as an index into the message table's list of endpoints.
     pub node: usize,
@@ -55,6 +58,8 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
         let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
         let (mut request_body, mut reply_body) = (body(row), body(&table.rows[reply]));
         let is_read = table.kinds[row.kind] == "read";
+        let is_noop_cas =
+            table.kinds[row.kind] == "cas" && request_body["from"] == request_body["to"];
         let value = match &*table.kinds[table.rows[reply].kind] {
             "read_ok" => reply_body["value"].take(),
             "write_ok" => request_body["value"].take(),
@@ -68,12 +73,41 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
             request,
             reply,
             value,
-            is_read,
+            is_read: is_read || is_noop_cas,
         });
     }
     let mut accesses: Vec<Vec<Access>> = accesses_by_key.into_values().collect();
     for key_accesses in &mut accesses {
         key_accesses.sort_by_key(|access| table.rows[access.request].received_us);
+        mark_write_backs(table, key_accesses);
     }
     accesses
+}
+
+/// Marks as a read each write to `seq-kv` that stores the value which its node has just read. Such a write may also have
+/// replaced a newer value. It remains a write if the key is accessed again, and that newer value is never read.
+fn mark_write_backs(table: &MessageTable, accesses: &mut [Access]) {
+    let mut previous_by_node: BTreeMap<usize, usize> = BTreeMap::new();
+    let mut latest_write: Option<usize> = None;
+    for index in 0..accesses.len() {
+        let (access, later) = (&accesses[index], &accesses[index + 1..]);
+        let previous = previous_by_node
+            .insert(access.node, index)
+            .map(|it| &accesses[it]);
+        if access.is_read {
+            continue;
+        }
+        let is_write_back = table.ends(&table.rows[access.request])[1] == "seq-kv"
+            && previous.is_some_and(|read| read.is_read && read.value == access.value);
+        let survives = |write: usize| {
+            let is_read_of_it =
+                |other: &Access| other.is_read && other.value == accesses[write].value;
+            later.is_empty() || later.iter().any(is_read_of_it)
+        };
+        if is_write_back && latest_write.is_some_and(survives) {
+            accesses[index].is_read = true;
+        } else {
+            latest_write = Some(index);
+        }
+    }
 }

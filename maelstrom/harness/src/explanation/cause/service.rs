@@ -83,7 +83,8 @@ pub(super) fn detect_lost_update(
     let overwrites = records.accesses().iter().flat_map(|accesses| {
         (0..accesses.len()).filter_map(|index| {
             let (earlier_accesses, write) = (&accesses[..index], &accesses[index]);
-            let is_unconditional = table.kinds[table.rows[write.request].kind] == "write";
+            let is_unconditional =
+                !write.is_read && table.kinds[table.rows[write.request].kind] == "write";
             let lost_write = is_unconditional
                 .then(|| earlier_accesses.iter().rfind(|access| !access.is_read))??;
             let read = read_before(table, earlier_accesses, write)?;
@@ -386,12 +387,17 @@ impl Cause for StaleServiceRead {
     fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
         let StaleServiceRead { newer, read } = *self;
         let draft = &mut anomaly.draft;
+        let table = draft.records.table;
+        let remark = match &*table.kinds[table.rows[read].kind] {
+            "read" => String::new(),
+            kind => format!("; a {kind} that changes nothing can be stale too"),
+        };
         let (newer, read) = (
             add_access(draft, newer, Tone::Established),
             add_access(draft, read, Tone::Wrong),
         );
         format!(
-            "{} answered {} with {}, although {} had written {}",
+            "{} answered {} with {}, although {} had written {}{remark}",
             read.service,
             read.node,
             read.value_or("an old state"),
@@ -437,7 +443,13 @@ pub(super) fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) ->
         value: (value.chars().count() <= MAX_QUOTED_VALUE_CHARS).then_some(value),
     };
     let value = summary.value_or("its state");
-    let (row, text) = if access.is_read {
+    let kind = &table.kinds[table.rows[request].kind];
+    let (row, text) = if access.is_read && kind != "read" {
+        (
+            access.reply,
+            format!("{service} accepted {node}'s {kind} of {value}, which changed nothing."),
+        )
+    } else if access.is_read {
         (
             access.reply,
             format!("{service} answered {node} with {value}."),
@@ -449,11 +461,6 @@ pub(super) fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) ->
     // created. Create the node's lane before the service's lane. If a second node is added later, the service then lies
     // between the two nodes, so their arrows do not cross.
     draft.ensure_lane(node);
-    draft.add_message(
-        &table.rows[row],
-        tone,
-        summary.value_or(&table.kinds[table.rows[request].kind]),
-        text,
-    );
+    draft.add_message(&table.rows[row], tone, summary.value_or(kind), text);
     summary
 }

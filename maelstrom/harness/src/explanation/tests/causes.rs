@@ -337,6 +337,31 @@ fn stale_service_read_explains_a_low_sum_but_not_a_high_sum() {
 }
 
 #[test]
+fn stale_service_read_is_found_behind_a_write_that_changes_nothing() {
+    let cause = |confirmation: &str| {
+        let messages = format!(
+            r#"1 n0 seq-kv write "key": 0, "value": 3
+            2 seq-kv n0 write_ok
+            11 n1 seq-kv cas "key": 0, "from": 3, "to": 7
+            12 seq-kv n1 cas_ok
+            20 n0 seq-kv cas "key": 0, "from": 3, "to": 3
+            21 seq-kv n0 cas_ok
+            40 c2 n2 read
+            41 n2 seq-kv read "key": 0
+            42 seq-kv n2 read_ok "value": 3
+            {confirmation}"#
+        );
+        explain_with_messages(&GCounter, &two_adds_history([3, 4], "3"), &messages).cause_name
+    };
+    let cas =
+        |to| format!("43 n2 seq-kv cas \"key\": 0, \"from\": 3, \"to\": {to}\n44 seq-kv n2 cas_ok");
+    let write_back = "43 n2 seq-kv write \"key\": 0, \"value\": 3\n44 seq-kv n2 write_ok";
+    assert_eq!(cause(&cas(3)), Some("stale-service-read"));
+    assert_eq!(cause(write_back), Some("stale-service-read"));
+    assert_eq!(cause(&cas(4)), None);
+}
+
+#[test]
 fn dropped_addition_explains_a_low_sum_but_not_a_high_sum() {
     let messages = r#"
         x 1 n0 n2 plus "by": 3
