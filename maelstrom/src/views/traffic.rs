@@ -103,6 +103,10 @@ impl Report<'_> {
         if self.problem.is_some() || (failed_count > 0 && failed_count == self.suites().count()) {
             return None;
         }
+        // The steps are those of the lessons on Fly.io's challenges. Other workloads have other lessons.
+        Suite::official()
+            .iter()
+            .find(|suite| suite.challenge.is_some() && suite.bin == self.record.workload)?;
         let strictest_limit = self.suites().filter_map(latency_limit_ms).reduce(f64::min);
         advise(self.traffic, &self.record.workload, strictest_limit)
             // Overload looks like needless waits and retries, even in our final solution. Only a step that saves
@@ -185,7 +189,12 @@ fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
 }
 
 fn format_percent(part: usize, total: usize) -> String {
-    format!("{:.1}%", 100.0 * part as f64 / total.max(1) as f64)
+    let percent = 100.0 * part as f64 / total.max(1) as f64;
+    if part > 0 && percent < 0.05 {
+        "<0.1%".to_owned()
+    } else {
+        format!("{percent:.1}%")
+    }
 }
 
 fn message_type_table(traffic: &Traffic) -> Table {
@@ -230,8 +239,10 @@ fn summary_rows(traffic: &Traffic) -> Vec<Vec<String>> {
     };
     let mut retries = share(traffic.retries);
     if traffic.needless_retries > 0 {
-        let needless_percent = format_percent(traffic.needless_retries, traffic.retries);
-        retries += &format!("; {needless_percent} of these although nothing was lost");
+        retries += &format!(
+            "; {} of {} were needless, because nothing was lost",
+            traffic.needless_retries, traffic.retries
+        );
     }
     let mut rows = vec![("replies", share(traffic.replies)), ("retries", retries)];
     if traffic.dropped > 0 {

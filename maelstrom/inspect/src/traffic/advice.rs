@@ -4,6 +4,7 @@
 //! module usually recommends the step that reduces the run's largest *cost*. A cost is the number of messages in one
 //! category, such as acknowledgements or duplicates. A *value* is a number that a client asked the nodes to broadcast.
 
+use eddy_harness::workload::{DataModel, built_in};
 use serde::Serialize;
 
 use super::{Path, Traffic, ValueStats};
@@ -47,16 +48,17 @@ impl Advice {
     }
 }
 
-/// Returns the most useful step of the workload's lesson, or `None` if the run shows no clear problem.
+/// Returns the most useful step of a lesson, or `None` if the run shows no clear problem.
 ///
-/// A lesson belongs to one Fly.io challenge, so other workloads get no advice, even if they have the same data model.
-/// `max_latency_ms` is the highest latency that the test allows, or `None` if there is no limit.
+/// The lesson is that of the Fly.io challenge with the same data model as `workload`, which is the name of a built-in
+/// workload. `max_latency_ms` is the highest latency that the test allows, or `None` if there is no limit.
 pub fn advise(traffic: &Traffic, workload: &str, max_latency_ms: Option<f64>) -> Option<Advice> {
-    match workload {
-        "broadcast" => broadcast_advice(traffic, max_latency_ms),
-        "g-counter" => counter_advice(traffic),
-        "kafka" => kafka_advice(traffic),
-        "txn-rw-register" => txn_rw_register_advice(traffic),
+    let workload = built_in().into_iter().find(|it| it.name() == workload)?;
+    match workload.data_model()? {
+        DataModel::Set => broadcast_advice(traffic, max_latency_ms),
+        DataModel::Counter => counter_advice(traffic),
+        DataModel::Logs => kafka_advice(traffic),
+        DataModel::TxnRegisters => txn_rw_register_advice(traffic),
         _ => None,
     }
 }
