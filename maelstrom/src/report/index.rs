@@ -114,13 +114,13 @@ pub(super) fn render_page(
         (warnings::render_bug_warnings(summary.warnings, has_stall))
         @if main_explanation.is_none() { (render_stacks(directory)) }
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
-        (adversary::render_moves(summary.history, results.and_then(Results::diagnosis)))
         @if let Some(results) = results { (render_log_excerpt(results, &inputs.links)) }
         (render_failure_reason(summary, results, &inputs.links))
         @if let Some(results) = results {
             (render_other_anomalies(results, summary))
         }
         (warnings::render_other_warnings(summary.warnings, &results.map_or_else(Vec::new, Results::remarks)))
+        (adversary::render_moves(summary.history))
         (render_phases(inputs))
         (unsuccessful::render_table(summary.history))
         @if let Some(results) = results { (render_metrics(results, summary.history)) }

@@ -229,8 +229,8 @@ impl ConsoleSummary<'_> {
             lines.extend(diagnosis.replay_summary());
         }
         let mut lines: Vec<String> = lines.iter().map(|line| truncate_line(line)).collect();
-        lines.extend(self.last_adversary_moves());
         lines.extend(self.results.log_lines());
+        lines.extend(self.last_adversary_moves());
         let reasons = self.results.reasons().unwrap_or_default();
         lines.extend(reasons.lines().map(truncate_line));
         if lines.len() > lines_left {
