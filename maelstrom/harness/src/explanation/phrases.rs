@@ -8,7 +8,7 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 pub(super) use crate::text::list;
 use crate::text::shortened;
-use crate::workload::{DataModel, Decoder, Effect, EffectKind};
+use crate::workload::{DataModel, Decoder, Effect, EffectKind, Phrase};
 
 /// The maximum length of a value in a sentence, in characters.
 const VALUE_CHARS_MAX: usize = 60;
@@ -136,61 +136,85 @@ pub(super) fn describe_operation(
     let key_access = subject
         .key
         .and_then(|key| Some((key, KeyAccess::from_operation(records, operation, key)?)));
-    let (label, action) = match (f, ok_completion, key_access) {
-        (_, _, Some((key, key_access))) => {
+    let effects = records.workload.effects(invocation);
+    // An operation on a set or a counter has one effect, without a key.
+    let keyless_effect = match effects[..] {
+        [effect] if effect.key == Effect::NO_KEY => Some(effect.kind),
+        _ => None,
+    };
+    let is_keyless_read = keyless_effect == Some(EffectKind::Read) && ok_completion.is_some();
+    let phrase = records.workload.phrase(invocation, completion);
+    let is_observation = match key_access {
+        Some((_, key_access)) => key_access.written.is_none(),
+        None => {
+            // A transaction or a poll appears at its invocation, even if it only reads.
+            matches!(effects[..], [effect] if effect.is_read())
+                && summarize_micro_ops(value).is_none()
+                || matches!(phrase, Some(Phrase::Observed { .. }))
+        }
+    };
+    let asked = |request: &str, result: Option<String>| {
+        let outcome = describe_outcome(invocation, completion, result);
+        format!("asked{}: {request} → {outcome}", node_phrase(" "))
+    };
+    let (label, action) = match (key_access, phrase, subject.member) {
+        (Some((key, key_access)), ..) => {
             let (label, action) = key_access.describe(key);
             (
                 label,
                 format!("{action}{}{outcome_suffix}", node_phrase(" on ")),
             )
         }
-        ("broadcast", ..) => (
+        (_, Some(Phrase::Sent), _) => (
             format!("{f} {value}"),
             format!("sent {value}{}{ack_suffix}", node_phrase(" to ")),
         ),
-        ("add", ..) => (
+        (_, Some(Phrase::Answered(answer)), _) => (
+            format!("{f} {answer}"),
+            format!(
+                "sent {}{}, and the answer was {}",
+                invocation.value,
+                node_phrase(" to "),
+                shortened(&answer, VALUE_CHARS_MAX)
+            ),
+        ),
+        (
+            _,
+            Some(Phrase::Observed {
+                label,
+                before_node,
+                after_node,
+            }),
+            _,
+        ) => (
+            label,
+            format!(
+                "{}{}{after_node}",
+                shortened(&before_node, VALUE_CHARS_MAX),
+                node_phrase(" from ")
+            ),
+        ),
+        (
+            _,
+            Some(Phrase::Asked {
+                item,
+                request,
+                result,
+            }),
+            _,
+        ) => (
+            item.map_or_else(|| request.clone(), |item| format!("{f} {item}")),
+            asked(&request, result),
+        ),
+        _ if keyless_effect == Some(EffectKind::Write) => (
             format!("{f} {value}"),
             format!("added {value}{}{ack_suffix}", node_phrase(" on ")),
         ),
-        ("echo", ..) => {
-            let payload = &invocation.value;
-            let echo_text = completion.map(describe_echo_reply).unwrap_or_default();
-            (
-                format!("echo {echo_text}"),
-                format!(
-                    "sent {payload}{}, and the answer was {echo_text}",
-                    node_phrase(" to ")
-                ),
-            )
-        }
-        ("generate", Some(_), _) => {
-            let id = shortened(&value.to_prose(), VALUE_CHARS_MAX);
-            (
-                format!("id {id}"),
-                format!("got the id {id}{}", node_phrase(" from ")),
-            )
-        }
-        ("leader", Some(_), _) => {
-            let field = |name: &str| value.get(name).map(Value::to_prose).unwrap_or_default();
-            let (leader, term, from_node) = (field("leader"), field("term"), node_phrase(" from "));
-            // Write "heard from n1 that it leads" rather than "heard from n1 that n1 leads".
-            let leader_name = if records
-                .known_node(operation)
-                .is_some_and(|node| node == leader)
-            {
-                "it"
-            } else {
-                &leader
-            };
-            let leader_phrase = format!("heard{from_node} that {leader_name} leads in term {term}");
-            (format!("{leader} leads, term {term}"), leader_phrase)
-        }
-        ("read", Some(_), _) if value.as_int().is_some() => (
+        _ if is_keyless_read && value.as_int().is_some() => (
             format!("read {value}"),
             format!("read {value}{}", node_phrase(" from ")),
         ),
-        ("read", Some(_), _) if subject.member.is_some() => {
-            let member = subject.member.unwrap_or(&Value::Nil);
+        (.., Some(member)) if is_keyless_read => {
             let (label, presence) = if value.as_seq().unwrap_or_default().contains(member) {
                 (format!("read: {member} there"), "there")
             } else {
@@ -202,25 +226,12 @@ pub(super) fn describe_operation(
             )
         }
         _ => {
-            let (request_text, result) = (
-                describe_request(invocation),
-                describe_result(invocation, completion),
-            );
-            let action = format!("asked{}: {request_text} → {result}", node_phrase(" "));
-            let mut fields = ["job", "order", "product"].iter();
-            let item_id = fields.find_map(|name| invocation.value.get(name));
-            let label = item_id.map(|item_id| format!("{f} {}", item_id.to_prose()));
-            (
-                label
-                    .or_else(|| summarize_micro_ops(value))
-                    .unwrap_or(request_text),
-                action,
-            )
+            let request = describe_request(invocation);
+            let result = (value != &invocation.value && value.as_map().is_none())
+                .then(|| summarize_micro_ops(value).unwrap_or_else(|| value.to_prose()));
+            let action = asked(&request, result);
+            (summarize_micro_ops(value).unwrap_or(request), action)
         }
-    };
-    let is_observation = match key_access {
-        Some((_, key_access)) => key_access.written.is_none(),
-        None => ["read", "generate", "leader"].contains(&f),
     };
     let time = ok_completion
         .filter(|_| is_observation)
@@ -228,16 +239,6 @@ pub(super) fn describe_operation(
         .time;
     let text = format!("{} {action}.", records.client(operation));
     (time, [shortened(&label, LABEL_CHARS_MAX), text])
-}
-
-/// Describes the reply to an echo request.
-pub(super) fn describe_echo_reply(completion: &Operation) -> String {
-    let echo = completion.value.get("echo").map(ToString::to_string);
-    let text = match &completion.error {
-        Some(error) => format!("the error {}", error.to_prose()),
-        None => echo.unwrap_or_else(|| "no echo at all".to_owned()),
-    };
-    shortened(&text, VALUE_CHARS_MAX)
 }
 
 /// Formats an operation's value for display after the name of its function. For example, the result may be `4 to key 0`
@@ -307,50 +308,27 @@ fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
 
 /// Describes a client's request.
 fn describe_request(invocation: &Operation) -> String {
-    let value = &invocation.value;
-    let field = |name: &str| value.get(name).map(Value::to_prose).unwrap_or_default();
-    match &*invocation.f {
-        "job" => format!("run job {} of {} units", field("job"), field("units")),
-        "executed" => "which jobs have you run?".to_owned(),
-        "restock" => format!("add {} to stock of {}", field("quantity"), field("product")),
-        "order" => {
-            let lines = value.get("lines").and_then(Value::as_seq);
-            let lines = lines.unwrap_or_default().iter().filter_map(Value::as_seq);
-            let lines =
-                lines.filter_map(|line| Some(format!("{} of {}", line.get(1)?, line[0].as_str()?)));
-            let lines: Vec<String> = lines.collect();
-            format!("order {}, {}", field("order"), lines.join(", "))
-        }
-        "pay" => format!("payment {} for order {}", field("payment"), field("order")),
-        "status" => format!("the status of order {}", field("order")),
-        "stock" | "statistics" => format!("the {} of {}", invocation.f, field("product")),
-        f if value.is_nil() => f.to_owned(),
-        f => summarize_micro_ops(value)
-            .unwrap_or_else(|| format!("{f} {}", shortened(&value.to_prose(), VALUE_CHARS_MAX))),
+    let (f, value) = (&invocation.f, &invocation.value);
+    if value.is_nil() {
+        return f.to_string();
     }
+    summarize_micro_ops(value)
+        .unwrap_or_else(|| format!("{f} {}", shortened(&value.to_prose(), VALUE_CHARS_MAX)))
 }
 
-/// Describes the outcome and the latency of a request.
-fn describe_result(invocation: &Operation, completion: Option<&Operation>) -> String {
+/// Describes the outcome and the latency of a request. `result` describes what a successful request returned.
+fn describe_outcome(
+    invocation: &Operation,
+    completion: Option<&Operation>,
+    result: Option<String>,
+) -> String {
     let Some(reply) = completion else {
         return "no reply".to_owned();
     };
-    let value = &reply.value;
-    let field = |name: &&str| value.get(name);
-    let mut names = ["worker", "jobs", "status", "stock", "sold"].iter();
-    let main_field = names.find_map(field);
-    let result = match (reply.kind, &*invocation.f, main_field) {
-        (Kind::Fail, ..) => "refused".to_owned(),
-        (Kind::Info | Kind::Invoke, ..) => "unknown outcome".to_owned(),
-        (_, "job", Some(worker)) => format!("run by {}", worker.to_prose()),
-        (_, "executed", Some(jobs)) => {
-            let jobs = jobs.as_seq().unwrap_or_default().iter();
-            let jobs = jobs.filter_map(|job| job.as_seq()?.first()?.as_str());
-            jobs.collect::<Vec<_>>().join(" ")
-        }
-        (_, _, Some(value)) => value.to_prose(),
-        _ if value == &invocation.value || value.as_map().is_some() => "ok".to_owned(),
-        _ => summarize_micro_ops(value).unwrap_or_else(|| value.to_prose()),
+    let result = match reply.kind {
+        Kind::Ok => result.unwrap_or_else(|| "ok".to_owned()),
+        Kind::Fail => "refused".to_owned(),
+        Kind::Info | Kind::Invoke => "unknown outcome".to_owned(),
     };
     let error = reply.error.as_deref().map(Value::to_prose);
     let error = error.map(|error| format!(", {}", shortened(&error, VALUE_CHARS_MAX)));

@@ -4,9 +4,12 @@ use std::cmp::Reverse;
 
 use serde_json::Value as Json;
 
-use super::{Broadcast, DataModel, Effect, GSet, Kafka, LinKv, TxnListAppend, Workload};
+use super::{
+    Broadcast, DataModel, Effect, GSet, Kafka, LinKv, Phrase, Settings, Step, TxnListAppend,
+    Workload,
+};
 use crate::generator::Invocation;
-use crate::history::Operation;
+use crate::history::{Kind, Operation, Process};
 
 /// Built-in workloads whose operations have the forms that the built-in checkers require.
 const STANDARD_FORMS: [&dyn Workload; 5] = [&LinKv, &TxnListAppend, &Kafka, &GSet, &Broadcast];
@@ -17,6 +20,8 @@ const STANDARD_FORMS: [&dyn Workload; 5] = [&LinKv, &TxnListAppend, &Kafka, &GSe
 pub struct Decoder<'a> {
     name: &'a str,
     data_model: Option<DataModel>,
+    /// The run's workload, if this program has it.
+    workload: Option<&'a dyn Workload>,
     /// The workload that can decode the operations, if there is one.
     definition: Option<&'a dyn Workload>,
 }
@@ -31,6 +36,7 @@ impl<'a> Decoder<'a> {
         Decoder {
             name: workload.name(),
             data_model,
+            workload: Some(workload),
             definition: match data_model {
                 Some(_) => Some(workload),
                 None => closest_standard_form(workload),
@@ -43,6 +49,7 @@ impl<'a> Decoder<'a> {
         Decoder {
             name,
             data_model: None,
+            workload: None,
             definition: None,
         }
     }
@@ -76,6 +83,39 @@ impl<'a> Decoder<'a> {
     /// Returns the [operation](Workload::operation) that is equivalent to sending `request` to `node`.
     pub fn operation(self, node: &str, request: &Json) -> Option<Invocation> {
         self.definition?.operation(node, request)
+    }
+
+    /// Returns the successful operation that consists of one request to `node` and its reply, or `None` if the two bodies
+    /// are not such an operation.
+    pub(crate) fn completion(
+        self,
+        settings: &Settings,
+        node: &str,
+        [request, reply]: [&str; 2],
+    ) -> Option<Operation> {
+        let invocation = self.operation(node, &request.parse().ok()?)?;
+        let reply = reply
+            .parse::<Json>()
+            .ok()
+            .filter(|reply| reply["type"] != "error")?;
+        let mut client = self.definition?.client(settings);
+        client.invoke(&invocation);
+        let Ok(Step::Ok(value)) = client.reply(&invocation, &reply) else {
+            return None;
+        };
+        Some(Operation {
+            value,
+            ..invocation.to_entry(Process::Nemesis, Kind::Ok)
+        })
+    }
+
+    /// Returns the workload's own [words](Workload::phrase) for an operation.
+    pub(crate) fn phrase(
+        self,
+        invocation: &Operation,
+        completion: Option<&Operation>,
+    ) -> Option<Phrase> {
+        self.workload?.phrase(invocation, completion)
     }
 
     /// Returns the names of the reply fields that hold [sets](Workload::sets).

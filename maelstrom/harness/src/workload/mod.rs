@@ -24,6 +24,7 @@ mod leader_election;
 mod lin_kv;
 mod list;
 mod orders;
+mod phrase;
 mod protocol;
 pub mod read_back;
 mod settings;
@@ -57,6 +58,8 @@ pub use leader_election::{LeaderElection, LeaderElectionAnalysis, Tenure};
 pub use lin_kv::LinKv;
 pub use list::{Workloads, built_in};
 pub use orders::{Orders, OrdersAnalysis};
+#[doc(hidden)]
+pub use phrase::Phrase;
 pub use protocol::{FieldSpec, RequestSpec, Source};
 pub use settings::{OptionSpec, Options, Settings};
 pub use txn::{TxnListAppend, TxnRwRegister};
@@ -170,6 +173,13 @@ pub trait Workload: Send + Sync {
     /// back if their keys and values are integers, and the audits look for reads of impossible values.
     fn effects<'a>(&self, _operation: &'a Operation) -> Vec<Effect<'a>> {
         Vec::new()
+    }
+
+    /// Returns the words in which an explanation describes an operation. With the default, `None`, it describes the
+    /// operation's [effects](Workload::effects), or else quotes the request and the result.
+    #[doc(hidden)]
+    fn phrase(&self, _invocation: &Operation, _completion: Option<&Operation>) -> Option<Phrase> {
+        None
     }
 
     /// Returns the queries with which the recovery check reads `keys` back. The keys are in ascending order. With the

@@ -7,11 +7,11 @@ use crate::check::findings::first_example;
 use crate::check::references::without_citations;
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
-use crate::explanation::phrases::describe_echo_reply;
 use crate::explanation::records::{Records, format_duration};
 use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
+use crate::workload::Phrase;
 
 /// The maximum length of a claim, in characters. The *claim* is the part of the headline that states what is wrong.
 const CLAIM_CHARS_MAX: usize = 220;
@@ -58,18 +58,16 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         });
     }
     let mut claim = quote_checker(&contradiction.text);
-    if let Some(echo) = operations
-        .first()
-        .copied()
-        .filter(|first| first.f == "echo")
+    if let Some(&first) = operations.first()
+        && let Some(Phrase::Answered(answer)) = records
+            .workload
+            .phrase(first, records.invocation_and_completion(first).1)
     {
-        let (payload, reply) = (
-            &echo.value,
-            describe_echo_reply(records.invocation_and_completion(echo).1?),
-        );
-        claim = match records.known_node(echo) {
-            Some(node) => format!("{node} answered the echo {payload} with {reply}"),
-            None => format!("the answer to the echo {payload} was {reply}"),
+        let request = format!("the {} {}", first.f, first.value);
+        let answer = shortened(&answer, VALUE_CHARS_MAX);
+        claim = match records.known_node(first) {
+            Some(node) => format!("{node} answered {request} with {answer}"),
+            None => format!("the answer to {request} was {answer}"),
         };
         operations.truncate(1);
     }

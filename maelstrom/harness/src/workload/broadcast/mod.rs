@@ -5,6 +5,7 @@ mod topology;
 use serde_json::{Value as Json, json};
 
 use super::calls::{Call, CallTable, phases_for_set_workload, probe_for_set_workload};
+use super::phrase::Phrase;
 use super::{
     Client, DataModel, Effect, OptionSpec, Phases, RequestSpec, Rules, Scale, SetUp, Settings,
     Workload,
@@ -85,6 +86,10 @@ impl Workload for Broadcast {
 
     fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
         CALLS.effects(operation)
+    }
+
+    fn phrase(&self, invocation: &Operation, _: Option<&Operation>) -> Option<Phrase> {
+        (invocation.f == "broadcast").then_some(Phrase::Sent)
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

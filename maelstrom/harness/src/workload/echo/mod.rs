@@ -7,10 +7,11 @@ use rand::RngExt;
 use serde_json::Value as Json;
 
 use super::calls::{Call, CallTable};
+use super::phrase::Phrase;
 use super::{Audit, Client, Phases, RequestSpec, Settings, Workload};
 use crate::check::Analysis;
 use crate::generator::{EachThread, Invocation, Stagger};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::seed::ChaCha8Rng;
 use unanswered::UnansweredEchoes;
 
@@ -55,6 +56,17 @@ impl Workload for Echo {
 
     fn audits(&self, _: &Settings) -> Vec<Box<dyn Audit>> {
         vec![Box::<UnansweredEchoes>::default()]
+    }
+
+    fn phrase(&self, _: &Operation, completion: Option<&Operation>) -> Option<Phrase> {
+        let completion = completion?;
+        Some(Phrase::Answered(
+            match (&completion.error, completion.value.get("echo")) {
+                (Some(error), _) => format!("the error {}", error.to_prose()),
+                (None, Some(echo)) => echo.to_string(),
+                (None, None) => "no echo at all".to_owned(),
+            },
+        ))
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

@@ -17,6 +17,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::calls::MapClient;
+use super::phrase::{Phrase, field, ok_value};
 use super::tracker::Tracker;
 use super::{
     Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, SetUp, Settings,
@@ -25,7 +26,7 @@ use super::{
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{EachNode, Invocation};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::limits::{JOBS_PER_SECOND, MILLISECONDS};
 use crate::nemesis::FaultSpec;
 use arrivals::Arrivals;
@@ -140,6 +141,29 @@ impl Workload for Jobs {
 
     fn tracker(&self, settings: &Settings) -> Option<Box<dyn Tracker>> {
         Some(Box::new(tracker::JobTracker::new(settings)))
+    }
+
+    fn phrase(&self, invocation: &Operation, completion: Option<&Operation>) -> Option<Phrase> {
+        let reply = ok_value(completion);
+        if invocation.f == "job" {
+            let [job, units] = ["job", "units"].map(|name| field(&invocation.value, name));
+            return Some(Phrase::Asked {
+                request: format!("run job {job} of {units} units"),
+                result: reply.map(|reply| format!("run by {}", field(reply, "worker"))),
+                item: Some(job),
+            });
+        }
+        let jobs = reply.and_then(|reply| reply.get("jobs")?.as_seq());
+        Some(Phrase::Asked {
+            item: None,
+            request: "which jobs have you run?".to_owned(),
+            result: jobs.map(|jobs| {
+                let names = jobs
+                    .iter()
+                    .filter_map(|job| job.as_seq()?.first()?.as_str());
+                Vec::from_iter(names).join(" ")
+            }),
+        })
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

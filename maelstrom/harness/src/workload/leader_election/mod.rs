@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
+use super::phrase::{Phrase, field, ok_value};
 use super::tracker::Tracker;
 use super::{
     Client, DataModel, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules,
@@ -91,6 +92,18 @@ impl Workload for LeaderElection {
         Some(Box::new(tracker::LeaderTracker::new(
             settings.nodes.clone(),
         )))
+    }
+
+    fn phrase(&self, _: &Operation, completion: Option<&Operation>) -> Option<Phrase> {
+        let reply = ok_value(completion)?;
+        let [node, leader, term] = ["node", "leader", "term"].map(|name| field(reply, name));
+        // Write "heard from n1 that it leads" rather than "heard from n1 that n1 leads".
+        let subject = if node == leader { "it" } else { &leader };
+        Some(Phrase::Observed {
+            label: format!("{leader} leads, term {term}"),
+            before_node: "heard".to_owned(),
+            after_node: format!(" that {subject} leads in term {term}"),
+        })
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

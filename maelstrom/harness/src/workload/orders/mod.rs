@@ -16,6 +16,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::calls::{MapClient, ResultFields};
+use super::phrase::{Phrase, field, ok_value};
 use super::tracker::Tracker;
 use super::{
     Client, DataModel, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules,
@@ -24,7 +25,7 @@ use super::{
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::limits::{PRODUCTS, STEPS};
 use final_phase::FinalReads;
 use generator::{OrderIds, TrafficGenerator};
@@ -102,6 +103,34 @@ impl Workload for Orders {
 
     fn tracker(&self, _: &Settings) -> Option<Box<dyn Tracker>> {
         Some(Box::new(tracker::StockTracker::default()))
+    }
+
+    fn phrase(&self, invocation: &Operation, completion: Option<&Operation>) -> Option<Phrase> {
+        let value = &invocation.value;
+        let [order, product] = ["order", "product"].map(|name| field(value, name));
+        let request = match &*invocation.f {
+            "restock" => format!("add {} to stock of {product}", field(value, "quantity")),
+            "order" => {
+                let lines = value.get("lines")?.as_seq()?.iter().filter_map(|line| {
+                    let [product, quantity] = line.as_seq()?.first_chunk()?;
+                    Some(format!("{quantity} of {}", product.as_str()?))
+                });
+                format!("order {order}, {}", Vec::from_iter(lines).join(", "))
+            }
+            "pay" => format!("payment {} for order {order}", field(value, "payment")),
+            "status" => format!("the status of order {order}"),
+            f => format!("the {f} of {product}"),
+        };
+        let result = ok_value(completion).and_then(|reply| {
+            ["status", "stock", "sold"]
+                .into_iter()
+                .find_map(|name| reply.get(name))
+        });
+        Some(Phrase::Asked {
+            item: Some(if order.is_empty() { product } else { order }),
+            request,
+            result: result.map(Value::to_prose),
+        })
     }
 
     fn phases(&self, settings: &Settings) -> Phases {

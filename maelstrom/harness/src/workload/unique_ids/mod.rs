@@ -5,11 +5,12 @@ mod check;
 use serde_json::Value as Json;
 
 use super::calls::{Call, CallTable};
+use super::phrase::{Phrase, ok_value};
 use super::{Client, DataModel, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, Stagger};
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::seed::ChaCha8Rng;
 
 pub use check::UniqueIdsAnalysis;
@@ -65,6 +66,15 @@ impl Workload for UniqueIds {
     }
     fn data_model(&self) -> Option<DataModel> {
         Some(DataModel::Stateless)
+    }
+
+    fn phrase(&self, _: &Operation, completion: Option<&Operation>) -> Option<Phrase> {
+        let id = ok_value(completion)?.to_prose();
+        Some(Phrase::Observed {
+            label: format!("id {id}"),
+            before_node: format!("got the id {id}"),
+            after_node: String::new(),
+        })
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
