@@ -48,6 +48,18 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
     results
 }
 
+/// The warnings about state reports that contradict each other.
+const CONFLICTS: [WarningKind; 2] = [WarningKind::TwoLeaders, WarningKind::CommittedEntryChanged];
+
+/// Returns whether [`RunTrace::explain`] may have something to say about a run.
+#[doc(hidden)]
+pub fn needs_explanation(outcome: &Outcome, results: &Results) -> bool {
+    let mut kinds = outcome.warnings.iter().map(|warning| warning.kind);
+    results.verdict() != Verdict::Valid
+        || outcome.recovery_record.stall.is_some()
+        || kinds.any(|kind| kind == WarningKind::UnansweredRequest || CONFLICTS.contains(&kind))
+}
+
 /// What a run recorded besides its history.
 #[derive(Default)]
 pub struct RunTrace {
@@ -104,17 +116,61 @@ impl RunTrace {
         }
     }
 
-    /// Adds an explanation of the first anomaly or of the stall to `results`, with the states and the last log lines of the nodes
-    /// involved.
+    /// Adds an explanation to `results`, with the states and the last log lines of the nodes involved. It explains the
+    /// first anomaly, or else a stall, a conflict between state reports or a request that hung.
     pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
-        results.explain(run.workload, run.history, self.complete_messages());
-        results.quote_log(run.history, &self.log);
-        if let Some(stall) = &self.recovery.stall {
+        let messages = self.complete_messages();
+        results.explain(run.workload, run.history, messages);
+        let has_warning =
+            |kinds: &[WarningKind]| run.warnings.iter().any(|it| kinds.contains(&it.kind));
+        let stall = self
+            .recovery
+            .stall
+            .as_ref()
+            .filter(|_| results.has_only_missing_values());
+        // A table that was built from a journal links no operations. It may end early, which would look like silence.
+        if let Some(messages) =
+            messages.filter(|table| table.rows.iter().any(|row| row.operation.is_some()))
+            && stall.is_none()
+            && !results.is_interrupted()
+        {
+            if !results.has_workload_anomaly() && has_warning(&CONFLICTS) {
+                let all_messages = self.all_messages();
+                results.explain_conflict(
+                    run.workload,
+                    run.history,
+                    all_messages.as_ref().unwrap_or(messages),
+                    &self.states,
+                );
+            } else if results.verdict() != Verdict::Valid
+                || has_warning(&[WarningKind::UnansweredRequest])
+            {
+                results.explain_lack_of_progress(run.workload, run.history, messages);
+            }
+        }
+        let log = self.log_without_startup();
+        results.quote_log(run.history, &log);
+        if let Some(stall) = stall {
             let history = self.recovery.continue_history(run.history);
             let messages = self.all_messages().filter(|_| !self.recovery.is_truncated);
-            results.explain_stall(run.workload, stall, &history, messages.as_ref(), &self.log);
+            results.explain_stall(run.workload, stall, &history, messages.as_ref(), &log);
         }
         results.show_states(&self.states);
+    }
+
+    /// Returns the log from the first operation on. The earlier lines only say that the nodes started.
+    fn log_without_startup(&self) -> Log {
+        let mut rows = self.messages.iter().flat_map(|table| &table.rows);
+        let first_request = rows.find(|row| row.operation.is_some()).map(|row| row.id);
+        // In a simulation, the startup may take no time, so the order of the messages decides.
+        let lines = self.log.lines.iter().filter(|line| {
+            line.at_us > 0
+                || line.at_us == 0 && first_request.is_some_and(|id| id < line.next_message)
+        });
+        Log {
+            lines: lines.cloned().collect(),
+            is_truncated: self.log.is_truncated,
+        }
     }
 
     /// Like [`explain`](RunTrace::explain), but also describes the path that each lost value took through the cluster.

@@ -39,7 +39,7 @@ pub struct RunResult {
     pub stall_headline: Option<String>,
     /// Whether the explanation names a cause.
     pub has_known_cause: bool,
-    /// The events that explain a stall, and the last log lines of the nodes that were involved in a failure.
+    /// The events that explain a failure, and the last log lines of the nodes that were involved.
     pub evidence: Vec<String>,
     /// The lines that say where the nodes waited at the end.
     pub stacks: Vec<String>,
@@ -200,6 +200,14 @@ impl RunResult {
         bugs.min_by_key(|warning| {
             self.stall_headline.is_some() && warning.kind.recovery_status().is_none()
         })
+    }
+
+    /// Returns whether the run has a finding beyond the checkers' that a smaller run would make easier to understand.
+    pub(crate) fn has_shrinkable_finding(&self) -> bool {
+        self.stall_headline.is_some()
+            || self
+                .bug_warning()
+                .is_some_and(|warning| !warning.kind.is_violation())
     }
 
     /// Returns the first warning of the given kind.

@@ -122,6 +122,7 @@ impl CheckedRun {
         } = &mut self.finished;
         let run = RunSummary {
             journal: Some(&self.journal),
+            warnings,
             ..RunSummary::of(&**workload, record, history)
         };
         let trace = report::read_trace(self.directory.path(), &run, write_errors);

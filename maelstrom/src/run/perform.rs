@@ -310,7 +310,7 @@ impl StartedRun<'_> {
         {
             *command = with_flag(command, "--deny-warnings");
         }
-        let has_stall = outcome.recovery_record.stall.is_some();
+        let needs_explanation = evaluation::needs_explanation(&outcome, &results);
         let mut checked_run = CheckedRun {
             finished: FinishedRun {
                 workload: self.spec.workload.clone(),
@@ -337,7 +337,7 @@ impl StartedRun<'_> {
             plan.faults.borrow_mut().intervene(intervention);
             self.plan.simulate(plan).ok()?.into_checked_history()
         };
-        if has_stall || checked_run.finished.results.verdict() != Verdict::Valid {
+        if needs_explanation {
             checked_run.explain(is_simulated.then_some(&replay));
         }
         checked_run.write_verdict();

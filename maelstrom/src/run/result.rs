@@ -19,6 +19,7 @@ use crate::results::{Metrics, RunResult, RunTermination, count_mismatches, is_va
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
+use crate::table::wrap_text;
 
 /// Performs a run and writes it to the store.
 ///
@@ -185,8 +186,17 @@ fn result_from_checkers(
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
     let edn = results.to_edn();
     let stall = results.stall_diagnosis();
-    let stall_lines = (stall.into_iter())
-        .flat_map(|stall| stall.lines().into_iter().chain(stall.replay_summary()));
+    let diagnosis_lines = results.diagnosis().into_iter().flat_map(|diagnosis| {
+        // A request that hung in a valid run is not a reason for the outcome, so no other line states its cause.
+        let is_aside = results.verdict() == Verdict::Valid
+            && stall.is_none()
+            && diagnosis.cause_name.is_some();
+        let headline = is_aside.then(|| wrap_text(&diagnosis.headline(), ""));
+        headline
+            .into_iter()
+            .chain(diagnosis.lines())
+            .chain(diagnosis.replay_summary())
+    });
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
         mismatches: count_mismatches(history),
@@ -196,7 +206,7 @@ fn result_from_checkers(
         has_known_cause: results
             .diagnosis()
             .is_some_and(|it| it.cause_name.is_some()),
-        evidence: stall_lines.chain(results.log_lines()).collect(),
+        evidence: diagnosis_lines.chain(results.log_lines()).collect(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),
         denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),

@@ -60,8 +60,8 @@ impl ChallengeReport<'_> {
             self.print_headline(index, line);
         }
         if let Some(index) = detail_index {
-            // If other headlines followed this part's headline, repeat this part's headline directly above its details.
-            if index + 1 < card.lines.len() {
+            // After several headlines, repeat this part's headline to say which part the details belong to.
+            if card.lines.len() > 1 {
                 print("");
                 self.print_headline(index, &card.lines[index]);
             }
@@ -212,7 +212,7 @@ impl ChallengeReport<'_> {
                     && !self.reporting.shrink
                     && self.config.shrunk.is_none()
                     && featured_run.is_some_and(|run| {
-                        run.stall_headline.is_some()
+                        run.has_shrinkable_finding()
                             || !run.anomalies.is_empty() && !breaks_protocol(run)
                     });
                 let shrink_command =

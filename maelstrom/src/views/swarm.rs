@@ -187,12 +187,10 @@ impl SwarmReport<'_> {
                 .into_iter()
                 .filter(|warning| is_handler_problem(warning));
             remarks.push(wrap_text(&caveat, ""));
-            let notable_run = self.result.notable_run_index();
-            remarks.extend(
-                notable_run
-                    .iter()
-                    .flat_map(|&index| self.result.runs[index].stacks.clone()),
-            );
+            if let Some(index) = self.result.notable_run_index() {
+                let run = &self.result.runs[index];
+                remarks.extend([&run.stacks[..], &run.evidence].concat());
+            }
             remarks.extend(problems.map(|warning| wrap_text(&format!("warning: {warning}"), "")));
         }
         if self.failing_run().is_none() {
@@ -300,7 +298,7 @@ impl SwarmReport<'_> {
                 && !self.reporting.shrink
                 && run.is_swarm_run
                 && self.config.shrunk.is_none()
-                && (run.has_anomaly() || run.stall_headline.is_some())
+                && (run.has_anomaly() || run.has_shrinkable_finding())
             {
                 let shrink_command = command("--swarm --shrink", run.seed, None);
                 steps.push((

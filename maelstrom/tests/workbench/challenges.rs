@@ -154,7 +154,7 @@ fn failure_summary_fits_on_one_screen_and_has_a_replay_command() {
     );
     assert!(
         console_output.starts_with("3c broadcast: NOT SOLVED")
-            && console_output.lines().count() <= 24,
+            && console_output.lines().count() <= 32,
         "{console_output}"
     );
     for part in ["partition", "our hardened", "report:", "next:"] {

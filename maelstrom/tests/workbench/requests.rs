@@ -1,7 +1,7 @@
 //! Tests how Eddy reports requests that a node never answers, or whose handler panics.
 
 use eddy::nemesis::{Fault, Partition, Schedule};
-use eddy::simulation::{Load, Simulation, Warning, WarningKind, secs};
+use eddy::simulation::{Load, Run, Simulation, Warning, WarningKind, secs};
 use eddy::workload::UniqueIds;
 use glomers::prelude::*;
 
@@ -44,16 +44,21 @@ impl Node for Generator {
     }
 }
 
-/// Returns the warnings that account for requests, in a run of two nodes.
-fn request_warnings(flaw: Flaw, fault: Option<Schedule>) -> Vec<Warning> {
-    let run = fault
+fn simulate(flaw: Flaw, fault: Option<Schedule>) -> Run {
+    fault
         .into_iter()
         .fold(Simulation::new(1), Simulation::nemesis)
         .nodes(2, move |_: &Context| Generator {
             flaw,
             count: RefCell::default(),
         })
-        .run(Load::of(UniqueIds).rate(10.0).time_limit(secs(15)));
+        .record_all_messages()
+        .run(Load::of(UniqueIds).rate(10.0).time_limit(secs(15)))
+}
+
+/// Returns the warnings that account for requests, in a run of two nodes.
+fn request_warnings(flaw: Flaw, fault: Option<Schedule>) -> Vec<Warning> {
+    let run = simulate(flaw, fault);
     let kinds = [WarningKind::UnansweredRequest, WarningKind::CrashedRequest];
     let mut warnings = run.warnings().to_vec();
     warnings.retain(|warning| kinds.contains(&warning.kind));
@@ -69,11 +74,11 @@ fn request_that_hangs_is_shown_with_the_message_that_repeats() {
         (warning.kind, warning.count),
         (WarningKind::UnansweredRequest, 2)
     );
-    let lines: Vec<&str> = warning.first.lines().collect();
-    assert!(lines[0].contains("generate"), "{lines:?}");
-    assert!(
-        lines[1].contains("cas") && lines[2].contains("more times"),
-        "{lines:?}"
+    assert!(warning.first.contains("generate"), "{warning}");
+    let results = simulate(Flaw::Loops, None).explained_results();
+    assert_eq!(
+        results.diagnosis().and_then(|it| it.cause_name),
+        Some("repeats-without-progress")
     );
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use crate::observer::{Event, Observer};
-use crate::trace::LEADER_ROLES;
+use crate::trace::{LEADER_ROLES, StateLog};
 use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
 
@@ -47,6 +47,35 @@ struct Differences {
     first: (u64, CommittedEntry, CommittedEntry),
 }
 
+/// Two state reports that contradict each other.
+pub(crate) struct Conflict {
+    pub warning: Warning,
+    /// The reports in chronological order.
+    pub reports: [Report; 2],
+}
+
+/// What a node reported at some time.
+pub(crate) struct Report {
+    pub at: Duration,
+    /// The index of the node.
+    pub node: usize,
+    /// A phrase that completes "reported", such as `that it leads term 2`.
+    pub content: String,
+}
+
+/// Returns the conflict behind the first warning of this audit that proves a bug.
+pub(crate) fn find_conflict(states: &StateLog, nodes: &[String]) -> Option<Conflict> {
+    let mut consensus = Consensus::default();
+    for state in states.states() {
+        let at = Duration::from_micros(state.at_us.try_into().unwrap_or(0));
+        let node = nodes.iter().position(|name| *name == state.node)?;
+        consensus.record_state(at, node, &state.state);
+    }
+    consensus
+        .two_leaders_finding(nodes)
+        .or_else(|| consensus.entry_finding(WarningKind::CommittedEntryChanged, nodes))
+}
+
 #[derive(Default)]
 pub(super) struct Consensus {
     /// For each term, the nodes that claimed to be its leader, in chronological order. Each node is paired with the
@@ -80,6 +109,7 @@ impl Audit for Consensus {
             .into_iter()
             .chain(self.entry_finding(WarningKind::CommittedEntryChanged, nodes))
             .chain(self.entry_finding(WarningKind::DifferingEntryField, nodes))
+            .map(|conflict| conflict.warning)
             .collect()
     }
 }
@@ -136,23 +166,28 @@ impl Consensus {
         }
     }
 
-    fn two_leaders_finding(&self, nodes: &[String]) -> Option<Warning> {
+    fn two_leaders_finding(&self, nodes: &[String]) -> Option<Conflict> {
         let contested_terms = self.leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
         let (term, leaders) = contested_terms.clone().next()?;
-        let [a, b] = [0, 1].map(|position| {
-            let (node, at) = leaders[position];
-            format!("{} (at {})", nodes[node], format_seconds(at))
+        let reports = [leaders[0], leaders[1]].map(|(node, at)| Report {
+            at,
+            node,
+            content: format!("that it leads term {term}"),
         });
-        Some(Warning {
+        let [a, b] = reports
+            .each_ref()
+            .map(|it| format!("{} (at {})", nodes[it.node], format_seconds(it.at)));
+        let warning = Warning {
             kind: WarningKind::TwoLeaders,
             node: None,
             count: contested_terms.count() as u64,
             first: format!("{a} and {b} both reported that they lead term {term}"),
-        })
+        };
+        Some(Conflict { warning, reports })
     }
 
-    /// Returns a warning about the differences that call for this kind.
-    fn entry_finding(&self, kind: WarningKind, nodes: &[String]) -> Option<Warning> {
+    /// Returns the first of the differences that call for this kind of warning.
+    fn entry_finding(&self, kind: WarningKind, nodes: &[String]) -> Option<Conflict> {
         let differences = (self.differences.iter()).filter(|(field, _)| {
             !self.has_unknown_indices && warning_kind(field.as_deref()) == kind
         });
@@ -161,6 +196,15 @@ impl Consensus {
             .map(|(field, differences)| (field, &differences.first))
             .min_by_key(|(_, (.., new))| new.at)?;
         let indices = BTreeSet::from_iter(differences.flat_map(|(_, it)| &it.indices));
+        let reports = [old, new].map(|report| Report {
+            at: report.at,
+            node: report.node,
+            content: format!(
+                "entry {} as committed: {}",
+                index + 1,
+                short_excerpt(&report.entry.to_string())
+            ),
+        });
         let [old, new] = [old, new].map(|report| {
             let entry = short_excerpt(&report.entry.to_string());
             format!(
@@ -175,7 +219,8 @@ impl Consensus {
                 ". That is a bug unless {field:?} describes the node. If it is the command, name it \"op\""
             );
         }
-        Some(Warning::of_cluster(kind, indices.len() as u64, first))
+        let warning = Warning::of_cluster(kind, indices.len() as u64, first);
+        Some(Conflict { warning, reports })
     }
 }
 

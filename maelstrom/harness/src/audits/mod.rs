@@ -23,6 +23,8 @@ use crate::workload::{AnyWorkload, Audit, CompletedRun, Settings, Workload};
 
 use exchanges::requests::Requests;
 
+pub(crate) use consensus::{Report, find_conflict};
+
 /// Returns the warnings that can be derived from the history alone. Use this function for a run whose messages are not
 /// available.
 pub fn audit_history(

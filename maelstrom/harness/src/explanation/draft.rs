@@ -40,6 +40,17 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// Reopens a finished explanation, so that more events can be added.
+    pub fn resume(records: &'a Records<'_>, explanation: &Explanation) -> Draft<'a> {
+        let mut draft = Draft::new(records);
+        draft.events.clone_from(&explanation.events);
+        match explanation.picture.clone() {
+            Picture::Timeline(timeline) => draft.timeline = timeline,
+            picture => draft.picture = Some(picture),
+        }
+        draft
+    }
+
     /// Adds an event, and returns its index for use in marks. `place` names the node at which the event happened.
     pub fn add_event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
         self.events.push(Event {
@@ -348,7 +359,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
-    /// `cause` (why). Events are sorted by time, except that a cycle of transactions keeps its own order.
+    /// `cause` (why).
     pub fn finish(mut self, anomaly: &str, claim: &str, mut cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
             if let Some(clause) = self.add_late_messages() {
@@ -356,6 +367,23 @@ impl<'a> Draft<'a> {
             }
             self.add_messages_if_all_fit();
         }
+        self.timeline.value = self.subject.member.map(ToString::to_string);
+        let claim = self.records.capitalized(claim);
+        let (events, picture) = self.into_events_and_picture();
+        Explanation {
+            anomaly: anomaly.to_owned(),
+            claim,
+            cause,
+            cause_name: None,
+            evidence: None,
+            events,
+            picture,
+        }
+    }
+
+    /// Returns the events and their picture. Events are sorted by time, except that a cycle of transactions keeps its own
+    /// order.
+    pub fn into_events_and_picture(self) -> (Vec<Event>, Picture) {
         let records = self.records;
         let mut picture = self.picture.unwrap_or(Picture::Timeline(self.timeline));
         let mut order: Vec<usize> = (0..self.events.len()).collect();
@@ -376,7 +404,6 @@ impl<'a> Draft<'a> {
                 timeline.clash = timeline
                     .clash
                     .map(|(a, b)| (sorted_position(a), sorted_position(b)));
-                timeline.value = self.subject.member.map(ToString::to_string);
             }
             Picture::Grid(grid) => grid
                 .rows
@@ -393,14 +420,6 @@ impl<'a> Draft<'a> {
             events.len() <= EVENTS_MAX,
             "too many events in an explanation: {events:?}"
         );
-        Explanation {
-            anomaly: anomaly.to_owned(),
-            claim: records.capitalized(claim),
-            cause,
-            cause_name: None,
-            evidence: None,
-            events,
-            picture,
-        }
+        (events, picture)
     }
 }

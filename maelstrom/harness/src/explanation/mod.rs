@@ -15,6 +15,7 @@
 mod access;
 mod anomaly;
 mod cause;
+mod conflict;
 mod draft;
 mod experiment;
 mod logs;

@@ -9,7 +9,7 @@ use crate::check::log::ErrorType;
 use crate::check::set_full::SetAnalysis;
 use crate::check::{Analysis, Availability, Results, Verdict};
 use crate::ending::{Conclusion, Ending, Observations};
-use crate::evaluation::{self, DrawPages, RunTrace, RunWriter};
+use crate::evaluation::{self, DrawPages, RunTrace, RunWriter, needs_explanation};
 use crate::history::{History, Kind};
 use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MemoryLog, MessageLog};
@@ -460,9 +460,12 @@ impl Run {
     #[doc(hidden)]
     pub fn explained_results(&self) -> Results {
         let mut results = self.results.clone();
-        if results.verdict() != Verdict::Valid || self.outcome.recovery_record.stall.is_some() {
+        if needs_explanation(&self.outcome, &results) {
             let record = self.metadata(None);
-            let run = RunSummary::of(&*self.workload, &record, self.history());
+            let run = RunSummary {
+                warnings: self.warnings(),
+                ..RunSummary::of(&*self.workload, &record, self.history())
+            };
             self.trace().explain(&run, &mut results);
         }
         results

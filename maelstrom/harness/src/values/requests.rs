@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::ValueKind;
 use super::encoding;
-use crate::history::{History, Kind, Operation};
+use crate::history::{History, Kind, Operation, Process};
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::workload::Decoder;
 
@@ -34,19 +34,16 @@ fn written_values(
     }
 }
 
-/// Returns the set element in the body of a client's request message. This is the fallback for a message that is not
-/// linked to an operation in the history.
-fn element_added_by_message(
+/// Returns the operation that a client's request asks for. This is the fallback for a message that is not linked to an
+/// operation in the history.
+fn operation_of_message(
     workload: Decoder<'_>,
     table: &MessageTable,
     row: &MessageRow,
-) -> Option<String> {
+) -> Option<Operation> {
     let request = table.body(row).parse().ok()?;
-    encoding::element(
-        &workload
-            .operation(&table.endpoints[row.dest], &request)?
-            .value,
-    )
+    let invocation = workload.operation(&table.endpoints[row.dest], &request)?;
+    Some(invocation.to_entry(Process::Nemesis, Kind::Invoke))
 }
 
 /// Returns the values that clients sent, each with the nodes that received it. Considers only the first `end` rows of
@@ -68,9 +65,9 @@ pub(super) fn client_values(
             Some(request) if request.kind == Kind::Invoke => {
                 written_values(workload, value_kind, request)
             }
-            None if value_kind == ValueKind::Elements => {
-                Vec::from_iter(element_added_by_message(workload, table, row))
-            }
+            None => operation_of_message(workload, table, row).map_or_else(Vec::new, |request| {
+                written_values(workload, value_kind, &request)
+            }),
             _ => Vec::new(),
         };
         for value in values {

@@ -2,6 +2,7 @@
 
 mod adversary;
 mod endings;
+mod evidence;
 mod explore;
 mod layers;
 mod real_time;

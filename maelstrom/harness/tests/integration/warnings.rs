@@ -209,6 +209,23 @@ fn flawed_transactions_pass_the_checker_but_cause_warnings() {
 }
 
 #[test]
+fn diverged_replicas_show_how_both_values_reached_both_nodes() {
+    for (flaw, cause) in [
+        (Flaw::KeepsLastArrival, "crossed-updates"),
+        (Flaw::NeverRetries, "never-resent"),
+    ] {
+        let run = run_transactions(cluster(flaw).check_convergence().record_all_messages());
+        let results = run.explained_results();
+        let explanation = results.stall_diagnosis().expect("the replicas differ");
+        assert_eq!(explanation.cause_name, Some(cause), "{explanation:#?}");
+        assert!(
+            (2..=4).contains(&explanation.events.len()),
+            "{explanation:#?}"
+        );
+    }
+}
+
+#[test]
 fn convergence_check_does_not_change_history_or_message_counts() {
     let unchecked_run = run_transactions(cluster(Flaw::NeverRetries));
     let checked_run = run_transactions(cluster(Flaw::NeverRetries).check_convergence());

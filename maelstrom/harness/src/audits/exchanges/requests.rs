@@ -4,18 +4,16 @@
 //! Neither proves a bug, because the protocol allows both. The checkers ignore such requests, so a handler that hangs
 //! or panics now and then would otherwise go unnoticed.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::hash::BuildHasher;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use foldhash::fast::FixedState;
 use glomers::ErrorCode;
 use serde_json::Value as Json;
 
 use super::{IN_REPLY_TO, IdField, MSG_ID};
 use crate::net::{Body, EndpointId, Role};
 use crate::observer::{Endpoint, Event, Observer, Transit};
-use crate::text::{counted, is_message_echo};
+use crate::text::is_message_echo;
 use crate::trace::LogLine;
 use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
@@ -40,8 +38,6 @@ struct Request {
 struct Step {
     at: Duration,
     action: Action,
-    /// For a sent message, its entry in `Requests::send_counts` when the request timed out.
-    send_count_at_timeout: Option<u64>,
 }
 
 enum Action {
@@ -57,12 +53,8 @@ pub(in crate::audits) struct Requests {
     /// The `msg_id` of each client's latest request.
     latest_ids: BTreeMap<EndpointId, u64>,
     open: BTreeMap<RequestId, Request>,
-    /// The requests that have not timed out yet, oldest first, with their deadlines. Some have been answered since.
-    deadlines: VecDeque<(Duration, RequestId)>,
     /// For each node, the requests that have room for more steps.
     recent: Vec<Vec<RequestId>>,
-    /// Counts the messages that equal a step of a request that timed out, by [`fingerprint`].
-    send_counts: foldhash::HashMap<u64, u64>,
 }
 
 impl Observer for Requests {
@@ -121,9 +113,7 @@ impl Requests {
             timeout,
             latest_ids: BTreeMap::new(),
             open: BTreeMap::new(),
-            deadlines: VecDeque::new(),
             recent: vec![Vec::new(); node_names.len()],
-            send_counts: foldhash::HashMap::default(),
         }
     }
 
@@ -136,7 +126,6 @@ impl Requests {
             ..
         } = delivered;
         let node = dest.id.index();
-        self.expire_requests(at);
         self.add_step(node, at, || Action::Received {
             src: src.name.to_owned(),
             body: body.clone(),
@@ -149,7 +138,6 @@ impl Requests {
                 problem: WarningKind::UnansweredRequest,
                 steps: Vec::new(),
             };
-            self.deadlines.push_back((at + self.timeout, id.clone()));
             self.recent[node].push(id.clone());
             self.open.insert(id, request);
         }
@@ -178,15 +166,8 @@ impl Requests {
             ..
         } = sent;
         let node = src.id.index();
-        self.expire_requests(at);
         if dest.role == Role::Client {
             self.record_reply(dest.name, body);
-        } else if !self.send_counts.is_empty()
-            && let Some(count) = self
-                .send_counts
-                .get_mut(&fingerprint(node, dest.name, body))
-        {
-            *count += 1;
         }
         self.add_step(node, at, || Action::Sent {
             dest: dest.name.to_owned(),
@@ -228,31 +209,10 @@ impl Requests {
                 request.steps.push(Step {
                     at,
                     action: action(),
-                    send_count_at_timeout: None,
                 });
                 request.steps.len() < SHOWN_STEPS
             })
         });
-    }
-
-    /// Starts to count how often the steps of the requests that have just timed out are repeated.
-    fn expire_requests(&mut self, now: Duration) {
-        while let Some((deadline, id)) = self.deadlines.front()
-            && *deadline <= now
-        {
-            if let Some(request) = self.open.get_mut(id)
-                && request.problem == WarningKind::UnansweredRequest
-            {
-                for step in &mut request.steps {
-                    if let Action::Sent { dest, body } = &step.action {
-                        let key = fingerprint(request.node, dest, body);
-                        step.send_count_at_timeout =
-                            Some(*self.send_counts.entry(key).or_default());
-                    }
-                }
-            }
-            self.deadlines.pop_front();
-        }
     }
 
     /// Describes a request in one line, followed by one line for each of its steps.
@@ -285,23 +245,7 @@ impl Requests {
         match &step.action {
             Action::Received { src, body } => format!("{src} → {name}  {}", short_excerpt(body)),
             Action::Logged(text) => format!("{name} logged: {}", short_excerpt(text)),
-            Action::Sent { dest, body } => {
-                let repeats = step
-                    .send_count_at_timeout
-                    .map(|count| self.send_counts[&fingerprint(node, dest, body)] - count)
-                    .filter(|count| *count > 0)
-                    .map(|count| {
-                        let times = counted(count as usize, "more time");
-                        format!(
-                            "\n           After the client's timeout, {name} sent this {times}."
-                        )
-                    });
-                format!(
-                    "{name} → {dest}  {}{}",
-                    short_excerpt(body),
-                    repeats.unwrap_or_default()
-                )
-            }
+            Action::Sent { dest, body } => format!("{name} → {dest}  {}", short_excerpt(body)),
         }
     }
 }
@@ -313,10 +257,4 @@ fn is_crash(body: &str) -> bool {
             reply["type"] == "error"
                 && reply["code"].as_i64().map(ErrorCode::from) == Some(ErrorCode::Crash)
         })
-}
-
-/// Returns a hash that is equal for messages that differ only in their `msg_id`.
-fn fingerprint(node: usize, dest: &str, body: &str) -> u64 {
-    let text = IdField::find(body, &MSG_ID).map_or([body, ""], |id| id.surrounding_text);
-    FixedState::default().hash_one((node, dest, text))
 }

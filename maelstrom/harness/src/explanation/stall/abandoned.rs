@@ -25,6 +25,8 @@ pub(super) struct Abandoned<'a> {
     is_link_silent: bool,
     /// Whether the silence of the link can explain the stall. After a change of leader, many links are rightly silent.
     is_link_needed: bool,
+    /// Whether the sender lacks values, and has stopped asking for them.
+    has_stopped_pulling: bool,
 }
 
 impl<'a> Abandoned<'a> {
@@ -49,6 +51,19 @@ impl<'a> Abandoned<'a> {
                 ongoing.insert([row.src, row.dest, row.kind]);
             }
         }
+        // A node that lacks values has stopped asking for them. Other nodes may still be asking the same receiver.
+        let has_stopped_pulling = |row: &MessageRow| {
+            wait.symptom == Symptom::MissingValues
+                && wait.stalled.contains(&row.src)
+                && !ongoing
+                    .iter()
+                    .any(|&[src, _, kind]| [src, kind] == [row.src, row.kind])
+                && wait
+                    .requests()
+                    .filter(|other| other.kind == row.kind)
+                    .filter_map(|other| wait.answer(other))
+                    .any(|reply| wait.kind(reply) != "error" && !wait.table.data(reply).is_empty())
+        };
         let is_link_needed = |row: &MessageRow| match wait.symptom {
             // Either the receiver has no other source, or the sender has dropped only this receiver.
             Symptom::MissingValues => {
@@ -58,6 +73,7 @@ impl<'a> Abandoned<'a> {
                     || ongoing
                         .iter()
                         .any(|&[src, _, kind]| [src, kind] == [row.src, row.kind])
+                    || has_stopped_pulling(row)
             }
             Symptom::FailedRequests => !ongoing.iter().any(|&[_, dest, _]| dest == row.dest),
         };
@@ -86,6 +102,7 @@ impl<'a> Abandoned<'a> {
                 && last_sent.get(&message.src) == Some(&message.sent_us),
             is_link_silent: last_on_link.get(&[message.src, message.dest]) == Some(&message.id),
             is_link_needed: is_link_needed(message),
+            has_stopped_pulling: has_stopped_pulling(message),
         });
         // A sender that is still in touch with the receiver may have dropped only one job, such as sending a snapshot.
         // If the receiver now does that job, the two have only swapped roles.
@@ -110,6 +127,7 @@ impl<'a> Abandoned<'a> {
                 (
                     it.is_sender_blocked,
                     it.explains_silent_link(),
+                    it.has_stopped_pulling,
                     it.is_left_out,
                     is_to_stalled_node,
                     it.message.id,

@@ -27,7 +27,7 @@ pub(super) fn quote<'a>(
     // For each node, the last line of each pattern, and how often the pattern occurred during the wait.
     let mut by_node: BTreeMap<&String, BTreeMap<String, (usize, u64)>> = BTreeMap::new();
     for (position, line) in log.lines.iter().enumerate() {
-        if line.at_us >= 0 && !line.text.trim().is_empty() && !is_message_echo(&line.text) {
+        if !line.text.trim().is_empty() && !is_message_echo(&line.text) {
             let patterns = by_node.entry(&line.node).or_default();
             let (last, count) = patterns.entry(pattern(&line.text)).or_default();
             (*last, *count) = (position, *count + u64::from(line.at_us >= since_us));

@@ -8,9 +8,10 @@ use serde_json::Value as Json;
 use super::Wait;
 use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
+use crate::history::{Kind, Process};
 use crate::limits::Limit;
 use crate::text::{list, shortened};
-use crate::trace::MessageRow;
+use crate::trace::{EndpointRole, MessageRow, Symptom};
 
 /// An exchange repeats if it occurs at least this often during the wait.
 const REPEATS_MIN: usize = 5;
@@ -34,13 +35,15 @@ enum Ending {
     SameData,
     /// The message has no reply, but it looks like a refusal itself.
     Refusing,
+    /// The sender keeps sending one old message to a node that lacks values, although it has newer data.
+    Outdated,
     /// The receiver has answered such messages before, but no longer does.
     Ignored,
     /// The reply is an error, or differs from the run's first such reply in its fields or by saying `false`.
     Refused,
 }
 
-/// The messages of one type on one link, from the start of the wait to its end.
+/// Messages of one type on one link, which continue until the end of the wait.
 pub(super) struct Repetition<'a> {
     messages: Vec<&'a MessageRow>,
     /// The last message that had time to be answered.
@@ -71,16 +74,26 @@ impl<'a> Repetition<'a> {
                 // The reply to the very last message may be missing only because the run ended.
                 let sample = &messages[messages.len() - 1 - SAMPLE_SIZE..messages.len() - 1];
                 let first_reply = first_replies.get(&messages[0].kind).copied();
-                Repetition {
+                let repetition = Repetition {
                     example: sample[SAMPLE_SIZE - 1],
                     ending: ending(wait, sample, first_reply),
                     messages,
-                }
+                };
+                repetition.as_outdated(wait).unwrap_or(repetition)
             })
+            .chain(Repetition::find_refused_retry(wait))
             .collect();
         repetitions.sort_by_key(|it| {
             let is_involved = wait.involves_stalled_node(it.example);
-            Reverse((is_involved, it.ending, it.messages.len()))
+            // The first event of an anomaly is usually the write whose value is missing.
+            let first_event = wait
+                .records
+                .results
+                .diagnosis()
+                .and_then(|it| it.events.first());
+            let is_from_writer =
+                first_event.is_some_and(|event| event.place == wait.table.ends(it.example)[0]);
+            Reverse((is_involved, it.ending, is_from_writer, it.messages.len()))
         });
         // The check's own requests explain why nodes keep forwarding them.
         repetitions
@@ -89,6 +102,81 @@ impl<'a> Repetition<'a> {
         repetitions.retain(|it| kinds.insert(it.example.kind));
         repetitions.truncate(EXCHANGES_MAX);
         repetitions
+    }
+
+    /// Finds the earliest request that a stalled node repeats unchanged for half of the wait, and that gets an error every
+    /// time. Successful requests of the same type may come in between.
+    fn find_refused_retry(wait: &Wait<'a>) -> Option<Repetition<'a>> {
+        // A service answers the read of a missing key with an error, which is not a refusal.
+        let is_refused = |row: &MessageRow| {
+            let is_service_read =
+                wait.roles[row.dest] == EndpointRole::Service && wait.kind(row) == "read";
+            !is_service_read
+                && wait
+                    .answer(row)
+                    .is_some_and(|reply| wait.kind(reply) == "error")
+        };
+        let mut retries: BTreeMap<([usize; 3], String), Vec<&MessageRow>> = BTreeMap::new();
+        for row in wait.requests() {
+            let is_forwarded =
+                wait.is_client_kind[row.kind] && wait.roles[row.dest] == EndpointRole::Node;
+            if wait.stalled.contains(&row.src)
+                && row.sent_us >= wait.since_us
+                && !is_forwarded
+                && is_refused(row)
+            {
+                let data = Json::Object(wait.table.data(row)).to_string();
+                retries
+                    .entry(([row.src, row.dest, row.kind], data))
+                    .or_default()
+                    .push(row);
+            }
+        }
+        let messages = retries
+            .into_values()
+            .filter(|messages| {
+                let duration_us = messages[messages.len() - 1].sent_us - messages[0].sent_us;
+                messages.len() >= REPEATS_MIN && duration_us >= wait.until_us - wait.middle_us()
+            })
+            .min_by_key(|messages| messages[0].id)?;
+        Some(Repetition {
+            example: messages[messages.len() - 1],
+            ending: Ending::Refused,
+            messages,
+        })
+    }
+
+    /// Returns the equal messages at the end of this exchange, if they are [outdated](Ending::Outdated). Periodic gossip
+    /// would have changed with the sender's later writes, and a heartbeat would never have changed.
+    fn as_outdated(&self, wait: &Wait<'a>) -> Option<Repetition<'a>> {
+        let (table, example) = (wait.table, self.example);
+        if self.ending != Ending::SameData
+            || wait.symptom != Symptom::MissingValues
+            || !wait.stalled.contains(&example.dest)
+        {
+            return None;
+        }
+        let data = table.data(example);
+        let sent = || wait.requests().filter(|row| row.src == example.src);
+        let mut messages: Vec<&MessageRow> = sent()
+            .rev()
+            .filter(|row| row.dest == example.dest)
+            .filter(|row| {
+                row.kind == example.kind || wait.is_client_kind[row.kind] || has_payload(wait, row)
+            })
+            .take_while(|row| row.kind == example.kind && table.data(row) == data)
+            .collect();
+        messages.reverse();
+        let period = messages.first()?.id..example.id;
+        let has_later_write = wait.requests().any(|row| {
+            row.dest == example.src && period.contains(&row.id) && is_acknowledged_write(wait, row)
+        });
+        let has_varied = sent().any(|row| row.kind == example.kind && table.data(row) != data);
+        (has_later_write && has_varied).then_some(Repetition {
+            messages,
+            example,
+            ending: Ending::Outdated,
+        })
     }
 
     pub fn add_events(&self, wait: &Wait<'_>, draft: &mut Draft<'_>) {
@@ -102,7 +190,7 @@ impl<'a> Repetition<'a> {
         let mut text = format!(
             "{sender} sent {receiver} {}, one of {count} in {} s.{}",
             wait.quote(self.example),
-            (wait.until_us - wait.since_us) / 1_000_000,
+            (wait.until_us - self.messages[0].sent_us) / 1_000_000,
             describe_changes(wait, &self.messages)
         );
         if self.ending == Ending::Ignored {
@@ -145,14 +233,24 @@ impl<'a> Repetition<'a> {
                 format!("{receiver} kept answering {}", wait.quote(reply))
             }
             (Ending::Ignored, _) => format!("{receiver} no longer answered"),
+            (Ending::Outdated, Some(_)) => {
+                format!("nothing newer, although {receiver} answered it")
+            }
+            (Ending::Outdated, None) => "nothing newer".to_owned(),
             _ => return None,
+        };
+        let same = if self.ending == Ending::Outdated {
+            "the same "
+        } else {
+            ""
         };
         let (kind, count) = (
             wait.kind(self.example),
             Limit::Count(self.messages.len() as u64),
         );
-        wait.involves_stalled_node(self.example)
-            .then(|| format!("{sender} sent {kind} to {receiver} {count} times, and {outcome}"))
+        wait.involves_stalled_node(self.example).then(|| {
+            format!("{sender} sent {same}{kind} to {receiver} {count} times, and {outcome}")
+        })
     }
 }
 
@@ -177,23 +275,50 @@ fn ending(wait: &Wait<'_>, sample: &[&MessageRow], first_reply: Option<&MessageR
         wait.answer(row)
             .is_some_and(|reply| is_new_refusal(reply) || is_unusual(reply))
     };
-    let has_payload = data(sample[0]).values().any(|value| match value {
-        Json::Array(items) => !items.is_empty(),
-        Json::Object(fields) => !fields.is_empty(),
-        _ => false,
-    });
+    // While a cluster serves clients, a few errors in a row are normal, and so are refusals of different requests.
+    let has_errors = sample
+        .iter()
+        .filter_map(|row| wait.answer(row))
+        .any(|reply| wait.kind(reply) == "error");
+    let is_refusal_unusual = wait.is_stall || is_always_the_same && !has_errors;
     let has_no_replies = sample.iter().all(|row| row.answer.is_none());
-    if sample.iter().all(is_refused) {
+    if is_refusal_unusual && sample.iter().all(is_refused) {
         Ending::Refused
     } else if has_no_replies && wait.is_answerable[sample[0].kind] {
         Ending::Ignored
     } else if has_no_replies && sample.iter().all(|row| is_refusal(row)) {
         Ending::Refusing
-    } else if is_always_the_same && has_payload {
+    } else if is_always_the_same && has_payload(wait, sample[0]) {
         Ending::SameData
     } else {
         Ending::Ordinary
     }
+}
+
+/// Returns whether a message carries a list or a map that is not empty.
+fn has_payload(wait: &Wait<'_>, row: &MessageRow) -> bool {
+    wait.table.data(row).values().any(|value| match value {
+        Json::Array(items) => !items.is_empty(),
+        Json::Object(fields) => !fields.is_empty(),
+        _ => false,
+    })
+}
+
+/// Returns whether a message is a client's write that succeeded. An addition of 0 changes nothing, so it does not count.
+fn is_acknowledged_write(wait: &Wait<'_>, row: &MessageRow) -> bool {
+    let workload = wait.records.workload;
+    let invocation =
+        || workload.operation(wait.table.ends(row)[1], &wait.table.body(row).parse().ok()?);
+    wait.roles[row.src] == EndpointRole::Client
+        && wait
+            .answer(row)
+            .is_some_and(|reply| wait.kind(reply) != "error")
+        && invocation().is_some_and(|invocation| {
+            let entry = invocation.to_entry(Process::Nemesis, Kind::Invoke);
+            workload
+                .writes(&entry)
+                .any(|write| write.value.as_int() != Some(0))
+        })
 }
 
 /// Returns a sentence, with a leading space, that compares the messages. The result is empty if many fields changed.

@@ -1,0 +1,89 @@
+//! Explains two state reports that contradict each other, such as two leaders in one term. The events are the messages
+//! on which each node acted, and the kills in between, which may have erased a vote or an entry.
+
+use super::draft::Draft;
+use super::records::{Records, to_history_time};
+use super::{Shape, Tone};
+use crate::audits::{Report, find_conflict};
+use crate::check::Results;
+use crate::history::History;
+use crate::text::shortened;
+use crate::trace::{MessageRow, MessageTable, StateLog};
+use crate::workload::Decoder;
+
+/// The number of messages that are shown before each report. Two votes make a quorum of five nodes.
+const MESSAGES_PER_REPORT: usize = 2;
+
+const KILLS_MAX: usize = 3;
+
+const BODY_CHARS_MAX: usize = 120;
+
+impl Results {
+    /// Makes the first conflict between state reports the diagnosis, if there is one and the messages show what led to it.
+    pub(crate) fn explain_conflict(
+        &mut self,
+        workload: Decoder<'_>,
+        history: &History,
+        messages: &MessageTable,
+        states: &StateLog,
+    ) {
+        let Some(conflict) = find_conflict(states, &self.settings().nodes) else {
+            return;
+        };
+        let records = Records::new(workload, self, history, Some(messages));
+        let mut draft = Draft::new(&records);
+        let events = conflict
+            .reports
+            .each_ref()
+            .map(|report| add_report(&mut draft, report));
+        match events {
+            [Some(first), Some(second)] => draft.set_contradiction(first, second),
+            [None, None] => return,
+            _ => {}
+        }
+        let [first, second] = &conflict.reports;
+        let kills = records
+            .faults
+            .iter()
+            .filter(|fault| fault.name == "kill" && fault.overlaps(first.at, second.at));
+        for kill in kills.rev().take(KILLS_MAX) {
+            draft.add_fault(kill, None);
+        }
+        let explanation = draft.finish(conflict.warning.kind.name(), &conflict.warning.first, None);
+        self.diagnosis = Some(explanation);
+    }
+}
+
+/// Adds the last messages that the node received from other servers before its report. Returns the event of the last one.
+fn add_report(draft: &mut Draft<'_>, report: &Report) -> Option<usize> {
+    let (records, table) = (draft.records, draft.records.table);
+    let node = &records.results.settings().nodes[report.node];
+    let endpoint = records.endpoint_index(node)?;
+    let mut received: Vec<&MessageRow> = table
+        .rows
+        .iter()
+        .filter(|row| {
+            row.dest == endpoint
+                && row
+                    .received_us
+                    .is_some_and(|at_us| to_history_time(at_us) <= report.at)
+        })
+        .filter(|row| table.is_between_servers(row))
+        .collect();
+    received.sort_by_key(|row| row.received_us);
+    let mut event = None;
+    for row in &received[received.len().saturating_sub(MESSAGES_PER_REPORT)..] {
+        let body = shortened(table.body(row), BODY_CHARS_MAX);
+        let text = format!("{node} received {body} from {}.", table.ends(row)[0]);
+        event = Some(draft.add_message(row, Tone::Plain, &table.kinds[row.kind], text));
+    }
+    let event = event?;
+    draft.append_to_event(event, &format!(", and then reported {}", report.content));
+    draft.add_mark(
+        (event, Tone::Wrong, "reports its state"),
+        Shape::Note,
+        [node; 2],
+        (report.at, None),
+    );
+    Some(event)
+}
