@@ -31,7 +31,7 @@ struct Request {
     body: Body,
     /// The kind of warning that the request causes if nothing else happens to it.
     problem: WarningKind,
-    /// What the node did next, for this request or for any other reason.
+    /// What the node did until the client gave up, for this request or for any other reason.
     steps: Vec<Step>,
 }
 
@@ -126,7 +126,7 @@ impl Requests {
             ..
         } = delivered;
         let node = dest.id.index();
-        self.add_step(node, at, || Action::Received {
+        self.add_step(node, at, client_name(src), || Action::Received {
             src: src.name.to_owned(),
             body: body.clone(),
         });
@@ -169,7 +169,7 @@ impl Requests {
         if dest.role == Role::Client {
             self.record_reply(dest.name, body);
         }
-        self.add_step(node, at, || Action::Sent {
+        self.add_step(node, at, client_name(dest), || Action::Sent {
             dest: dest.name.to_owned(),
             body: body.clone(),
         });
@@ -198,19 +198,28 @@ impl Requests {
             && !is_message_echo(&line.text)
         {
             let at = Duration::from_micros(at_us);
-            self.add_step(node, at, || Action::Logged(line.text.clone()));
+            self.add_step(node, at, None, || Action::Logged(line.text.clone()));
         }
     }
 
-    /// Adds a step to the node's open requests that have room for it.
-    fn add_step(&mut self, node: usize, at: Duration, action: impl Fn() -> Action) {
+    /// Adds a step to the node's open requests that have room for it. A message to or from `client` is a step only
+    /// of that client's requests.
+    fn add_step(
+        &mut self,
+        node: usize,
+        at: Duration,
+        client: Option<&str>,
+        action: impl Fn() -> Action,
+    ) {
         self.recent[node].retain(|id| {
             self.open.get_mut(id).is_some_and(|request| {
-                request.steps.push(Step {
-                    at,
-                    action: action(),
-                });
-                request.steps.len() < SHOWN_STEPS
+                if client.is_none_or(|client| client == id.0) {
+                    request.steps.push(Step {
+                        at,
+                        action: action(),
+                    });
+                }
+                request.steps.len() < SHOWN_STEPS && at < request.delivered_at + self.timeout
             })
         });
     }
@@ -224,7 +233,7 @@ impl Requests {
             format_seconds(request.delivered_at)
         );
         if request.steps.is_empty() {
-            return format!("{received}, and did nothing after that.");
+            return received + ".";
         }
         let steps: String = request
             .steps
@@ -257,4 +266,8 @@ fn is_crash(body: &str) -> bool {
             reply["type"] == "error"
                 && reply["code"].as_i64().map(ErrorCode::from) == Some(ErrorCode::Crash)
         })
+}
+
+fn client_name(endpoint: Endpoint<'_>) -> Option<&str> {
+    (endpoint.role == Role::Client).then_some(endpoint.name)
 }
