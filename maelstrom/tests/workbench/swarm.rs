@@ -24,7 +24,7 @@ for line in sys.stdin:
         print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// A node that sends wrong echo replies. If its command line contains `stalls`, it also suspends Eddy (its parent
+/// A node that sends wrong echo replies. If its command line contains `overloads`, it also suspends Eddy (its parent
 /// process) for half a second during `init`.
 const WRONG_ECHO_NODE: &str = r#"
 import json, os, signal, sys, time
@@ -33,7 +33,7 @@ for line in sys.stdin:
     body = {"type": message["body"]["type"] + "_ok", "in_reply_to": message["body"]["msg_id"]}
     if body["type"] == "echo_ok":
         body["echo"] = "hello"
-    elif "stalls" in sys.argv:
+    elif "overloads" in sys.argv:
         os.kill(os.getppid(), signal.SIGSTOP)
         time.sleep(0.5)
         os.kill(os.getppid(), signal.SIGCONT)
@@ -279,7 +279,7 @@ fn real_time_swarm_keeps_the_report_of_a_failed_run() {
     let dir = create_test_directory();
     let result = run_real_time_swarm(&dir, "");
     assert_eq!(result["bench"], "eddy");
-    // A real-time swarm discards a failed run if Eddy stalled during that run. This swarm has two runs. On a busy
+    // A real-time swarm discards a failed run if the machine was overloaded during that run. This swarm has two runs. On a busy
     // machine both may be discarded, which leaves no failure to check.
     if result["discarded"] != 2 {
         let failure = &result["failure"];
@@ -294,9 +294,9 @@ fn real_time_swarm_keeps_the_report_of_a_failed_run() {
 }
 
 #[test]
-fn failed_run_is_discarded_if_eddy_stalled() {
+fn failed_run_is_discarded_if_the_machine_was_overloaded() {
     let dir = create_test_directory();
-    let result = run_real_time_swarm(&dir, "stalls");
+    let result = run_real_time_swarm(&dir, "overloads");
     assert_eq!(result["assessment"], "inconclusive", "{result}");
     assert_eq!(result["discarded"], 2);
     assert!(!dir.path().join("store").exists());

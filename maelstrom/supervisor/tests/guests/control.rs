@@ -75,7 +75,7 @@ fn multithreaded_crash_is_reported() {
 }
 
 #[test]
-fn endless_output_does_not_stall_virtual_time() {
+fn endless_output_does_not_stop_virtual_time() {
     if !can_trace() {
         return;
     }
