@@ -28,3 +28,4 @@ pub use result::{
 };
 pub use shown::run_and_print;
 pub use summary::{ConsoleSummary, bug_line, last_line};
+pub use warnings::shown_warning;

@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use eddy_harness::explanation::Explanation;
 use eddy_harness::host::Interrupted;
+use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
 
 use super::replay::{fails_only_by_warning, find_replay_difference, replay_differs_warning};
+use super::summary::evidence_lines;
 use super::warnings::summarize_by_kind;
 use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
@@ -120,11 +122,11 @@ impl FinishedRun {
             replay_command: self.record.command.clone(),
             directory: Some(self.directory.clone()),
             recovery: self.recovery.clone(),
-            stacks: self.stacks.lines(),
             ..result_from_checkers(
                 &self.results,
                 &self.history,
                 &self.warnings,
+                &self.stacks,
                 self.denies_warnings,
             )
         }
@@ -156,6 +158,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
             &run.explained_results(),
             run.history(),
             run.warnings(),
+            run.stacks(),
             spec.config.deny_warnings,
         )
     };
@@ -169,7 +172,6 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
         operations: run.operations(),
         virtual_time: run.virtual_time(),
         recovery: run.try_recovery().cloned(),
-        stacks: run.stacks().lines(),
         ..result
     }
 }
@@ -178,6 +180,7 @@ fn result_from_checkers(
     results: &Results,
     history: &History,
     warnings: &[Warning],
+    stacks: &Stacks,
     denies_warnings: bool,
 ) -> RunResult {
     let warning_lines = [summarize_by_kind(warnings), results.remarks()].concat();
@@ -194,8 +197,7 @@ fn result_from_checkers(
         let headline = is_aside.then(|| wrap_text(&diagnosis.headline(), ""));
         headline
             .into_iter()
-            .chain(diagnosis.lines())
-            .chain(diagnosis.replay_summary())
+            .chain(evidence_lines(diagnosis, stacks))
     });
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
@@ -207,9 +209,13 @@ fn result_from_checkers(
             .diagnosis()
             .is_some_and(|it| it.cause_name.is_some()),
         evidence: diagnosis_lines.chain(results.log_lines()).collect(),
+        stacks: stacks.lines(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),
-        denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),
+        denied_warnings: fails_due_to_warnings.then(|| {
+            let first_lines = warning_lines.iter().filter_map(|text| text.lines().next());
+            Vec::from_iter(first_lines).join("\n")
+        }),
         ..RunResult::from_metrics(Metrics::read(&edn, history))
     }
 }

@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use super::as_maelstrom;
 use super::console::print;
-use super::warnings::summarize_by_kind;
+use super::warnings::{shown_warning, summarize_by_kind};
 use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::results::format_handler_problems;
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
+use eddy_harness::explanation::{Evidence, Explanation};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{stable_latency, value_at};
@@ -157,8 +158,11 @@ impl ConsoleSummary<'_> {
     /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
     /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
+        let has_stacks = !self.stacks.lines().is_empty();
+        let run_warnings = self.run.warnings.iter();
+        let run_warnings = run_warnings.map(|warning| shown_warning(warning, has_stacks));
         let warnings = [
-            summarize_by_kind(self.run.warnings),
+            summarize_by_kind(&Vec::from_iter(run_warnings)),
             self.problems.to_vec(),
             self.results.remarks(),
         ]
@@ -224,10 +228,11 @@ impl ConsoleSummary<'_> {
         let diagnosis = self.results.diagnosis();
         let mut lines = Vec::from_iter(diagnosis.map(|diagnosis| diagnosis.headline()));
         lines.extend(self.stacks.lines());
-        if let Some(diagnosis) = diagnosis {
-            lines.extend(diagnosis.lines());
-            lines.extend(diagnosis.replay_summary());
-        }
+        lines.extend(
+            diagnosis
+                .into_iter()
+                .flat_map(|it| evidence_lines(it, self.stacks)),
+        );
         let mut lines: Vec<String> = lines.iter().map(|line| truncate_line(line)).collect();
         lines.extend(self.results.log_lines());
         lines.extend(self.last_adversary_moves());
@@ -311,6 +316,15 @@ impl ConsoleSummary<'_> {
         }
         text
     }
+}
+
+/// Returns the events of a diagnosis, and what replays showed. Below stacks, it does not add that no cause was found.
+pub(super) fn evidence_lines(diagnosis: &Explanation, stacks: &Stacks) -> Vec<String> {
+    let mut lines = diagnosis.lines();
+    if diagnosis.evidence != Some(Evidence::NoCause) || stacks.lines().is_empty() {
+        lines.extend(diagnosis.replay_summary());
+    }
+    lines
 }
 
 /// Formats the notice for a warning that proves a bug. The notice explains that Maelstrom's verdict does not cover this

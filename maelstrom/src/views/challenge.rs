@@ -13,6 +13,7 @@ use super::swarm::SwarmReport;
 use super::{describe_conditions, headline_status};
 use crate::report::BuildComparison;
 use crate::results::{Assessment, Bench, RunResult, SuiteResult};
+use crate::run::shown_warning;
 use crate::scheduler::{Challenge, Job, Purpose};
 use crate::simulation::{Warning, WarningKind};
 use crate::spec::{Reporting, TestConfig, TestSpec, own_program_name, shell_quote};
@@ -313,8 +314,10 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
 
 /// Returns one line per kind of warning, for at most [`WARNINGS_MAX`] kinds.
 fn format_warnings(result: &SuiteResult) -> Vec<String> {
+    let has_stacks = result.runs.iter().any(|run| !run.stacks.is_empty());
     unreported_warnings(result)
         .take(WARNINGS_MAX)
+        .map(|warning| shown_warning(warning, has_stacks))
         .map(|warning| wrap_text(&format!("warning: {warning}"), ""))
         .collect()
 }

@@ -14,6 +14,7 @@ use super::challenge::{crash_details, replay_command};
 use super::headline_status;
 use super::recovery::Recoveries;
 use crate::results::{Bench, Outcome, RunResult, SuiteResult, is_handler_problem};
+use crate::run::shown_warning;
 use crate::scheduler::Strategies;
 use crate::seed::Seed;
 use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
@@ -183,9 +184,11 @@ impl SwarmReport<'_> {
             remarks.push(wrap_text(reason, ""));
         } else if let Some(caveat) = self.result.handler_caveat() {
             let warnings = self.result.first_warnings();
+            let has_stacks = self.result.runs.iter().any(|run| !run.stacks.is_empty());
             let problems = warnings
                 .into_iter()
-                .filter(|warning| is_handler_problem(warning));
+                .filter(|warning| is_handler_problem(warning))
+                .map(|warning| shown_warning(warning, has_stacks));
             remarks.push(wrap_text(&caveat, ""));
             if let Some(index) = self.result.notable_run_index() {
                 let run = &self.result.runs[index];

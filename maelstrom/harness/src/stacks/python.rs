@@ -9,8 +9,6 @@
 //! The dump has no states, and no frames for functions in C, such as `Lock.acquire` and `time.sleep`. For those, the
 //! source line is the only evidence.
 
-use std::path::Path;
-
 use super::{Format, Sources, Stack, State};
 
 pub(super) const FORMAT: Format = Format {
@@ -61,7 +59,9 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
         return None;
     }
     let (state, call) = match library.last() {
-        Some(call) if call.function == "__enter__" => (State::WaitsForLock, "lock".to_owned()),
+        Some(call) if matches!(call.function, "__enter__" | "enter_context") => {
+            (State::WaitsForLock, "lock".to_owned())
+        }
         Some(call) => (State::Waits, format!("{}.{}", call.module(), call.function)),
         None if source.starts_with("with ") || source.contains(".acquire(") => {
             (State::WaitsForLock, "lock".to_owned())
@@ -92,8 +92,11 @@ impl Call<'_> {
         !LIBRARY_PATHS.iter().any(|path| self.file.contains(path))
     }
 
+    /// Returns the name of the module, or that of its package if the module is private, as `futures/_base.py` is.
     fn module(&self) -> &str {
-        let name = Path::new(self.file).file_stem();
-        name.and_then(|name| name.to_str()).unwrap_or(self.file)
+        let mut names = self.file.trim_end_matches(".py").rsplit('/');
+        names
+            .find(|name| !name.starts_with('_'))
+            .unwrap_or_default()
     }
 }

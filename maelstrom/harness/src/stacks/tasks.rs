@@ -6,7 +6,7 @@
 //!     src/main.rs:30
 //! ```
 
-use super::{Format, Sources, Stack, State};
+use super::{Format, Frame, Sources, Stack, State};
 
 pub(super) const FORMAT: Format = Format {
     unit: "task",
@@ -31,6 +31,13 @@ fn parse_task(text: &str, sources: &mut Sources) -> Option<Stack> {
         let (line, function) = rest.split_once(' ').unwrap_or((rest, ""));
         Some(sources.frame(&format!("{file}.rs"), line.parse().ok()?, function))
     });
+    let mut frames: Vec<Frame> = frames.collect();
+    // The role may already name the line that spawned the task.
+    if let [_, .., last] = &frames[..]
+        && role.ends_with(&format!(":{}", last.line))
+    {
+        frames.pop();
+    }
     let state = if LOCKS.iter().any(|lock| call.starts_with(lock)) {
         State::WaitsForLock
     } else {
@@ -39,7 +46,7 @@ fn parse_task(text: &str, sources: &mut Sources) -> Option<Stack> {
     Some(Stack {
         state,
         call: call.to_owned(),
-        frames: frames.collect(),
+        frames,
         role: Some(role.to_owned()),
     })
 }

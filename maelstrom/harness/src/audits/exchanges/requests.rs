@@ -246,7 +246,7 @@ impl Requests {
                 )
             })
             .collect();
-        format!("{received}. What {name} did next:{steps}")
+        format!("{received}.\nWhat {name} did next:{steps}")
     }
 
     fn describe_step(&self, node: usize, step: &Step) -> String {
