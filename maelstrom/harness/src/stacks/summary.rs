@@ -152,14 +152,15 @@ impl NodeStacks {
         Some((rank(node.groups.first()?), node))
     }
 
-    /// Returns the background loops that most peers have, and that have ended or never begun on this node.
+    /// Returns the background loops that most peers have, and that have ended or never begun on this node. A stack on a
+    /// single peer is more likely a handler that hangs there.
     fn missing_loops(&self, peers: &[&NodeStacks]) -> Vec<Group> {
         let is_missing = |stack: &&Stack| {
             let peers_with_loop = peers.iter().filter(|peer| peer.count_like(stack) == 1);
             !self.is_truncated
                 && stack.state == State::Waits
                 && self.count_like(stack) == 0
-                && 2 * peers_with_loop.count() > peers.len()
+                && peers_with_loop.count() > (peers.len() / 2).max(1)
         };
         let by_origin: BTreeMap<_, &Stack> = peers
             .iter()
