@@ -42,6 +42,8 @@ LIST_SKIPS = scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
 # Tests run in the directories of their packages, so they need an absolute path.
 test ci: export GLOMERS_SKIPS_FILE := $(CURDIR)/$(SKIPS)
 test: export EDDY_SEEDS_PERCENT := $(SEEDS_PERCENT)
+# Tests in real time mostly wait, so one thread per core would leave cores idle.
+test: export RUST_TEST_THREADS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
 .PHONY: test
 test: ## Runs the tests; with NO_SKIPS=1 a missing tool is a failure

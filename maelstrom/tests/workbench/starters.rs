@@ -194,6 +194,9 @@ fn starter_nodes_reply_and_forward_requests() {
         // `assert_passes` sets `EDDY_STATE`, which makes the starter node report its state.
         let states = fs::read_to_string(directory.join("store/echo/latest/states.jsonl")).unwrap();
         assert!(states.contains("{\"last\":"), "{name}: {states}");
-        assert_passes(language, &directory, "lin-kv");
+        // `assert_deterministic` has already run lin-kv, unless this machine cannot simulate.
+        if SupervisedHost::check_available().is_err() {
+            assert_passes(language, &directory, "lin-kv");
+        }
     }
 }
