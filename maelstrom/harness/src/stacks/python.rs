@@ -27,6 +27,9 @@ const LIBRARY_PATHS: [&str; 5] = [
     "<frozen ",
 ];
 
+/// The ways in which a source line reads standard input.
+const STDIN_READS: [&str; 3] = ["stdin", "input()", "os.read(0,"];
+
 struct Call<'a> {
     file: &'a str,
     line: usize,
@@ -50,8 +53,7 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
         .collect();
     let source = frames[0].source.as_deref().unwrap_or_default();
     // The main loop waits for the next message, and so does the event loop of asyncio.
-    let is_idle = source.contains("stdin")
-        || source.contains("input()")
+    let is_idle = STDIN_READS.iter().any(|read| source.contains(read))
         || library
             .first()
             .is_some_and(|call| call.module() == "selectors");
