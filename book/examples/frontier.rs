@@ -1,7 +1,8 @@
 //! Measures the broadcast strategies in simulation, and plots the trade-off between message count and latency.
 //!
-//! `make frontier` prints the metrics that broadcast's DESIGN.md summarizes, and writes `frontier.svg` next to that
-//! page. This program is in the book's package, so that broadcast's tests do not compile the drawing code.
+//! `make frontier` prints the metrics that broadcast's DESIGN.md summarizes, and draws that page's
+//! `pictures/frontier.svg`. This program is in the book's package, so that broadcast's tests do not compile the drawing
+//! code.
 
 use std::io::{self, Write, stdout};
 use std::path::Path;
@@ -82,7 +83,7 @@ fn main() -> io::Result<()> {
             measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
         add_row(name, Kind::Solution, fault_free, partitioned)?;
     }
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/broadcast/frontier.svg");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/broadcast/pictures/frontier.svg");
     std::fs::write(path, chart(points).to_svg())?;
 
     writeln!(out, "\n| nodes | latency | msgs/op | median ms | max ms |")?;

@@ -62,7 +62,7 @@ fn each_step_shows_every_item_that_it_changes() {
     for (challenge, programs) in LESSONS {
         let mut previous = String::new();
         for (number, name) in (1..).zip(programs) {
-            let program = read(challenge, &format!("src/programs/{name}.rs"));
+            let program = read(challenge, &format!("src/programs/step{number}_{name}.rs"));
             let shown = unindented(code_of_step(challenge, number).lines());
             for item in items(&program) {
                 assert!(

@@ -38,7 +38,7 @@
 //! expect = "invalid"
 //!
 //! [run.picture]
-//! file = "flood.svg"
+//! file = "pictures/flood.svg"
 //! title = "A value stays on its side of a partition"
 //! # The picture follows one value through the cluster. Here, it is the first value that a client sends to n1 once 6
 //! # seconds have passed.
@@ -59,7 +59,7 @@
 //! '''
 //!
 //! [run.exchange]
-//! file = "send.svg"
+//! file = "pictures/send.svg"
 //! title = "A node appends a message to a log in lin-kv"
 //! lanes = ["n0", "lin-kv"]
 //! from = 5
@@ -81,7 +81,7 @@
 //! shrunk = "0,a0.32.43.64"
 //!
 //! [run.overwrite]
-//! file = "overwritten.svg"
+//! file = "pictures/overwritten.svg"
 //! title = "A later leader overwrites a committed entry"
 //! ```
 //!

@@ -3,7 +3,9 @@
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::programs::{batches, flood, gossip, retry, star, timed, tree};
+use crate::programs::{
+    step1_flood, step2_retry, step3_gossip, step4_star, step5_batches, variant_timed, variant_tree,
+};
 use crate::watched::watched;
 use crate::{Broadcast, Windows, simple};
 
@@ -35,13 +37,13 @@ impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::Flood => watched(flood::MyNode::new(cx), |node| &node.values),
-            Self::Retry => watched(retry::MyNode::new(cx), |node| &node.values),
-            Self::Gossip => watched(gossip::MyNode::new(cx), |node| &node.values),
-            Self::Star => watched(star::MyNode::new(cx), |node| &node.values),
-            Self::Tree => watched(tree::MyNode::new(cx), |node| &node.values),
-            Self::Batches => watched(batches::MyNode::new(cx), |node| &node.values),
-            Self::Timed => watched(timed::MyNode::new(cx), |node| &node.values),
+            Self::Flood => watched(step1_flood::MyNode::new(cx), |node| &node.values),
+            Self::Retry => watched(step2_retry::MyNode::new(cx), |node| &node.values),
+            Self::Gossip => watched(step3_gossip::MyNode::new(cx), |node| &node.values),
+            Self::Star => watched(step4_star::MyNode::new(cx), |node| &node.values),
+            Self::Tree => watched(variant_tree::MyNode::new(cx), |node| &node.values),
+            Self::Batches => watched(step5_batches::MyNode::new(cx), |node| &node.values),
+            Self::Timed => watched(variant_timed::MyNode::new(cx), |node| &node.values),
             Self::Simple => AnyNode::new(simple::Broadcast::default()),
             Self::Rounds => AnyNode::new(Broadcast::new(cx, Windows::balanced())),
         }

@@ -3,7 +3,9 @@
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::programs::{change_first, compare_and_set, memory, one_key, own_key};
+use crate::programs::{
+    step1_one_key, step2_compare_and_set, step3_change_first, step4_own_key, step5_memory,
+};
 use crate::{Ack, GCounter, simple};
 
 /// A value of `--strategy`. It selects one of the lesson's intermediate steps, or one of the two complete solutions.
@@ -30,11 +32,11 @@ impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::OneKey => AnyNode::new(one_key::MyNode::new(cx)),
-            Self::CompareAndSet => AnyNode::new(compare_and_set::MyNode::new(cx)),
-            Self::ChangeFirst => AnyNode::new(change_first::MyNode::new(cx)),
-            Self::OwnKey => AnyNode::new(own_key::MyNode::new(cx)),
-            Self::Memory => AnyNode::new(memory::MyNode::new(cx)),
+            Self::OneKey => AnyNode::new(step1_one_key::MyNode::new(cx)),
+            Self::CompareAndSet => AnyNode::new(step2_compare_and_set::MyNode::new(cx)),
+            Self::ChangeFirst => AnyNode::new(step3_change_first::MyNode::new(cx)),
+            Self::OwnKey => AnyNode::new(step4_own_key::MyNode::new(cx)),
+            Self::Memory => AnyNode::new(step5_memory::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::Counter::default()),
             Self::Versions => AnyNode::new(GCounter::new(Ack::SeqKv, Ack::SeqKv.period())),
         }

@@ -3,7 +3,9 @@
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::programs::{compare_and_set, copies, leader, memory, read_write};
+use crate::programs::{
+    step1_memory, step2_read_write, step3_compare_and_set, step4_leader, variant_copies,
+};
 use crate::watched::watched;
 use crate::{Kafka, Settings, simple};
 
@@ -32,11 +34,11 @@ impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::Memory => watched(memory::MyNode::new(cx), |node| &node.logs),
-            Self::ReadWrite => AnyNode::new(read_write::MyNode::new(cx)),
-            Self::CompareAndSet => AnyNode::new(compare_and_set::MyNode::new(cx)),
-            Self::Leader => watched(leader::MyNode::new(cx), |node| &node.logs),
-            Self::Copies => watched(copies::MyNode::new(cx), |node| &node.logs),
+            Self::Memory => watched(step1_memory::MyNode::new(cx), |node| &node.logs),
+            Self::ReadWrite => AnyNode::new(step2_read_write::MyNode::new(cx)),
+            Self::CompareAndSet => AnyNode::new(step3_compare_and_set::MyNode::new(cx)),
+            Self::Leader => watched(step4_leader::MyNode::new(cx), |node| &node.logs),
+            Self::Copies => watched(variant_copies::MyNode::new(cx), |node| &node.logs),
             Self::Simple => AnyNode::new(simple::Kafka::default()),
             Self::InSync => AnyNode::new(Kafka::new(cx, Settings::for_cluster(cx.nodes().len()))),
         }

@@ -3,10 +3,10 @@
 //! Each file is a complete `src/lib.rs` for the Rust starter, so the files share no code. A test checks that the lesson
 //! shows everything that a numbered step changes.
 
-pub mod batches;
-pub mod flood;
-pub mod gossip;
-pub mod retry;
-pub mod star;
-pub mod timed;
-pub mod tree;
+pub mod step1_flood;
+pub mod step2_retry;
+pub mod step3_gossip;
+pub mod step4_star;
+pub mod step5_batches;
+pub mod variant_timed;
+pub mod variant_tree;

@@ -3,8 +3,8 @@
 //! Each file is a complete `src/lib.rs` for the Rust starter, so the files share no code. A test checks that the lesson
 //! shows everything that a numbered step changes.
 
-pub mod change_first;
-pub mod compare_and_set;
-pub mod memory;
-pub mod one_key;
-pub mod own_key;
+pub mod step1_one_key;
+pub mod step2_compare_and_set;
+pub mod step3_change_first;
+pub mod step4_own_key;
+pub mod step5_memory;

@@ -2,7 +2,9 @@
 //! [`StepNode`](node::StepNode) can run any of these strategies.
 
 pub mod node;
+#[path = "step1_once.rs"]
 pub mod once;
+#[path = "step2_retry.rs"]
 pub mod retry;
 
 // The lesson's last step, `rounds`, is the hardened (fully optimized) solution.

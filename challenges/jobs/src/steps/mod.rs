@@ -4,12 +4,19 @@
 //! A policy uses only its node's local view, handles one job at a time, and sends no messages. To add a policy,
 //! implement [`Policy`] in a new file and add a variant to [`Kind`].
 
+#[path = "step4_best.rs"]
 mod best;
+#[path = "variant_least_connections.rs"]
 mod least_connections;
+#[path = "variant_least_response_time.rs"]
 mod least_response_time;
+#[path = "step1_random.rs"]
 mod random;
+#[path = "step2_round_robin.rs"]
 mod round_robin;
+#[path = "step3_two_choices.rs"]
 mod two_choices;
+#[path = "variant_weighted_round_robin.rs"]
 mod weighted_round_robin;
 
 use glomers::Random;

@@ -3,8 +3,8 @@
 //! Each file is a complete `src/lib.rs` for the Rust starter, so the files share no code. A test checks that the lesson
 //! shows everything that a numbered step changes.
 
-pub mod compare_and_set;
-pub mod copies;
-pub mod leader;
-pub mod memory;
-pub mod read_write;
+pub mod step1_memory;
+pub mod step2_read_write;
+pub mod step3_compare_and_set;
+pub mod step4_leader;
+pub mod variant_copies;

@@ -1,8 +1,11 @@
 //! The node implementations that the lesson (`README.md`) presents. Each implementation is one *step* of the lesson.
 
+#[path = "step1_copies.rs"]
 pub mod copies;
 pub mod node;
+#[path = "step2_primary.rs"]
 pub mod primary;
+#[path = "step3_successor.rs"]
 pub mod successor;
 pub mod watched;
 

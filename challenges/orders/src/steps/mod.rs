@@ -9,8 +9,12 @@
 //! All steps share the node implementation in `hardened::node`. Steps 3 to 5 also share the Raft groups in
 //! `hardened::consensus`.
 
+#[path = "step2_bully.rs"]
 pub(crate) mod bully;
+#[path = "step1_one_node.rs"]
 pub(crate) mod one_node;
+#[path = "step4_parts.rs"]
 mod parts;
 pub(crate) mod primary;
+#[path = "variant_ring.rs"]
 pub(crate) mod ring;

@@ -1,9 +1,12 @@
 //! The steps of the PN-Counter lesson. Each step has its own file, and defines how a [`StepNode`](node::StepNode)
 //! replicates the counter.
 
+#[path = "step1_changes.rs"]
 pub mod changes;
 pub mod node;
+#[path = "step2_retry.rs"]
 pub mod retry;
+#[path = "step3_totals.rs"]
 pub mod totals;
 
 // These two re-exports are kept for backward compatibility.

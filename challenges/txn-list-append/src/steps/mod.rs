@@ -1,8 +1,10 @@
 //! The lesson in `README.md` develops its solution in steps. Module `keys` is step 1, and module `whole` is step 2.
 //! Module `node` contains their shared code.
 
+#[path = "step1_keys.rs"]
 pub mod keys;
 pub mod node;
+#[path = "step2_whole.rs"]
 pub mod whole;
 
 // `replicated` and `root` are old module paths, which are kept for backward compatibility.

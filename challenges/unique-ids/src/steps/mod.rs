@@ -1,9 +1,12 @@
 //! The crate's README is a lesson, and this module contains the lesson's early steps. Each step is a way to generate
 //! IDs, and [`StepNode`](node::StepNode) turns a step into a node.
 
+#[path = "step3_clock.rs"]
 pub mod clock;
+#[path = "step1_count.rs"]
 pub mod count;
 pub mod node;
+#[path = "step4_timestamp.rs"]
 pub mod timestamp;
 
 // The two re-exports below keep old import paths working.
