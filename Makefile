@@ -10,7 +10,11 @@ ARGS ?=
 SHARD ?= $(EDDY_SHARD)
 RESULTS ?=
 
-EDDY := target/release/eddy
+# Before version 4.4, make does not pass the variables of its command line to $(shell).
+CARGO_SETTINGS = $(foreach name,CARGO CARGO_TARGET_DIR CARGO_BUILD_TARGET_DIR CARGO_BUILD_TARGET,$(if $($(name)),$(name)="$($(name))"))
+# $(call built,PROFILE) is the directory of that profile's programs, and $(call built) that of all builds, quoted for the shell.
+built = $(or $(shell path=$$($(CARGO_SETTINGS) scripts/target-dir $1) && printf %q "$$path"),$(error Cargo does not run here))
+EDDY = $(call built,release)/eddy
 SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS="$(RESULTS)" scripts/shards/run)
 HARNESS = $(BENCH:%=--bench %)
 # BIN is one path, which may contain spaces, or else a list of paths.
@@ -64,7 +68,7 @@ check-%: ## Checks one package after an edit: format, lints and tests, such as c
 
 .PHONY: examples
 examples: ## Runs the tests of examples/, which are projects of their own
-	$(CARGO) test --manifest-path examples/bank/Cargo.toml --target-dir target/examples --locked
+	$(CARGO) test --manifest-path examples/bank/Cargo.toml --target-dir $(call built)/examples --locked
 
 .PHONY: lint
 lint: ## Checks format and lints
@@ -111,8 +115,7 @@ reference: ## Regenerates the results of our steps that ship with eddy, and docs
 test-list-append: test-txn-list-append ## The same as test-txn-list-append
 
 lesson-%: ## Replays a simulated run of a lesson, such as lesson-broadcast RUN=flood; without RUN, lists them
-	@$(CARGO) build --release --locked -p glomers-book --bin glomers-lesson
-	@target/release/glomers-lesson challenges/$* $(RUN) $(if $(STEP),--step $(STEP))
+	@$(CARGO) run --release --locked -p glomers-book --bin glomers-lesson -- challenges/$* $(RUN) $(if $(STEP),--step $(STEP))
 
 .PHONY: sim
 sim: ## Runs every simulated scenario over SEEDS seeds
@@ -127,10 +130,10 @@ mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs ar
 
 .PHONY: bench
 bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one part
-	$(CARGO) build --release --locked --manifest-path benchmarks/peer/Cargo.toml --target-dir target/peer
+	$(CARGO) build --release --locked --manifest-path benchmarks/peer/Cargo.toml --target-dir $(call built)/peer
 	$(if $(findstring check,$(ARGS)),$(CARGO) build --release --locked --manifest-path benchmarks/judges/Cargo.toml \
-		--target-dir target/judges)
-	target/release/bench $(ARGS)
+		--target-dir $(call built)/judges)
+	$(CARGO) run --release --locked --bin bench -- $(ARGS)
 
 .PHONY: fuzz
 fuzz: ## Fuzzes the runtime (needs a nightly toolchain and `cargo install cargo-fuzz`)

@@ -76,3 +76,56 @@ fn make_test_in_a_path_with_a_space_leaves_other_files_alone() {
     assert!(!make("NO_SKIPS=1").status.success());
     assert_eq!(fs::read_to_string(neighbor).unwrap(), "precious");
 }
+
+/// Creates a project with our Makefile, whose `eddy` only prints the path by which it was started.
+fn create_stub_project(clone: &Path) {
+    let manifest = "[package]\nname = 'eddy'\nversion = '1.0.0'\nedition = '2024'\n[workspace]";
+    let lock = "version = 4\n[[package]]\nname = 'eddy'\nversion = '1.0.0'";
+    let main = r#"fn main() { println!("{}", std::env::args().next().unwrap()); }"#;
+    for (name, content) in [
+        ("Cargo.toml", manifest),
+        ("Cargo.lock", lock),
+        ("src/main.rs", main),
+        ("maelstrom/suites.toml", ""),
+        (".cargo/config.toml", "build.target-dir = '../from config'"),
+    ] {
+        let path = clone.join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+    for name in ["Makefile", "scripts"] {
+        symlink(root().join(name), clone.join(name)).unwrap();
+    }
+}
+
+#[test]
+fn make_runs_eddy_from_wherever_cargo_builds() {
+    let parent = tempfile::tempdir().unwrap();
+    let clone = parent.path().join("clone");
+    create_stub_project(&clone);
+    for (command, directory) in [
+        ("make test-all", "from config"),
+        ("CARGO_TARGET_DIR=\"$PARENT/a b\" make test-all", "a b"),
+        ("make compare-all CARGO_TARGET_DIR=built", "clone/built"),
+    ] {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", command]).current_dir(&clone);
+        for name in [
+            "MAKEFLAGS",
+            "MAKELEVEL",
+            "MAELSTROM",
+            "CARGO_TARGET_DIR",
+            "CARGO_BUILD_TARGET_DIR",
+        ] {
+            shell.env_remove(name);
+        }
+        let output = stdout(shell.env("PARENT", parent.path()).output().unwrap());
+        let started = Path::new(output.lines().last().unwrap());
+        assert!(started.is_relative(), "{output}");
+        let expected = parent.path().join(directory).join("release/eddy");
+        assert_eq!(
+            clone.join(started).canonicalize().unwrap(),
+            expected.canonicalize().unwrap()
+        );
+    }
+}

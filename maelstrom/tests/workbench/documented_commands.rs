@@ -129,6 +129,7 @@ impl Sandbox {
             .current_dir(directory)
             .env("SANDBOX", self.0.path())
             .env_remove("MAELSTROM")
+            .env("CARGO_TARGET_DIR", "target")
             // If this test runs under `make`, `command` must not inherit the flags and variables of that `make`
             // process.
             .env_remove("MAKEFLAGS")

@@ -110,6 +110,7 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     let fake_cargo = r#"#!/bin/sh
         to=${CARGO_TARGET_DIR:-target}
         case $1 in
+        metadata) printf '{"target_directory":"%s/target"}' "$(pwd -P)" ;;
         build) mkdir -p $to/book/deps $to/wasm32-wasip1/book && touch $to/wasm32-wasip1/book/glomers-book.wasm ;;
         run) test -f "$9" && rmdir target/book ;;
         esac"#;
@@ -118,8 +119,10 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     for name in ["scripts", "target/book/deps"] {
         std::fs::create_dir_all(path(name)).unwrap();
     }
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/book");
-    symlink(script, path("scripts/book")).unwrap();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    for script in ["scripts/book", "scripts/target-dir"] {
+        symlink(root.join(script), path(script)).unwrap();
+    }
     std::fs::write(path("cargo"), fake_cargo).unwrap();
     std::fs::set_permissions(path("cargo"), Permissions::from_mode(0o755)).unwrap();
     let command = "CARGO=./cargo WASM_CARGO=./cargo CARGO_TARGET_DIR= BOOK_MODULE= scripts/book";
