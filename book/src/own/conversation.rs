@@ -7,6 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::Run;
+use eddy_harness::warning::Weight;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
@@ -164,7 +165,8 @@ impl SuspendedRun {
             let warnings = run.warnings().iter().map(|warning| PageWarning {
                 kind: warning.kind.name(),
                 text: warning.first.clone(),
-                disproves_solution: warning.kind.disproves_solution(),
+                // The editor has no recovery check that could clear a suspicion, so such a run is not a pass either.
+                disproves_solution: warning.kind.weight() != Weight::Note,
             });
             ResponseWithWarnings {
                 warnings: warnings.collect(),

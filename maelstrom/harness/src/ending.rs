@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::Verdict;
+use crate::check::{Results, Verdict};
 use crate::explanation::MISSING_VALUE_ANOMALIES;
-use crate::warning::{Warning, WarningKind};
+use crate::warning::{RecoveryObservation, Warning, WarningKind, Weight};
 
 /// These checker failures mean that too few operations succeeded. They do not show incorrect behavior. `stats` means
 /// that some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
@@ -17,8 +17,10 @@ const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-g
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// The history is valid, and the recovery check, if the run has one, saw the cluster work.
+    /// The history is valid, and the recovery check saw the cluster work.
     Worked,
+    /// The history is valid, and the recovery check does not apply. Whoever reports the pass must say so.
+    ValidHistory,
     /// The final reads of a swarm run missed values, which the recovery check then saw. A swarm varies the cluster size
     /// and the latency, so no deadline applies.
     LateInSwarm,
@@ -40,6 +42,10 @@ pub enum Ending {
     DeniedWarning,
     /// The recovery check ended before it saw the cluster work or fail.
     Unobserved,
+    /// A warning raises a suspicion, and no recovery check confirmed or refuted it.
+    Unconfirmed,
+    /// Maelstrom ignored a node that wrote to a peer or a service before Maelstrom had started it.
+    LostStartRace,
     /// The run did not follow its schedule.
     ScheduleMismatch,
     /// The simulator could not run the program.
@@ -76,6 +82,8 @@ pub struct Observations<'a> {
     pub failures: &'a BTreeSet<String>,
     /// The warnings of all phases.
     pub warnings: &'a [Warning],
+    /// What the recovery check saw.
+    pub recovery: RecoveryObservation,
     /// Whether the run is part of a swarm.
     pub is_swarm_run: bool,
     /// Whether the verdict is unknown only because Maelstrom's checker crashes.
@@ -85,10 +93,44 @@ pub struct Observations<'a> {
 }
 
 impl Ending {
+    /// Returns how a checked run ended, outside a swarm and without `--deny-warnings`.
+    pub fn of(results: &Results, warnings: &[Warning]) -> Ending {
+        let observations = Observations {
+            verdict: results.verdict(),
+            failures: &results.failures(),
+            warnings,
+            recovery: results.recovery_observation(),
+            is_swarm_run: false,
+            is_valid_in_eddy: false,
+            has_denied_warnings: false,
+        };
+        observations.ending()
+    }
+
+    /// Returns how a run ended that has no verdict, because a node crashed or did not answer during the setup.
+    pub fn of_aborted_run(warnings: &[Warning]) -> Ending {
+        if warnings
+            .iter()
+            .any(|warning| warning.kind == WarningKind::LostStartRace)
+        {
+            Ending::LostStartRace
+        } else {
+            Ending::Aborted
+        }
+    }
+
+    /// Returns whether the run failed for a reason that Maelstrom's checkers do not see. [`proofs`] has that reason.
+    pub fn is_bug_beyond_checkers(self) -> bool {
+        matches!(
+            self,
+            Ending::AbortedLater | Ending::Stuck | Ending::ProvenBug
+        )
+    }
+
     /// Returns what this ending says about the program.
     pub fn conclusion(self) -> Conclusion {
         match self {
-            Ending::Worked | Ending::LateInSwarm => Conclusion::Passed,
+            Ending::Worked | Ending::ValidHistory | Ending::LateInSwarm => Conclusion::Passed,
             Ending::Late
             | Ending::Anomaly
             | Ending::Aborted
@@ -98,6 +140,8 @@ impl Ending {
             | Ending::Unserved
             | Ending::DeniedWarning => Conclusion::Failed,
             Ending::Unobserved
+            | Ending::Unconfirmed
+            | Ending::LostStartRace
             | Ending::ScheduleMismatch
             | Ending::NotSimulated
             | Ending::HarnessError => Conclusion::Inconclusive,
@@ -111,11 +155,17 @@ impl Ending {
 impl Observations<'_> {
     /// Returns how the run ended. Proof of a bug takes precedence over a doubt, and a doubt over a pass.
     pub fn ending(&self) -> Ending {
+        // Whatever else went wrong may follow from the node that Maelstrom ignored.
+        if self.has_warning(WarningKind::LostStartRace) {
+            return Ending::LostStartRace;
+        }
         let bug = self.proven_bug();
-        let is_unobserved = self
-            .warnings
-            .iter()
-            .any(|warning| warning.kind.leaves_doubt());
+        // A stored run without `recovery-check` has only the check's warnings.
+        let is_unobserved = self.recovery == RecoveryObservation::Unfinished
+            || self
+                .warnings
+                .iter()
+                .any(|warning| warning.kind.leaves_doubt());
         if bug.is_none() && has_only_missing_values(self.failures) {
             match (self.is_swarm_run, self.has_warning(WarningKind::LateValues)) {
                 (true, _) if is_unobserved => return Ending::Unobserved,
@@ -137,27 +187,46 @@ impl Observations<'_> {
             }
             _ if is_unobserved => Ending::Unobserved,
             Verdict::Valid if self.has_denied_warnings => Ending::DeniedWarning,
-            Verdict::Valid => Ending::Worked,
+            _ if self.has_suspicion() => Ending::Unconfirmed,
+            Verdict::Valid if self.recovery == RecoveryObservation::Worked => Ending::Worked,
+            Verdict::Valid => Ending::ValidHistory,
             Verdict::Unknown if self.is_valid_in_eddy => Ending::CheckerCrash,
             Verdict::Invalid | Verdict::Unknown => Ending::UnservedInSwarm,
         }
     }
 
     fn proven_bug(&self) -> Option<Ending> {
-        let kinds = self.warnings.iter().map(|warning| warning.kind);
-        let mut bugs = kinds.filter(|kind| kind.proves_bug());
+        let mut proofs = proofs(self.warnings);
         if self.has_warning(WarningKind::AbortedCheck) {
             Some(Ending::AbortedLater)
-        } else if bugs.clone().any(|kind| kind.recovery_status().is_some()) {
+        } else if proofs
+            .clone()
+            .any(|proof| proof.kind.recovery_status().is_some())
+        {
             Some(Ending::Stuck)
+        } else if proofs.next().is_some() {
+            Some(Ending::ProvenBug)
         } else {
-            bugs.next().map(|_| Ending::ProvenBug)
+            (self.recovery == RecoveryObservation::Failed).then_some(Ending::Stuck)
         }
+    }
+
+    fn has_suspicion(&self) -> bool {
+        self.warnings
+            .iter()
+            .any(|warning| warning.kind.weight() == Weight::Suspicion)
     }
 
     fn has_warning(&self, kind: WarningKind) -> bool {
         self.warnings.iter().any(|warning| warning.kind == kind)
     }
+}
+
+/// Returns the warnings that prove a bug.
+pub fn proofs(warnings: &[Warning]) -> impl Iterator<Item = &Warning> + Clone {
+    warnings
+        .iter()
+        .filter(|warning| warning.kind.weight() == Weight::Proof)
 }
 
 /// Returns whether one of the checkers' failures is incorrect behavior, rather than a lack of successful operations.
@@ -184,6 +253,7 @@ mod tests {
             verdict: failure.map_or(Verdict::Valid, |_| Verdict::Invalid),
             failures: &failure.into_iter().map(str::to_owned).collect(),
             warnings: &Vec::from_iter(warnings),
+            recovery: RecoveryObservation::Worked,
             is_swarm_run,
             is_valid_in_eddy: false,
             has_denied_warnings: false,
@@ -206,10 +276,36 @@ mod tests {
     }
 
     #[test]
+    fn valid_run_ends_as_the_recovery_check_observed() {
+        use RecoveryObservation::{Failed, Skipped, Unfinished, Worked};
+        let deadlock = [Warning::of_cluster(WarningKind::Deadlock, 1, String::new())];
+        for (recovery, warnings, expected) in [
+            (Worked, &[][..], Ending::Worked),
+            (Skipped, &[], Ending::ValidHistory),
+            (Unfinished, &[], Ending::Unobserved),
+            (Failed, &[], Ending::Stuck),
+            (Skipped, &deadlock, Ending::Unconfirmed),
+            (Failed, &deadlock, Ending::Stuck),
+        ] {
+            let observations = Observations {
+                verdict: Verdict::Valid,
+                failures: &BTreeSet::new(),
+                warnings,
+                recovery,
+                is_swarm_run: false,
+                is_valid_in_eddy: false,
+                has_denied_warnings: false,
+            };
+            assert_eq!(observations.ending(), expected, "{observations:?}");
+        }
+    }
+
+    #[test]
     fn no_other_warning_outweighs_a_proof_or_a_doubt() {
         for failure in [None, Some("lost"), Some("stats")] {
-            for (other, is_swarm_run) in
-                WarningKind::all().flat_map(|kind| [(kind, true), (kind, false)])
+            for (other, is_swarm_run) in WarningKind::all()
+                .filter(|kind| *kind != WarningKind::LostStartRace)
+                .flat_map(|kind| [(kind, true), (kind, false)])
             {
                 let with = |kind| conclusion(failure, &[kind, other], is_swarm_run);
                 for proof in WarningKind::all().filter(|kind| kind.proves_bug()) {

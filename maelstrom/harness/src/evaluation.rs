@@ -14,6 +14,7 @@ use anyhow::Result;
 
 use crate::check::{self, Results, Verdict};
 use crate::edn::Value;
+use crate::ending::Ending;
 use crate::explanation::{Replay, paths};
 use crate::net::Journal;
 use crate::phases::Outcome;
@@ -31,11 +32,11 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
         settings,
         Some(outcome.net_stats()),
     );
+    results.set_recovery_observation(outcome.recovery_observation());
     let mut warnings = outcome.warnings.iter();
-    let has_bug = warnings.clone().any(|warning| warning.kind.proves_bug());
     if let Some(mismatch) = warnings.find(|warning| warning.kind == WarningKind::ScheduleMismatch)
         && results.verdict() == Verdict::Valid
-        && !has_bug
+        && Ending::of(&results, &outcome.warnings) == Ending::ScheduleMismatch
     {
         let text = format!("the schedule no longer matches the run: {}", mismatch.first);
         let entries = [

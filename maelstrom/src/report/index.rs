@@ -9,6 +9,7 @@ mod answer;
 mod unsuccessful;
 mod warnings;
 
+use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::explanation::Explanation;
 use eddy_harness::store::{LOGS_FILE, RECOVERY_FILE, STACKS_DIRECTORY, value_at};
 use eddy_harness::text::rounded;
@@ -80,13 +81,16 @@ pub(super) fn render_page(
         .filter(|_| summary.failure.is_none())
         .map(Results::verdict);
     let has_stall = results.and_then(Results::stall_diagnosis).is_some();
-    let verdict_label = match verdict {
-        None => "aborted",
-        Some(Verdict::Valid) if warnings::any_proves_bug(summary.warnings) => page::VALID_WITH_BUG,
-        Some(Verdict::Unknown) if has_stall && warnings::any_proves_bug(summary.warnings) => {
-            "stuck"
-        }
-        Some(verdict) => verdict.name(),
+    let ending = match results.filter(|_| verdict.is_some()) {
+        Some(results) => Ending::of(results, summary.warnings),
+        None => Ending::of_aborted_run(summary.warnings),
+    };
+    let verdict_label = match (verdict, ending.conclusion()) {
+        (None, _) => "aborted",
+        (Some(Verdict::Valid), Conclusion::Failed) => page::VALID_WITH_BUG,
+        (Some(Verdict::Valid), Conclusion::Inconclusive) => page::VALID_BUT_INCONCLUSIVE,
+        (Some(Verdict::Unknown), _) if ending == Ending::Stuck => "stuck",
+        (Some(verdict), _) => verdict.name(),
     };
     let main_explanation = results.and_then(Results::diagnosis);
     let answer = Answer::new(directory, summary, results);

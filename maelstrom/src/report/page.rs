@@ -70,13 +70,16 @@ pub(super) fn percent_encode(path: &str) -> String {
 /// The outcome of a run whose history is valid, but whose warnings prove that the program has a bug.
 pub(super) const VALID_WITH_BUG: &str = "valid, but has a bug";
 
+/// The outcome of a run whose history is valid, but that does not show that the program works.
+pub(super) const VALID_BUT_INCONCLUSIVE: &str = "valid, but inconclusive";
+
 /// Renders a run's outcome as a colored badge.
 pub(super) fn badge(outcome: &str) -> Markup {
     let class = match outcome {
         "valid" | "invalid" | "unknown" | "running" => outcome,
         "met" => "valid",
         "not met" | "stuck" | VALID_WITH_BUG => "invalid",
-        "inconclusive" => "unknown",
+        "inconclusive" | VALID_BUT_INCONCLUSIVE => "unknown",
         // The CSS class for an aborted run.
         _ => "broke-off",
     };

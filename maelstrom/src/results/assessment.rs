@@ -150,7 +150,7 @@ mod tests {
     #[test]
     fn warning_that_proves_a_bug_fails_the_suite() {
         let reason = "1 of 2 runs failed. Valid, but a warning proves a bug: n0 did something";
-        for kind in [WarningKind::UnreadableWrites, WarningKind::MalformedLine] {
+        for kind in [WarningKind::TwoLeaders, WarningKind::MalformedLine] {
             let result = result_with_warnings([None, Some(kind)]);
             assert_eq!(result.assessment().reason(), Some(reason));
             assert!(!result.is_passing());
@@ -164,6 +164,8 @@ mod tests {
             (WarningKind::AbortedCheck, "not solved"),
             (WarningKind::UnfinishedCheck, "inconclusive"),
             (WarningKind::PossiblyStuck, "inconclusive"),
+            (WarningKind::Deadlock, "inconclusive"),
+            (WarningKind::LostStartRace, "inconclusive"),
         ] {
             let result = result_with_warnings([None, Some(kind)]);
             assert_eq!(result.assessment().name(), expected, "{kind}");

@@ -3,7 +3,7 @@
 //! describes the first occurrence of the problem.
 
 use eddy_harness::ending::{Ending, has_only_missing_values};
-use eddy_harness::warning::{RecoveryStatus, WarningKind};
+use eddy_harness::warning::{RecoveryStatus, Warning, WarningKind, Weight};
 
 use super::{RunResult, first_statement};
 use crate::check::Verdict;
@@ -12,6 +12,28 @@ impl RunResult {
     /// Returns whether the run is invalid only because some values arrived after the final reads.
     pub fn has_only_late_values(&self) -> bool {
         matches!(self.ending(), Ending::Late | Ending::LateInSwarm)
+    }
+
+    /// Returns whether the reason for the run's outcome states `warning`, or the cause of which it is a symptom.
+    pub fn reason_covers(&self, warning: &Warning) -> bool {
+        let is_proof = self.bug_warning() == Some(warning);
+        let is_symptom = warning.kind.recovery_status().is_some();
+        match self.ending() {
+            Ending::Late => warning.kind == WarningKind::LateValues,
+            Ending::AbortedLater => warning.kind == WarningKind::AbortedCheck,
+            Ending::ScheduleMismatch => warning.kind == WarningKind::ScheduleMismatch,
+            Ending::LostStartRace => warning.kind == WarningKind::LostStartRace,
+            Ending::Unconfirmed => warning.kind.weight() == Weight::Suspicion,
+            Ending::Unobserved => matches!(
+                warning.kind,
+                WarningKind::PossiblyStuck | WarningKind::UnfinishedCheck
+            ),
+            Ending::Stuck | Ending::ProvenBug => is_proof,
+            Ending::Anomaly => {
+                is_symptom && self.has_known_cause || is_proof && self.describe_stall().is_some()
+            }
+            _ => false,
+        }
     }
 
     /// Returns one line that gives the reason for the run's outcome.
@@ -23,7 +45,7 @@ impl RunResult {
             return reason;
         }
         let (headline, detail) = match ending {
-            Ending::Worked | Ending::LateInSwarm => ("Passed", None),
+            Ending::Worked | Ending::ValidHistory | Ending::LateInSwarm => ("Passed", None),
             Ending::Late => (
                 "Slow, which makes the run invalid",
                 evidence(WarningKind::LateValues),
@@ -36,18 +58,12 @@ impl RunResult {
             Ending::Stuck | Ending::ProvenBug if self.verdict() == Some(Verdict::Valid) => {
                 ("Valid, but a warning proves a bug", bug_evidence)
             }
-            Ending::Stuck | Ending::ProvenBug if self.is_valid_in_eddy => {
-                ("A warning proves a bug", bug_evidence)
-            }
+            Ending::Stuck | Ending::ProvenBug => ("A warning proves a bug", bug_evidence),
             Ending::Anomaly if self.verdict() == Some(Verdict::Unknown) => (
                 "An anomaly, but no verdict because Maelstrom's checker crashes on this run",
                 explanation,
             ),
-            Ending::Anomaly
-            | Ending::Stuck
-            | Ending::ProvenBug
-            | Ending::Unserved
-            | Ending::UnservedInSwarm => match self.verdict() {
+            Ending::Anomaly | Ending::Unserved | Ending::UnservedInSwarm => match self.verdict() {
                 Some(Verdict::Unknown) => ("Unknown verdict", explanation),
                 _ => ("Invalid", explanation),
             },
@@ -68,6 +84,17 @@ impl RunResult {
                     evidence(WarningKind::UnfinishedCheck),
                 ),
             },
+            Ending::Unconfirmed => (
+                "A suspicion that only Eddy's recovery check can confirm",
+                self.warnings
+                    .iter()
+                    .find(|warning| warning.kind.weight() == Weight::Suspicion)
+                    .map(|warning| &*warning.first),
+            ),
+            Ending::LostStartRace => (
+                "Lost a race with Maelstrom's start",
+                evidence(WarningKind::LostStartRace),
+            ),
             Ending::ScheduleMismatch => (
                 "The schedule no longer matches the run",
                 evidence(WarningKind::ScheduleMismatch),
@@ -118,8 +145,6 @@ impl RunResult {
 
 #[cfg(test)]
 mod tests {
-    use eddy_harness::warning::Warning;
-
     use super::*;
     use crate::results::{Outcome, RunTermination, SuiteResult};
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use eddy_harness::ending::{self, Conclusion, Ending, Observations};
 use eddy_harness::phases::Recovery;
 use eddy_harness::text::cut_off;
-use eddy_harness::warning::{Warning, WarningKind};
+use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
 
 use super::targets::without_misleading_latencies;
 use super::{MachineLoad, Metrics};
@@ -67,6 +67,10 @@ pub struct RunResult {
     /// The result of the recovery check, which tests whether the cluster returns to full service after its faults end.
     /// The result is not available for Maelstrom runs, or for runs that were read from the store.
     pub recovery: Option<Recovery>,
+    /// What the recovery check saw.
+    pub recovery_observation: RecoveryObservation,
+    /// Whether the run aborted because a node was alive but did not respond, as in an endless loop.
+    pub has_hung: bool,
     /// The command that replays the run.
     pub replay_command: Option<String>,
     /// The directory of the run, if it is stored.
@@ -107,6 +111,8 @@ pub enum Outcome {
     /// - The simulator could not run the program.
     /// - The machine was overloaded during the run.
     /// - The recovery check ended before it saw the cluster work or fail.
+    /// - No recovery check settled a suspicion.
+    /// - A node lost the race with Maelstrom's start.
     /// - The run did not follow its schedule.
     Inconclusive(String),
     /// The harness failed. This does not mean that the program is incorrect.
@@ -192,12 +198,11 @@ impl RunResult {
 
     /// Returns the first warning that is proof of a bug, such as a warning about two leaders.
     pub fn bug_warning(&self) -> Option<&Warning> {
-        let bugs = self
-            .warnings
-            .iter()
-            .filter(|warning| warning.kind.proves_bug());
+        if self.ending().conclusion() != Conclusion::Failed {
+            return None;
+        }
         // If a stall is explained, its warning goes with that explanation.
-        bugs.min_by_key(|warning| {
+        ending::proofs(&self.warnings).min_by_key(|warning| {
             self.stall_headline.is_some() && warning.kind.recovery_status().is_none()
         })
     }
@@ -222,12 +227,13 @@ impl RunResult {
                 verdict: metrics.verdict,
                 failures: &self.anomalies,
                 warnings: &self.warnings,
+                recovery: self.recovery_observation,
                 is_swarm_run: self.is_swarm_run,
                 is_valid_in_eddy: self.is_valid_in_eddy,
                 has_denied_warnings: self.denied_warnings.is_some(),
             }
             .ending(),
-            RunTermination::Aborted => Ending::Aborted,
+            RunTermination::Aborted => Ending::of_aborted_run(&self.warnings),
             RunTermination::NotSimulated => Ending::NotSimulated,
             RunTermination::HarnessError => Ending::HarnessError,
             RunTermination::Overloaded => Ending::Overloaded,

@@ -8,9 +8,9 @@ use eddy_harness::audits::audit_history;
 use eddy_harness::store::{
     MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
-use eddy_harness::warning::Warning;
+use eddy_harness::warning::{RecoveryObservation, Warning};
 
-use super::{Metric, Metrics, RunResult, count_mismatches, is_valid_in_eddy, stored_text};
+use super::{Metric, Metrics, Outcome, RunResult, count_mismatches, is_valid_in_eddy, stored_text};
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::history::History;
@@ -68,6 +68,7 @@ impl StoredRun {
                 explanation: read_explanation(directory, results),
                 warnings: read_warnings(directory, &workload, record.as_ref(), history),
                 is_valid_in_eddy: is_valid_in_eddy(results),
+                recovery_observation: read_recovery_observation(directory).unwrap_or_default(),
                 mismatches: count_mismatches(history),
                 ..RunResult::from_metrics(read_metrics(directory, results, history))
             }),
@@ -125,14 +126,15 @@ impl StoredRun {
     }
 
     /// Returns a one-line description of what went wrong, if anything did. Usually this is the reason for the verdict.
-    /// However, a `valid` run can still reveal a bug, for example through a warning about two leaders. The description
-    /// is then about that bug.
+    /// However, a `valid` run can still reveal a bug, for example through a warning about two leaders, or be
+    /// inconclusive. The description then says so.
     pub fn cause(&self) -> Option<String> {
         let result = self.result.as_ref()?;
-        if result.verdict() == Some(Verdict::Valid) {
-            result.bug_reason()
-        } else {
-            result.problem()
+        match result.outcome() {
+            Outcome::Passed => None,
+            Outcome::Inconclusive(reason) => Some(format!("Inconclusive. {reason}")),
+            Outcome::Bug(reason) if result.verdict() == Some(Verdict::Valid) => Some(reason),
+            Outcome::Bug(_) | Outcome::HarnessError(_) => result.problem(),
         }
     }
 }
@@ -176,6 +178,10 @@ fn read_metrics(directory: &RunDirectory, results: &Value, history: &History) ->
         }
     }
     metrics
+}
+
+fn read_recovery_observation(directory: &RunDirectory) -> Option<RecoveryObservation> {
+    serde_json::from_value(directory.results_json()?.get_mut("recovery-check")?.take()).ok()
 }
 
 fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
@@ -271,6 +277,21 @@ mod tests {
         assert_eq!(run.status(), "aborted");
         assert_eq!(run.cause().as_deref(), Some("Node n0 exited"));
         assert_eq!(run.program, "python3 alice/node.py");
+    }
+
+    #[test]
+    fn valid_run_whose_recovery_was_not_seen_has_a_cause() {
+        let temp_dir = tempfile::tempdir().unwrap();
+        let directory = RunDirectory::open(temp_dir.path());
+        fs::write(directory.file("results.edn"), "{:valid? true}").unwrap();
+        for (observation, cause) in [
+            ("worked", None),
+            ("unfinished", Some("Inconclusive. No recovery was seen")),
+        ] {
+            let json = serde_json::json!({ "recovery-check": observation });
+            fs::write(directory.file("results.json"), json.to_string()).unwrap();
+            assert_eq!(StoredRun::read(&directory).cause().as_deref(), cause);
+        }
     }
 
     #[test]

@@ -7,11 +7,11 @@
 //! must also meet the goals in order to pass. If the goals were written for a different program, they are *waived*
 //! (ignored).
 
-use std::collections::BTreeSet;
 use std::slice;
 use std::time::Duration;
 
-use eddy_harness::warning::{Warning, WarningKind};
+use eddy_harness::ending::{Conclusion, Ending};
+use eddy_harness::text::counted;
 
 use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};
@@ -163,33 +163,27 @@ impl SuiteResult {
             .or_else(|| runs().position(|run| self.failure_reason(run).is_some()))
     }
 
-    /// Returns the index of the run that deserves a closer look: the one that shows why the suite failed, or else the
-    /// first with a handler problem.
+    /// Returns the index of the run that deserves a closer look: the one that shows why the suite failed or is
+    /// inconclusive, or else the first with a handler problem.
     pub fn notable_run_index(&self) -> Option<usize> {
+        let is_inconclusive = |run: &RunResult| {
+            run.verdict().is_some() && run.ending().conclusion() == Conclusion::Inconclusive
+        };
         let has_handler_problem = |run: &RunResult| run.warnings.iter().any(is_handler_problem);
-        self.failing_run_index().or_else(|| {
-            self.handler_problems()?;
-            self.runs.iter().position(has_handler_problem)
-        })
+        self.failing_run_index()
+            .or_else(|| self.runs.iter().position(is_inconclusive))
+            .or_else(|| {
+                self.handler_problems()?;
+                self.runs.iter().position(has_handler_problem)
+            })
     }
 
-    /// Returns the first warning of each kind across all runs. Warnings that prove a bug come first, and then the
-    /// handler problems. The warning that a fault dropped nothing is omitted if another run tested the faults.
-    pub fn first_warnings(&self) -> Vec<&Warning> {
-        let are_faults_tested = self
-            .runs
+    /// Returns whether the suite is solved on its histories alone, because the recovery check does not apply.
+    pub fn lacks_recovery_check(&self) -> bool {
+        self.runs
             .iter()
-            .any(|run| run.warning(WarningKind::UntestedFault).is_none());
-        let mut seen_kinds = BTreeSet::new();
-        let mut warnings: Vec<&Warning> = self
-            .runs
-            .iter()
-            .flat_map(|run| &run.warnings)
-            .filter(|warning| warning.kind != WarningKind::UntestedFault || !are_faults_tested)
-            .filter(|warning| seen_kinds.insert(warning.kind))
-            .collect();
-        warnings.sort_by_key(|warning| (!warning.kind.proves_bug(), !is_handler_problem(warning)));
-        warnings
+            .any(|run| run.ending() == Ending::ValidHistory)
+            && self.assessment() == Assessment::Solved
     }
 
     /// Returns the lowest request rate of any run, in operations per second. Returns `None` if every run came close to
@@ -265,8 +259,9 @@ impl SuiteResult {
     /// Returns a note for the user if the suite is solved although handlers hung or panicked.
     pub fn handler_caveat(&self) -> Option<String> {
         let problems = self.handler_problems()?;
+        let runs = counted(self.runs.len(), "run");
         Some(format!(
-            "Eddy saw {problems}. That does not fail the test, but it usually means a bug."
+            "Eddy saw {problems} in {runs}. That does not fail the test."
         ))
     }
 
@@ -389,20 +384,6 @@ mod tests {
                     goal_policy == GoalPolicy::Waived
                 );
             }
-        }
-    }
-
-    #[test]
-    fn untested_fault_is_reported_only_if_no_run_tested_it() {
-        let mut result = SuiteResult::example_3d(&[1.0, 1.0]);
-        for index in 0..2 {
-            result.runs[index].warnings.push(Warning {
-                kind: WarningKind::UntestedFault,
-                node: None,
-                count: 1,
-                first: "Try another seed".to_owned(),
-            });
-            assert_eq!(result.first_warnings().len(), index);
         }
     }
 

@@ -43,6 +43,8 @@ pub struct LiveSession<'a> {
 pub struct Crashed {
     /// The cause of the crash.
     pub cause: String,
+    /// Whether a node was alive but did not respond.
+    pub has_hung: bool,
     /// Where the nodes waited, if they were still alive.
     pub stacks: Stacks,
     /// The shell command that replays the run. Only a simulated run has such a command.
@@ -273,6 +275,7 @@ impl StartedRun<'_> {
         let failure = if has_crashed {
             anyhow::Error::new(Crashed {
                 cause: format!("{failure:#}"),
+                has_hung: failure.is::<Hang>(),
                 stacks,
                 replay: self.record.command.filter(|_| is_replayable),
                 directory: directory.path().to_owned(),
@@ -305,7 +308,7 @@ impl StartedRun<'_> {
             let warning = verify_stored_replay(self.spec, self.seed, &self.directory, &mut console);
             outcome.warnings.extend(warning);
         }
-        if fails_only_by_warning(results.verdict(), &outcome.warnings)
+        if fails_only_by_warning(&results, &outcome.warnings)
             && let Some(command) = &mut self.record.command
         {
             *command = with_flag(command, "--deny-warnings");

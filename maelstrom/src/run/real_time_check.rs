@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::host::TooManyMessages;
-use eddy_harness::phases::Storm;
+use eddy_harness::phases::{Plan, Storm};
 
 use crate::check::Verdict;
 use crate::results::{RunResult, RunTermination};
@@ -13,8 +14,7 @@ use crate::simulation::{Run, WarningKind};
 use crate::spec::{RunPlan, TestSpec};
 
 /// The time limit of the real-time check. The limit is short, because users have to wait for the check even when the
-/// bug is in their own node. A short test is enough, because an incompatibility with the simulator shows up
-/// immediately.
+/// bug is in their own node. Most incompatibilities with the simulator show up immediately.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
 
 /// Follows up on a simulated run that crashed or stalled, by running a short version of the same test in real time.
@@ -22,6 +22,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(3);
 ///
 /// A pass in real time proves little on its own, because the short test could simply miss a rare bug. So this function
 /// first simulates the short test with two seeds, and starts the real-time run only if both simulated runs fail.
+/// If a node hung and the short test decides nothing, the whole test is compared instead.
 pub fn explain_simulation_only_failure(
     spec: &TestSpec,
     seed: Seed,
@@ -43,31 +44,66 @@ pub fn explain_simulation_only_failure(
         // A stall that needs a fault is the node's doing.
         (short_test.config.nemesis, short_test.commands) = (None, None);
     }
-    let fails_in_simulation = |seed| {
-        short_test
-            .simulate(seed)
+    let next_seed = Seed(seed.0.wrapping_add(1));
+    let passed_test = match compare_clocks(&short_test, &[seed, next_seed]) {
+        Finding::OnlySimulationFails => &short_test,
+        // A thread that polls for a message stops virtual time, whenever it starts to poll. It may belong to an
+        // election, before which the cluster serves nobody.
+        Finding::Undecided
+            if result.has_hung
+                && compare_clocks(spec, &[next_seed]) == Finding::OnlySimulationFails =>
+        {
+            spec
+        }
+        Finding::Undecided | Finding::BothFail => return None,
+    };
+    Some(format!(
+        "The run {symptom} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
+        passed_test.settings.time_limit.as_secs()
+    ))
+}
+
+/// What running a test with both clocks has shown.
+#[derive(PartialEq)]
+enum Finding {
+    OnlySimulationFails,
+    BothFail,
+    /// The simulation does not fail with every seed, or the nodes answered in real time but did not serve yet.
+    Undecided,
+}
+
+/// Simulates `test` with `seeds`. If all of those runs crash or stall, runs the first seed in real time.
+fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> Finding {
+    let fails_in_simulation = |seed: &Seed| {
+        test.simulate(*seed)
             .is_ok_and(|run| crashes_or_stalls(&run))
     };
-    if ![seed, Seed(seed.0.wrapping_add(1))]
-        .into_iter()
-        .all(fails_in_simulation)
-    {
-        return None;
+    if !seeds.iter().all(fails_in_simulation) {
+        return Finding::Undecided;
     }
-    let plan = RunPlan::new(&short_test, seed).ok()?;
-    let run = plan
-        .run_in_real_time(plan.replay_plan(), Arc::default())
-        .ok()?;
-    let has_bug = run
-        .warnings()
-        .iter()
-        .any(|warning| warning.kind.proves_bug());
-    (!crashes_or_stalls(&run) && run.verdict() != Verdict::Invalid && !has_bug).then(|| {
-        format!(
-            "The run {symptom} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
-            short_test.settings.time_limit.as_secs()
-        )
-    })
+    let run = RunPlan::new(test, seeds[0]).ok().and_then(|plan| {
+        // The recovery check of a stuck cluster would take much longer than the short test itself.
+        let checks_convergence = test.settings.time_limit > TIME_LIMIT;
+        let runner_plan = Plan {
+            checks_convergence,
+            ..plan.runner_plan()
+        };
+        plan.run_in_real_time(runner_plan, Arc::default()).ok()
+    });
+    let Some(run) = run else {
+        return Finding::Undecided;
+    };
+    // In real time, a handler in an endless loop leaves its request unanswered.
+    let has_unanswered_request =
+        (run.warnings().iter()).any(|warning| warning.kind == WarningKind::UnansweredRequest);
+    match run.ending() {
+        _ if has_unanswered_request || crashes_or_stalls(&run) => Finding::BothFail,
+        // A short run may have too few operations for a verdict.
+        Ending::Unserved if run.verdict() == Verdict::Unknown => Finding::OnlySimulationFails,
+        Ending::Unserved => Finding::Undecided,
+        ending if ending.conclusion() == Conclusion::Passed => Finding::OnlySimulationFails,
+        _ => Finding::BothFail,
+    }
 }
 
 /// Returns a version of the test that lasts at most `TIME_LIMIT`, or `None` if the test cannot run in real time.

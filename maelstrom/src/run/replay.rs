@@ -3,11 +3,12 @@
 use anyhow::{Error, Result};
 
 use super::console::Console;
-use crate::check::Verdict;
+use crate::check::{Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunDirectory};
 use crate::seed::Seed;
 use crate::simulation::{Warning, WarningKind, first_differing_message};
 use crate::spec::{RunPlan, TestSpec};
+use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
 
 /// A message that lists the likely reasons why a replay differs from the original run.
@@ -66,8 +67,8 @@ pub fn verify_stored_replay(
 }
 
 /// Returns whether a run has a bug that `eddy test -w` reports in its exit code only with `--deny-warnings`.
-pub fn fails_only_by_warning(verdict: Verdict, warnings: &[Warning]) -> bool {
-    verdict == Verdict::Valid && warnings.iter().any(|warning| warning.kind.proves_bug())
+pub fn fails_only_by_warning(results: &Results, warnings: &[Warning]) -> bool {
+    results.verdict() == Verdict::Valid && Ending::of(results, warnings).is_bug_beyond_checkers()
 }
 
 /// Returns the warning that a replay differs from the original run. `difference` describes the first difference.

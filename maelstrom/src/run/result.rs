@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use eddy_harness::explanation::Explanation;
-use eddy_harness::host::Interrupted;
+use eddy_harness::host::{Hang, Interrupted};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
@@ -108,6 +108,7 @@ pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> 
         seed: Some(seed.0),
         termination,
         replay_command: Some(command_line(spec, seed)),
+        has_hung: crash.is_some_and(|crash| crash.has_hung),
         directory: crash.map(|crash| crash.directory.clone()),
         stacks: crash.map(|crash| crash.stacks.lines()).unwrap_or_default(),
         ..RunResult::aborted(cause)
@@ -151,6 +152,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
     let result = if let Some(failure) = run.failure() {
         RunResult {
             warnings: run.warnings().to_vec(),
+            has_hung: failure.is::<Hang>(),
             ..RunResult::aborted(format!("{failure:#}"))
         }
     } else {
@@ -163,7 +165,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
         )
     };
     let mut command = command_line(spec, seed);
-    if fails_only_by_warning(run.verdict(), run.warnings()) {
+    if run.failure().is_none() && fails_only_by_warning(run.results(), run.warnings()) {
         command = with_flag(&command, "--deny-warnings");
     }
     RunResult {
@@ -201,6 +203,7 @@ fn result_from_checkers(
     });
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
+        recovery_observation: results.recovery_observation(),
         mismatches: count_mismatches(history),
         explanation: results.explanation(),
         main_reason: results.main_reason(),

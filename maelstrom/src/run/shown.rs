@@ -86,7 +86,7 @@ fn finish_run(
     let output = reporting.output();
     let run = checked_run.finished_run();
     let is_invalid = run.results.verdict() == Verdict::Invalid;
-    let has_bug = run.warnings.iter().any(|warning| warning.kind.proves_bug());
+    let has_bug = run.to_result().bug_warning().is_some();
     let can_shrink = is_invalid || has_bug && spec.config.is_simulated();
     if !(reporting.shrink && can_shrink) || Interrupts::watch()?.arrived() {
         return Ok(checked_run.print_and_write_files(output));

@@ -11,6 +11,7 @@ use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::results::format_handler_problems;
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
+use eddy_harness::ending::{Conclusion, Ending, proofs};
 use eddy_harness::explanation::{Evidence, Explanation};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
@@ -214,12 +215,10 @@ impl ConsoleSummary<'_> {
     /// Returns a notice if the checker missed a bug. That is the case if a warning proves a bug (such as two leaders in
     /// one term), but the verdict is not `Invalid`.
     fn missed_bug_line(&self) -> Option<String> {
-        let bug = self
-            .run
-            .warnings
-            .iter()
-            .find(|warning| warning.kind.proves_bug())?;
-        (self.results.verdict() != Verdict::Invalid).then(|| bug_line(bug))
+        let bug = proofs(self.run.warnings).next()?;
+        let conclusion = Ending::of(self.results, self.run.warnings).conclusion();
+        (conclusion == Conclusion::Failed && self.results.verdict() != Verdict::Invalid)
+            .then(|| bug_line(bug))
     }
 
     /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's own diagnosis of the anomaly comes

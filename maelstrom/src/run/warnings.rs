@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_harness::warning::{Warning, WarningKind};
+use eddy_harness::warning::{Warning, WarningKind, Weight};
 
 /// The maximum number of node names in one line of the summary.
 const MAX_LISTED_NODES: usize = 3;
@@ -25,11 +25,11 @@ pub fn shown_warning(warning: &Warning, has_stacks: bool) -> Warning {
 /// the first occurrence.
 ///
 /// Severe kinds come first, because they may explain the anomalies that the checkers found. A kind is severe if it
-/// proves a bug or reports a violation of Maelstrom's protocol.
+/// proves or suggests a bug, or reports a violation of Maelstrom's protocol.
 pub(super) fn summarize_by_kind(warnings: &[Warning]) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
-        let is_severe = warning.kind.proves_bug() || warning.kind.is_violation();
+        let is_severe = warning.kind.weight() != Weight::Note || warning.kind.is_violation();
         // `false` sorts before `true`, so the negation puts the severe kinds first.
         let key = (!is_severe, warning.kind);
         kinds.entry(key).or_default().push(warning);
@@ -49,8 +49,14 @@ pub(super) fn summarize_by_kind(warnings: &[Warning]) -> Vec<String> {
                 node_count - MAX_LISTED_NODES + 1
             ),
         };
+        // Each node has its own first occurrence, and their order is not known.
+        let example = if nodes.len() > 1 {
+            "For example"
+        } else {
+            "The first"
+        };
         format!(
-            "{}: {total}{node_list}. The first: {}",
+            "{}: {total}{node_list}. {example}: {}",
             kind.label(),
             warnings[0].first
         )
@@ -89,7 +95,7 @@ mod tests {
         warnings.extend(["n0", "n1", "n2", "n3"].map(|node| warning(late_reply, Some(node), 2)));
         assert_eq!(
             summarize_by_kind(&warnings),
-            ["late replies: 8 (n0, n1 and 2 other nodes). The first: example 2"]
+            ["late replies: 8 (n0, n1 and 2 other nodes). For example: example 2"]
         );
     }
 }

@@ -11,6 +11,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
+use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{
@@ -152,7 +153,8 @@ impl Maelstrom {
             .result
             .ok_or_else(no_verdict_error)?
             .with_bytes(|| read_messages(run.path(), &history).ok()?);
-        result.has_failed_to_start = result.verdict().is_none() && !have_nodes_started(&run);
+        result.has_failed_to_start =
+            result.ending() == Ending::Aborted && !have_nodes_started(&run);
         Ok(write_report_and_add_explanation(
             result, &run, spec, &history,
         ))

@@ -10,12 +10,12 @@ use super::challenge_metrics::format_metrics;
 use super::recovery::Recoveries;
 use super::scorecard::{Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
+use super::warnings::warning_lines;
 use super::{describe_conditions, headline_status};
 use crate::report::BuildComparison;
 use crate::results::{Assessment, Bench, RunResult, SuiteResult};
-use crate::run::shown_warning;
 use crate::scheduler::{Challenge, Job, Purpose};
-use crate::simulation::{Warning, WarningKind};
+use crate::simulation::WarningKind;
 use crate::spec::{Reporting, TestConfig, TestSpec, own_program_name, shell_quote};
 use crate::suite::Suite;
 use crate::table::{align_columns, wrap_text};
@@ -74,8 +74,13 @@ impl ChallengeReport<'_> {
     fn print_headline(&self, index: usize, line: &ScorecardLine) {
         let result = &self.results[index];
         let (color, status) = headline_status(result, "SOLVED");
+        let limit = if result.lacks_recovery_check() {
+            "; recovery not checked"
+        } else {
+            ""
+        };
         let headline = format!(
-            "{}: {status} ({}; {} {})",
+            "{}: {status} ({}; {} {}{limit})",
             line.title(),
             describe_conditions(&self.jobs[index].spec),
             counted(result.runs.len(), "run"),
@@ -114,7 +119,8 @@ impl ChallengeReport<'_> {
         remarks.extend(caveat.map(|caveat| wrap_text(&caveat, "")));
         let mismatch_note = result.mismatch_note().filter(|_| result.is_correct());
         remarks.extend(mismatch_note.map(|note| wrap_text(&note, "")));
-        remarks.extend(format_warnings(result));
+        let warnings = warning_lines(result).into_iter().take(WARNINGS_MAX);
+        remarks.extend(warnings.map(|warning| wrap_text(&warning.text, "")));
         let mut sections = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
         )];
@@ -310,34 +316,4 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
         .skip_while(|line| line.starts_with(' '))
         .collect();
     (!lines.is_empty()).then(|| lines.join("\n"))
-}
-
-/// Returns one line per kind of warning, for at most [`WARNINGS_MAX`] kinds.
-fn format_warnings(result: &SuiteResult) -> Vec<String> {
-    let has_stacks = result.runs.iter().any(|run| !run.stacks.is_empty());
-    unreported_warnings(result)
-        .take(WARNINGS_MAX)
-        .map(|warning| shown_warning(warning, has_stacks))
-        .map(|warning| wrap_text(&format!("warning: {warning}"), ""))
-        .collect()
-}
-
-/// Returns the first warning of each kind. Skips a warning if the text of `assessment.reason()` already quotes it.
-pub(super) fn unreported_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
-    let assessment = result.assessment();
-    let has_known_cause =
-        (result.failing_run_index()).is_some_and(|index| result.runs[index].has_known_cause);
-    result.first_warnings().into_iter().filter(move |warning| {
-        // The recovery check saw only another symptom of that cause.
-        if has_known_cause && warning.kind.recovery_status().is_some() {
-            return false;
-        }
-        // `warning.first` describes the warning's first occurrence. The reason may quote the same error with a
-        // different prefix, so compare only the text after the last colon of the first line.
-        let line = warning.first.lines().next().unwrap_or_default();
-        let suffix = line.rsplit_once(": ").map_or(line, |(_, suffix)| suffix);
-        !assessment
-            .reason()
-            .is_some_and(|reason| reason.contains(suffix))
-    })
 }

@@ -14,11 +14,14 @@ pub mod seeds;
 pub mod suites;
 mod swarm;
 pub mod traffic;
+mod warnings;
+
+use std::collections::BTreeSet;
 
 use eddy_harness::terminal::Color;
-use eddy_harness::text::counted;
+use eddy_harness::text::{counted, list};
 
-use crate::results::{Assessment, SuiteResult};
+use crate::results::{Assessment, Bench, SuiteResult};
 use crate::spec::TestSpec;
 use crate::table::Table;
 
@@ -34,6 +37,21 @@ fn headline_status(result: &SuiteResult, solved_label: &str) -> (Color, String) 
         (Assessment::NotSolved(_), _) => (Color::Red, assessment.name().to_uppercase()),
         (Assessment::Inconclusive(_), _) => (Color::Yellow, assessment.name().to_uppercase()),
     }
+}
+
+/// Returns a sentence that names the suites that were solved without the recovery check, if there are any.
+fn unchecked_recovery_note<'a>(
+    results: impl IntoIterator<Item = &'a SuiteResult>,
+) -> Option<String> {
+    let places: BTreeSet<String> = results
+        .into_iter()
+        .filter(|result| result.lacks_recovery_check())
+        .map(|result| match result.bench {
+            Bench::Maelstrom => "on Maelstrom".to_owned(),
+            _ => format!("for {}", result.suite.name),
+        })
+        .collect();
+    (!places.is_empty()).then(|| format!("Recovery is not checked {}.", list(places)))
 }
 
 /// Adds notes about a result to the table. If the program did not pass, the first note says why. Further notes list any

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::add_assessment_notes;
-use super::challenge::unreported_warnings;
 use super::json::runs_to_json;
+use super::warnings::warning_lines;
 use crate::results::{
     Assessment, Bench, Metric, Reference, SuiteResult, bytes_per_op, format_bound,
     format_metric_or_dash, is_handler_problem,
@@ -248,14 +248,17 @@ impl Scorecard {
             add_assessment_notes(&mut table, result);
             // Show the first protocol violation (such as a malformed message) or handler problem, because they often
             // cause failures.
-            if let Some(warning) = unreported_warnings(result)
-                .find(|warning| warning.kind.is_violation() || is_handler_problem(warning))
-            {
-                table.push_note(&format!("warning: {warning}"));
+            if let Some(warning) = warning_lines(result).into_iter().find(|warning| {
+                warning.example.kind.is_violation() || is_handler_problem(warning.example)
+            }) {
+                table.push_note(&warning.text);
             }
         }
         let mut notes = vec![FOOTNOTE.to_owned()];
         notes.extend(SuiteResult::overload_caveat(
+            self.lines.iter().filter_map(ScorecardLine::result),
+        ));
+        notes.extend(super::unchecked_recovery_note(
             self.lines.iter().filter_map(ScorecardLine::result),
         ));
         notes.push(self.summary());

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use eddy_harness::text::{counted, cut_off, rounded};
+use eddy_harness::warning::Weight;
 use serde_json::{Value as Json, json};
 
 use super::json::metrics_by_name;
@@ -182,13 +183,16 @@ impl Report<'_> {
         table.to_text().trim_end().to_owned()
     }
 
-    /// Returns one line for each kind of warning. Some kinds prove that the nodes have a bug. For those kinds, further
+    /// Returns one line for each kind of warning. Some kinds prove or suggest that the nodes have a bug. For those kinds, further
     /// lines give an example, the command to replay the run, and its report.
     fn warning_lines(&self) -> String {
         let mut lines = Vec::new();
         for (kind, runs) in self.group_runs(warning_kinds) {
             lines.push(format!("warning: {}: {}", kind.label(), seed_list(&runs)));
-            if let Some(warning) = runs[0].warning(kind).filter(|_| kind.proves_bug()) {
+            if let Some(warning) = runs[0]
+                .warning(kind)
+                .filter(|_| kind.weight() != Weight::Note)
+            {
                 // `warning.first` describes the first occurrence of the warning.
                 lines.push(format!("  {}", cut_off(&warning.first, MAX_LINE_CHARS)));
                 lines.extend(

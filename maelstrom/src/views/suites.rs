@@ -16,6 +16,7 @@ use std::path::Path;
 use eddy_harness::text::counted;
 
 use super::add_assessment_notes;
+use super::warnings::warning_lines;
 use crate::check::Verdict;
 use crate::results::{
     Metric, Reference, RunResult, SuiteResult, format_bound, format_metric_or_dash,
@@ -310,8 +311,8 @@ fn add_notes(table: &mut Table, result: &SuiteResult) {
         table.push_note(&miss);
     }
     add_assessment_notes(table, result);
-    for warning in result.first_warnings() {
-        table.push_note(&format!("warning: {warning}"));
+    for warning in warning_lines(result) {
+        table.push_note(&warning.text);
     }
 }
 
@@ -347,6 +348,7 @@ fn legend(results: &[SuiteResult]) -> String {
     } else if has_goals(GoalPolicy::Waived) {
         sentences.push("Our own goals do not apply to this program.".to_owned());
     }
+    sentences.extend(super::unchecked_recovery_note(results));
     sentences.join(" ")
 }
 

@@ -13,8 +13,8 @@ use serde_json::{Value as Json, json};
 use super::challenge::{crash_details, replay_command};
 use super::headline_status;
 use super::recovery::Recoveries;
+use super::warnings::warning_lines;
 use crate::results::{Bench, Outcome, RunResult, SuiteResult, is_handler_problem};
-use crate::run::shown_warning;
 use crate::scheduler::Strategies;
 use crate::seed::Seed;
 use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
@@ -183,18 +183,15 @@ impl SwarmReport<'_> {
         } else if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrap_text(reason, ""));
         } else if let Some(caveat) = self.result.handler_caveat() {
-            let warnings = self.result.first_warnings();
-            let has_stacks = self.result.runs.iter().any(|run| !run.stacks.is_empty());
-            let problems = warnings
+            let problems = warning_lines(self.result)
                 .into_iter()
-                .filter(|warning| is_handler_problem(warning))
-                .map(|warning| shown_warning(warning, has_stacks));
+                .filter(|warning| is_handler_problem(warning.example));
             remarks.push(wrap_text(&caveat, ""));
             if let Some(index) = self.result.notable_run_index() {
                 let run = &self.result.runs[index];
                 remarks.extend([&run.stacks[..], &run.evidence].concat());
             }
-            remarks.extend(problems.map(|warning| wrap_text(&format!("warning: {warning}"), "")));
+            remarks.extend(problems.map(|warning| wrap_text(&warning.text, "")));
         }
         if self.failing_run().is_none() {
             // Summarize how the clusters recovered from faults.

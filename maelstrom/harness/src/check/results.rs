@@ -20,6 +20,7 @@ use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::store::anomalies;
 use crate::trace::{LogLine, adversary_moves};
+use crate::warning::RecoveryObservation;
 use crate::workload::{Settings, Workload};
 
 /// The keys of the results map, in Maelstrom's order. Any keys that are not listed here come after the listed keys. The
@@ -60,6 +61,8 @@ pub struct Results {
     attached: Vec<(String, Value)>,
     /// The time at which the run was interrupted, if it was.
     interrupted_at: Option<Duration>,
+    /// What the recovery check saw after the history. It does not count toward the verdict.
+    recovery_observation: RecoveryObservation,
 }
 
 /// Checks a finished history. `net` holds the network's statistics, if there are any.
@@ -103,6 +106,7 @@ pub fn check(
         settings: settings.clone(),
         attached: Vec::new(),
         interrupted_at: None,
+        recovery_observation: RecoveryObservation::Skipped,
     };
     if let Some(net) = net {
         results.attach("net", net);
@@ -116,6 +120,16 @@ impl Results {
     pub fn attach(&mut self, key: &str, results: Value) {
         self.attached.retain(|(name, _)| name != key);
         self.attached.push((key.to_owned(), results));
+    }
+
+    /// Returns what the recovery check saw after the history.
+    #[doc(hidden)]
+    pub fn recovery_observation(&self) -> RecoveryObservation {
+        self.recovery_observation
+    }
+
+    pub(crate) fn set_recovery_observation(&mut self, observation: RecoveryObservation) {
+        self.recovery_observation = observation;
     }
 
     /// Records that the run was interrupted at time `at`. The verdict is then `invalid` if a checker [proves an

@@ -121,6 +121,7 @@ pub(crate) async fn run_async(
             };
             recovery::run(&mut runner, &mut plan, model, earlier, &mut outcome).await;
             outcome.add_later_records(&mut runner);
+            outcome.recount_unanswered_requests(&plan, &audits.borrow());
         }
         Err(reason) => outcome.recovery = Err(reason.to_string()),
     }

@@ -17,7 +17,7 @@ use crate::net::{FaultCounts, Journal};
 use crate::runner::Runner;
 use crate::store::{MESSAGES_FILE, STATES_FILE};
 use crate::trace::{FaultEntry, Log, NodeState, RecoveryRecord};
-use crate::warning::{Warning, WarningKind, Warnings};
+use crate::warning::{RecoveryObservation, RecoveryStatus, Warning, WarningKind, Warnings};
 use crate::workload::CompletedRun;
 
 /// Everything that was observed in a run.
@@ -148,6 +148,43 @@ impl Outcome {
         let warnings = take(&mut runner.warnings).into_list(&runner.settings.nodes);
         self.warnings.extend(warnings.into_iter().filter(is_trace));
         self.warnings.sort_by_key(|warning| warning.kind);
+    }
+
+    /// Counts the history's unanswered requests again, because a slow node may have replied during the later phases.
+    pub(super) fn recount_unanswered_requests(&mut self, plan: &Plan, audits: &Audits) {
+        let is_unanswered = |warning: &Warning| warning.kind == WarningKind::UnansweredRequest;
+        let Some(index) = self.warnings.iter().position(is_unanswered) else {
+            return;
+        };
+        let run = CompletedRun::new(
+            &*plan.workload,
+            &plan.settings,
+            &self.history,
+            self.fault_counts,
+            self.ended_at,
+        );
+        let remaining = audits.omissions(&run).into_iter().find(is_unanswered);
+        self.warnings.splice(index..=index, remaining);
+    }
+
+    /// Returns what the recovery check saw.
+    pub(crate) fn recovery_observation(&self) -> RecoveryObservation {
+        let early_end = |warning: &Warning| match warning.kind {
+            WarningKind::AbortedCheck | WarningKind::Storm => Some(RecoveryObservation::Failed),
+            kind => kind
+                .leaves_doubt()
+                .then_some(RecoveryObservation::Unfinished),
+        };
+        match &self.recovery {
+            Ok(recovery) if recovery.status <= RecoveryStatus::Slow => RecoveryObservation::Worked,
+            Ok(_) => RecoveryObservation::Failed,
+            Err(_) if self.recovery_record.is_empty() => RecoveryObservation::Skipped,
+            Err(_) => self
+                .warnings
+                .iter()
+                .find_map(early_end)
+                .unwrap_or(RecoveryObservation::Skipped),
+        }
     }
 
     /// Returns the number of operations that the clients invoked. This is the denominator of the "messages per

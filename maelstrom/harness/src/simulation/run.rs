@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::check::log::ErrorType;
 use crate::check::set_full::SetAnalysis;
 use crate::check::{Analysis, Availability, Results, Verdict};
-use crate::ending::{Conclusion, Ending, Observations};
+use crate::ending::{Conclusion, Ending};
 use crate::evaluation::{self, DrawPages, RunTrace, RunWriter, needs_explanation};
 use crate::history::{History, Kind};
 use crate::host::Host;
@@ -19,7 +19,7 @@ use crate::seed::Seed;
 use crate::stacks::Stacks;
 use crate::store::{RunDirectory, RunRecord, RunSummary};
 use crate::trace::{MessageTable, NodeState, StateLog};
-use crate::warning::{Warning, WarningKind};
+use crate::warning::{Warning, WarningKind, Weight};
 use crate::workload::{AnyWorkload, Decoder, Settings};
 
 /// A simulated run that has finished and has been checked.
@@ -164,15 +164,7 @@ impl Run {
         if self.failure().is_some() {
             return Ending::Aborted;
         }
-        let observations = Observations {
-            verdict: self.verdict(),
-            failures: &self.results.failures(),
-            warnings: self.warnings(),
-            is_swarm_run: false,
-            is_valid_in_eddy: false,
-            has_denied_warnings: false,
-        };
-        observations.ending()
+        Ending::of(&self.results, self.warnings())
     }
 
     /// Asserts that no node crashed, even after the history, and that all checkers accept the run. The panic message
@@ -332,7 +324,7 @@ impl Run {
     }
 
     /// Returns the names of the problems that made the run fail, such as anomalies or `aborted`. If there are none,
-    /// returns the warnings that prove a bug.
+    /// returns the warnings that prove or suggest a bug.
     ///
     /// The Kafka anomaly `unseen` means that an acknowledged message never appeared in a poll. Even correct nodes cause
     /// this anomaly when their clients get no replies, so it is omitted if the run has other problems.
@@ -356,7 +348,7 @@ impl Run {
         }
         if failures.is_empty() {
             let kinds = self.warnings().iter().map(|warning| warning.kind);
-            let bugs = kinds.filter(|kind| kind.proves_bug());
+            let bugs = kinds.filter(|kind| kind.weight() != Weight::Note);
             let stall = self.outcome.recovery_record.stall.as_ref();
             let symptom = stall.map(|stall| format!(" with {:?}", stall.symptom));
             failures.extend(

@@ -79,6 +79,7 @@ impl RunSummary<'_> {
             ("figures", json!(metrics_by_name)),
             ("latencies", self.latencies_to_json(results)),
             ("warnings", self.warnings_to_json(results)),
+            ("recovery-check", json!(results.recovery_observation())),
             ("page", json!(page)),
         ];
         for (key, value) in entries {

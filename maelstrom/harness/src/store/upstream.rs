@@ -16,6 +16,7 @@ use std::time::Duration;
 use self::failure::strip_class_name;
 use super::{MAELSTROM_LOG_FILE, RunDirectory, RunRecord};
 use crate::edn::{self, Value};
+use crate::service;
 use crate::text::{counted, cut_off};
 use crate::warning::{Warning, WarningKind};
 
@@ -48,6 +49,9 @@ const QUOTE_ENDS: [&str; 3] = [
 
 /// Maelstrom logs this before it kills a node and removes it from the network.
 const TEARDOWN_LINE: &str = "maelstrom.db: Tearing down";
+
+/// Jepsen logs this once every node has answered `init`.
+const STARTED_LINE: &str = "Relative time begins now";
 
 /// The most lines that are read from a quotation of a node's output. Maelstrom prints a message with one line per field.
 const MAX_QUOTED_LINES: usize = 20;
@@ -143,10 +147,23 @@ pub(super) fn warnings(log: &Path) -> Vec<Warning> {
     let lines = File::open(log)
         .into_iter()
         .flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
-    warnings_from_lines(lines.map(|line| String::from_utf8_lossy(&line).into_owned()))
+    let nodes = read_record(log).unwrap_or_default().nodes;
+    warnings_from_lines(
+        lines.map(|line| String::from_utf8_lossy(&line).into_owned()),
+        &nodes,
+    )
 }
 
-fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
+/// Returns the destination that an error calls invalid, if it is one of `nodes` or a service. Maelstrom starts those
+/// side by side, and registers each only as it starts.
+fn unregistered_destination<'a>(error: &'a str, nodes: &[String]) -> Option<&'a str> {
+    let (_, rest) = error.strip_prefix("Invalid dest")?.split_once(":dest \"")?;
+    let (dest, _) = rest.split_once('"')?;
+    (nodes.iter().any(|node| node == dest) || service::NAMES.contains(&dest)).then_some(dest)
+}
+
+fn warnings_from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Warning> {
+    let mut is_starting = true;
     let mut warnings: Vec<Warning> = Vec::new();
     let mut previous_line = String::new();
     // The teardown itself causes errors: a killed node leaves half a line, and its peers still send it messages.
@@ -154,6 +171,7 @@ fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
         .take_while(|line| !line.contains(TEARDOWN_LINE))
         .peekable();
     while let Some(line) = lines.next() {
+        is_starting &= !line.contains(STARTED_LINE);
         // Maelstrom logs an error on two lines. The first line is like `[n1 stdout] maelstrom.process: Error!`, and the
         // second line holds the exception.
         let error_header = previous_line
@@ -166,7 +184,9 @@ fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
                 .all(|warning| warning.node.as_deref() != Some(node))
         {
             let error = strip_class_name(&line).trim_start_matches("Assert failed: ");
+            let late_endpoint = unregistered_destination(error, nodes).filter(|_| is_starting);
             let kind = match error {
+                _ if late_endpoint.is_some() => WarningKind::LostStartRace,
                 _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
                 // The destination passed Maelstrom's validation, and then disappeared. Only a client can do that.
                 _ if error.starts_with("No such node in network") => WarningKind::ReplyToGoneClient,
@@ -175,10 +195,16 @@ fn warnings_from_lines(lines: impl Iterator<Item = String>) -> Vec<Warning> {
                 _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
                 _ => WarningKind::UnknownDestination,
             };
-            let mut first = format!(
-                "Maelstrom ignored all output of {node} after this error: {}",
-                cut_off(error, MAX_ERROR_CHARS)
-            );
+            let mut first = match late_endpoint {
+                Some(dest) => format!(
+                    "{node} wrote to {dest} before Maelstrom had started it, so Maelstrom ignored {node} from then on. \
+                     A node is safe once it has received a request after init."
+                ),
+                None => format!(
+                    "Maelstrom ignored all output of {node} after this error: {}",
+                    cut_off(error, MAX_ERROR_CHARS)
+                ),
+            };
             // After a colon, the next lines quote the node's output, up to Maelstrom's advice or the stack trace.
             if error.ends_with(':') {
                 let is_quoted = |line: &String| QUOTE_ENDS.iter().all(|end| !line.starts_with(end));
@@ -303,7 +329,7 @@ mod tests {
         let log = "WARN\t[n0 stdout] maelstrom.process: Error!\n\
                    clojure.lang.ExceptionInfo: Node n0 printed a line to STDOUT which was not well-formed JSON:\n\
                    got a request\nDid you mean to encode this line as JSON?\n\tat slingshot.support\n";
-        let warnings = warnings_from_lines(log.lines().map(str::to_owned));
+        let warnings = warnings_from_lines(log.lines().map(str::to_owned), &[]);
         assert!(
             warnings[0].first.ends_with("JSON: `got a request`"),
             "{warnings:?}"
@@ -316,7 +342,7 @@ mod tests {
         let proves_bug = |earlier_lines: &str, error: &str| {
             let log =
                 format!("{earlier_lines}WARN\t[n1 stdout] maelstrom.process: Error!\n{error}\n");
-            warnings_from_lines(log.lines().map(str::to_owned))
+            warnings_from_lines(log.lines().map(str::to_owned), &[])
                 .iter()
                 .any(|warning| warning.kind.proves_bug())
         };
@@ -334,11 +360,33 @@ mod tests {
     }
 
     #[test]
+    fn message_to_an_endpoint_that_is_still_starting_is_a_lost_race() {
+        for (earlier_line, dest, expected) in [
+            ("", "n0", WarningKind::LostStartRace),
+            ("", "seq-kv", WarningKind::LostStartRace),
+            ("", "n7", WarningKind::UnknownDestination),
+            (STARTED_LINE, "n0", WarningKind::UnknownDestination),
+        ] {
+            let error = format!(
+                "java.lang.AssertionError: Assert failed: Invalid dest for message {{:dest \"{dest}\"}}"
+            );
+            let lines = [
+                earlier_line,
+                "WARN\t[n1 stdout] maelstrom.process: Error!",
+                &error,
+            ];
+            let nodes = ["n0", "n1"].map(str::to_owned);
+            let warnings = warnings_from_lines(lines.into_iter().map(str::to_owned), &nodes);
+            assert_eq!(warnings[0].kind, expected, "{dest}");
+        }
+    }
+
+    #[test]
     fn stdout_errors_yield_one_warning_per_node() {
         let error = "2026-01-01 10:00:00,000{GMT}\tWARN\t[n1 stdout] maelstrom.process: Error!\n\
                      java.lang.AssertionError: Assert failed: Invalid dest for message {:src \"n1\", :dest \"c9\"}\n";
         let log = format!("INFO\t[n0 stderr] maelstrom.process: Error!\nfine\n{error}{error}");
-        let warnings = warnings_from_lines(log.lines().map(str::to_owned));
+        let warnings = warnings_from_lines(log.lines().map(str::to_owned), &[]);
         let [warning] = &warnings[..] else {
             panic!("{warnings:?}");
         };

@@ -4,9 +4,22 @@ use std::fmt;
 
 use super::RecoveryStatus;
 
-/// Defines [`WarningKind`]. Each variant is followed by its name, its singular label and its plural label.
+/// What a kind of warning says about the program. The most serious weight sorts first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
+pub enum Weight {
+    /// A contradiction, an exhausted budget, or a protocol violation after which Maelstrom ignores the node.
+    Proof,
+    /// A pattern that a correct but slow program can show too. The recovery check confirms it with a proof of its own,
+    /// or withdraws it. Without that check, the run is inconclusive.
+    Suspicion,
+    /// Something that the user may want to know. It never fails a program.
+    Note,
+}
+
+/// Defines [`WarningKind`]. Each variant is followed by its [`Weight`], its name, its singular label and its plural label.
 macro_rules! warning_kinds {
-    ($($(#[$doc:meta])* $kind:ident $(= $number:literal)? => ($name:literal, $singular:literal, $plural:literal),)+) => {
+    ($($(#[$doc:meta])* $kind:ident $(= $number:literal)? => $weight:ident($name:literal, $singular:literal, $plural:literal),)+) => {
         /// The kind of a [`Warning`](super::Warning).
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[non_exhaustive]
@@ -18,6 +31,14 @@ macro_rules! warning_kinds {
             /// Returns every kind.
             pub fn all() -> impl Iterator<Item = WarningKind> {
                 [$(WarningKind::$kind),+].into_iter()
+            }
+
+            /// Returns what a warning of this kind says about the program.
+            #[doc(hidden)]
+            pub fn weight(self) -> Weight {
+                match self {
+                    $(WarningKind::$kind => Weight::$weight,)+
+                }
             }
 
             fn labels(self) -> Labels {
@@ -33,193 +54,195 @@ warning_kinds! {
     /// An error reply that the workload does not normally produce.
     // The discriminants are public, and `MalformedLine` must remain 0. The three kinds that must sort before it
     // therefore have negative discriminants.
-    ErrorReply = -3 => ("error-reply", "error reply", "error replies"),
+    ErrorReply = -3 => Note("error-reply", "error reply", "error replies"),
     /// A stack trace on standard error.
-    StackTrace => ("stack-trace", "stack trace on stderr", "stack traces on stderr"),
+    StackTrace => Note("stack-trace", "stack trace on stderr", "stack traces on stderr"),
     /// A node that stopped answering its clients.
-    SilentNode => ("silent-node", "node that stopped answering", "nodes that stopped answering"),
+    SilentNode => Note("silent-node", "node that stopped answering", "nodes that stopped answering"),
     /// A line on standard output that is not a message.
-    MalformedLine => ("malformed-line", "line that is not a message", "lines that are not messages"),
+    MalformedLine => Proof("malformed-line", "line that is not a message", "lines that are not messages"),
     /// A message from an endpoint that does not exist.
-    UnknownSource => (
+    UnknownSource => Proof(
         "unknown-source",
         "message from an endpoint that does not exist",
         "messages from endpoints that do not exist"
     ),
     /// A message to an endpoint that does not exist.
-    UnknownDestination => (
+    UnknownDestination => Proof(
         "unknown-destination",
         "message to an endpoint that does not exist",
         "messages to endpoints that do not exist"
     ),
     /// A message to a client that no longer exists, because the client had already received its reply or timed out.
-    ReplyToGoneClient => (
+    ReplyToGoneClient => Note(
         "reply-to-gone-client",
         "message to a client that is gone",
         "messages to clients that are gone"
     ),
     /// A malformed or unsupported request to a service.
-    BadServiceRequest => (
+    BadServiceRequest => Note(
         "bad-service-request",
         "request that a service does not understand",
         "requests that a service does not understand"
     ),
     /// A line with extra text after the JSON message. The extra text is ignored.
-    TextAfterMessage => (
+    TextAfterMessage => Note(
         "text-after-message",
         "line with something after the message",
         "lines with something after the message"
     ),
     /// A reply that has forbidden fields or lacks required fields.
-    MalformedReply => ("malformed-reply", "malformed reply", "malformed replies"),
+    MalformedReply => Note("malformed-reply", "malformed reply", "malformed replies"),
     /// A message that a waiting client did not accept as its reply, because `in_reply_to` was missing or wrong.
-    NoReply => (
+    NoReply => Note(
         "no-reply",
         "message to a client that answers no request",
         "messages to clients that answer no request"
     ),
     /// A reply that arrived after the client had stopped waiting.
-    LateReply => ("late-reply", "late reply", "late replies"),
+    LateReply => Note("late-reply", "late reply", "late replies"),
     /// A second reply to a request.
-    DuplicateReply => ("duplicate-reply", "duplicate reply", "duplicate replies"),
+    DuplicateReply => Note("duplicate-reply", "duplicate reply", "duplicate replies"),
     /// A reply from the wrong node: the client had sent its request to a different node.
-    ForeignReply => ("foreign-reply", "reply from the wrong node", "replies from the wrong node"),
+    ForeignReply => Note("foreign-reply", "reply from the wrong node", "replies from the wrong node"),
     /// A message that a node sent before it replied to `init`.
-    MessageBeforeInit => (
+    MessageBeforeInit => Note(
         "message-before-init",
         "message before the answer to init",
         "messages before the answer to init"
     ),
     /// Output on standard error that was dropped because the node's log was full.
-    UnloggedOutput => ("unlogged-output", "byte of stderr left out of the log", "bytes of stderr left out of the log"),
+    UnloggedOutput => Note("unlogged-output", "byte of stderr left out of the log", "bytes of stderr left out of the log"),
     /// A fault that could not be injected, such as a partition of a one-node cluster.
-    IneffectiveFault => ("ineffective-fault", "fault without effect", "faults without effect"),
+    IneffectiveFault => Note("ineffective-fault", "fault without effect", "faults without effect"),
     /// A node that exited by itself during an interactive run (a run that the user controls by hand).
-    NodeExited => ("node-exited", "node that exited", "nodes that exited"),
+    NodeExited => Note("node-exited", "node that exited", "nodes that exited"),
     /// Two nodes that claim to lead the same term. A node reports its role and log by printing `state` lines to
     /// standard error.
-    TwoLeaders => ("two-leaders", "term with two leaders", "terms with two leaders"),
+    TwoLeaders => Proof("two-leaders", "term with two leaders", "terms with two leaders"),
     /// A log entry that changed after a `state` line had reported it as committed.
-    CommittedEntryChanged => (
+    CommittedEntryChanged => Proof(
         "committed-entry-changed",
         "committed entry that changed",
         "committed entries that changed"
     ),
     /// A Kafka offset commit that a node acknowledged and then lost: the same node later returned a lower offset, or
     /// none.
-    CommittedOffsetLost => (
+    CommittedOffsetLost => Proof(
         "committed-offset-lost",
         "committed offset that went back or disappeared",
         "committed offsets that went back or disappeared"
     ),
     /// Acknowledged transactional writes that never became readable on a node.
-    UnreadableWrites => ("unreadable-writes", "read that missed an old write", "reads that missed old writes"),
+    UnreadableWrites => Suspicion("unreadable-writes", "read that missed an old write", "reads that missed old writes"),
     /// Nodes that wait for each other's replies while their clients time out.
-    Deadlock => ("deadlock", "deadlock", "deadlocks"),
+    Deadlock => Suspicion("deadlock", "deadlock", "deadlocks"),
     /// A message that was delivered, but that its sender kept resending until the run ended.
-    EndlessRetry => ("endless-retry", "message retried forever", "messages retried forever"),
+    EndlessRetry => Note("endless-retry", "message retried forever", "messages retried forever"),
     /// A partition or a period of message loss that was injected but dropped no message. The run therefore did not test
     /// how the nodes handle that fault.
-    UntestedFault => ("untested-fault", "fault that dropped nothing", "faults that dropped nothing"),
+    UntestedFault => Note("untested-fault", "fault that dropped nothing", "faults that dropped nothing"),
     /// A simulated run that behaved differently when it was replayed.
-    ReplayDiffers => ("replay-differs", "replay that differs", "replays that differ"),
+    ReplayDiffers => Note("replay-differs", "replay that differs", "replays that differ"),
     /// Messages or node states that were left out of the run's files because a file reached its size limit.
-    TruncatedRecord => ("truncated-record", "line left out of the record", "lines left out of the record"),
+    TruncatedRecord => Note("truncated-record", "line left out of the record", "lines left out of the record"),
     /// A read of a value that no client wrote.
-    UnwrittenValue => ("unwritten-value", "read of a value that nobody wrote", "reads of values that nobody wrote"),
+    UnwrittenValue => Proof("unwritten-value", "read of a value that nobody wrote", "reads of values that nobody wrote"),
     /// A read that missed an earlier write of its own transaction.
-    OwnWriteMissed => (
+    OwnWriteMissed => Proof(
         "own-write-missed",
         "read that missed its own transaction's write",
         "reads that missed their own transaction's write"
     ),
     /// A key on which the nodes still disagree long after the last write and the last fault.
-    DivergedReplicas => (
+    DivergedReplicas => Proof(
         "diverged-replicas",
         "key whose replicas never converged",
         "keys whose replicas never converged"
     ),
     /// A Kafka offset that one node committed, but that another node never returned from `list_committed_offsets`.
-    UnreplicatedOffset => (
+    UnreplicatedOffset => Proof(
         "unreplicated-offset",
         "committed offset that another node never listed",
         "committed offsets that another node never listed"
     ),
     /// Requests that keep failing, or replicas that keep differing, long after the last fault.
-    Stuck => ("stuck", "stuck request or value", "stuck requests or values"),
+    Stuck => Proof("stuck", "stuck request or value", "stuck requests or values"),
     /// Acknowledged values that are still missing from every node long after the last fault.
-    LostValues => ("lost-values", "lost value", "lost values"),
+    LostValues => Proof("lost-values", "lost value", "lost values"),
     /// A node that refuses or ignores most requests although there are no faults.
-    RefusedRequests => ("refused-requests", "run with mostly refused requests", "runs with mostly refused requests"),
+    RefusedRequests => Proof("refused-requests", "run with mostly refused requests", "runs with mostly refused requests"),
     /// Acknowledged values that were missing from the run's reads, but became visible later.
-    LateValues => ("late-values", "slow convergence", "slow convergences"),
+    LateValues => Note("late-values", "slow convergence", "slow convergences"),
     /// A cluster that takes more than 10 s to resume serving requests after a fault.
-    SlowRecovery => ("slow-recovery", "slow recovery", "slow recoveries"),
+    SlowRecovery => Note("slow-recovery", "slow recovery", "slow recoveries"),
     /// A cluster that stops serving requests although only a minority of its nodes is down or partitioned away.
-    UnavailableMajority => (
+    UnavailableMajority => Note(
         "unavailable-majority",
         "outage of a minority that stopped the majority",
         "outages of a minority that stopped the majority"
     ),
     /// Traffic between nodes that keeps growing although there are no requests and no faults.
-    GrowingTraffic => ("growing-traffic", "quiet period with growing traffic", "quiet periods with growing traffic"),
+    GrowingTraffic => Note("growing-traffic", "quiet period with growing traffic", "quiet periods with growing traffic"),
     /// A node that crashed or exceeded a limit during the recovery check. That check follows the history, and tests
     /// whether the cluster has recovered from its faults.
-    AbortedCheck => ("aborted-check", "node failure after the history", "node failures after the history"),
+    AbortedCheck => Proof("aborted-check", "node failure after the history", "node failures after the history"),
     /// A read that returned a value written on another node, although no chain of messages could have carried the
     /// value. The nodes may be sharing a file, a socket or memory.
-    SideChannel => (
+    SideChannel => Proof(
         "side-channel",
         "read of a value that no message carried",
         "reads of values that no message carried"
     ),
     /// A reply to `list_committed_offsets` that would make a consumer skip a message that nobody has committed.
-    UncommittedOffset => (
+    UncommittedOffset => Proof(
         "uncommitted-offset",
         "listed offset that nobody committed",
         "listed offsets that nobody committed"
     ),
     /// A reply to a transaction in which a write has another value than in the request.
-    AlteredWrite => ("altered-write", "reply that changed a write", "replies that changed a write"),
+    AlteredWrite => Proof("altered-write", "reply that changed a write", "replies that changed a write"),
     /// A lin-kv reply that contradicts an acknowledged write, such as error 20 for a key that exists.
-    DeniedWrite => (
+    DeniedWrite => Proof(
         "denied-write",
         "reply that denied an acknowledged write",
         "replies that denied an acknowledged write"
     ),
     /// A second `init_ok` for one `init` request.
-    RepeatedInitOk => ("repeated-init-ok", "second reply to init", "second replies to init"),
+    RepeatedInitOk => Note("repeated-init-ok", "second reply to init", "second replies to init"),
     /// An echo request that timed out or got an unusable reply, in a run without faults.
-    UnansweredEcho => ("unanswered-echo", "request without an echo", "requests without an echo"),
+    UnansweredEcho => Proof("unanswered-echo", "request without an echo", "requests without an echo"),
     /// A kafka run without faults in which every `list_committed_offsets` request was refused or timed out.
-    UnlistedOffsets => (
+    UnlistedOffsets => Proof(
         "unlisted-offsets",
         "run without a listing of committed offsets",
         "runs without a listing of committed offsets"
     ),
     /// Nodes that exhausted their budget of messages.
-    Storm => ("storm", "message storm", "message storms"),
+    Storm => Proof("storm", "message storm", "message storms"),
     /// A cluster that made no progress during a real-time wait, which was too short to prove that it is stuck.
-    PossiblyStuck => ("possibly-stuck", "wait without progress", "waits without progress"),
+    PossiblyStuck => Note("possibly-stuck", "wait without progress", "waits without progress"),
     /// A command of a schedule that did not fit the simulated run, for example because its message was never sent.
-    ScheduleMismatch => (
+    ScheduleMismatch => Note(
         "schedule-mismatch",
         "command that does not match the run",
         "commands that do not match the run"
     ),
     /// A recovery check that ended before it saw the cluster work or fail.
-    UnfinishedCheck => ("unfinished-check", "unfinished recovery check", "unfinished recovery checks"),
+    UnfinishedCheck => Note("unfinished-check", "unfinished recovery check", "unfinished recovery checks"),
     /// Committed log entries that differ in a field which may describe the node rather than the entry.
-    DifferingEntryField => (
+    DifferingEntryField => Note(
         "differing-entry-field",
         "committed entry that differs in a field",
         "committed entries that differ in a field"
     ),
     /// A client's request that never got a reply, not even a late one, although no fault was active.
-    UnansweredRequest => ("unanswered-request", "unanswered request", "unanswered requests"),
+    UnansweredRequest => Note("unanswered-request", "unanswered request", "unanswered requests"),
     /// A client's request that got error 13 (`crash`) although no fault was active. Runtimes send this error if a
     /// handler panics.
-    CrashedRequest => ("crashed-request", "request that failed with error 13", "requests that failed with error 13"),
+    CrashedRequest => Note("crashed-request", "request that failed with error 13", "requests that failed with error 13"),
+    /// A message to a node or a service that Maelstrom had not started yet. Maelstrom then ignores the sender.
+    LostStartRace => Note("lost-start-race", "race with Maelstrom's start", "races with Maelstrom's start"),
 }
 
 impl WarningKind {
@@ -274,35 +297,11 @@ impl WarningKind {
     /// Returns whether a warning of this kind proves that the nodes have a bug. Such a warning means that the challenge
     /// is not solved, even if the run's verdict is valid.
     pub fn proves_bug(self) -> bool {
-        // Certain protocol violations make Maelstrom stop reading the node's output, so the run would fail under
-        // Maelstrom.
-        let fails_on_maelstrom = self.is_violation() && self.is_fatal_in_maelstrom();
-        fails_on_maelstrom
-            // The statuses that are worse than `Slow` are `Stuck` and `Lost`.
-            || self.recovery_status() > Some(RecoveryStatus::Slow)
-            || matches!(
-                self,
-                WarningKind::TwoLeaders
-                    | WarningKind::CommittedEntryChanged
-                    | WarningKind::CommittedOffsetLost
-                    | WarningKind::UnreadableWrites
-                    | WarningKind::Deadlock
-                    | WarningKind::UnwrittenValue
-                    | WarningKind::OwnWriteMissed
-                    | WarningKind::SideChannel
-                    | WarningKind::UncommittedOffset
-                    | WarningKind::AlteredWrite
-                    | WarningKind::DeniedWrite
-                    | WarningKind::UnansweredEcho
-                    | WarningKind::UnlistedOffsets
-                    | WarningKind::Storm
-                    | WarningKind::AbortedCheck
-            )
+        self.weight() == Weight::Proof
     }
 
     /// Returns whether a warning of this kind means that the recovery check saw the cluster neither work nor fail.
-    #[doc(hidden)]
-    pub fn leaves_doubt(self) -> bool {
+    pub(crate) fn leaves_doubt(self) -> bool {
         matches!(
             self,
             WarningKind::PossiblyStuck | WarningKind::UnfinishedCheck
@@ -338,6 +337,7 @@ impl WarningKind {
                 | WarningKind::UnknownDestination
                 | WarningKind::ReplyToGoneClient
                 | WarningKind::RepeatedInitOk
+                | WarningKind::LostStartRace
         )
     }
 

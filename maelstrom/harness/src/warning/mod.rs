@@ -10,6 +10,10 @@ use std::time::Duration;
 use crate::edn::Value;
 
 pub use kind::WarningKind;
+#[doc(hidden)]
+pub use kind::Weight;
+#[doc(hidden)]
+pub use recovery_status::RecoveryObservation;
 pub use recovery_status::RecoveryStatus;
 
 /// A problem that needs the user's attention, and the number of times that it occurred in a run.

@@ -25,3 +25,19 @@ impl RecoveryStatus {
         }
     }
 }
+
+/// What the recovery check saw. `results.json` stores it as `recovery-check`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[doc(hidden)]
+pub enum RecoveryObservation {
+    /// Every node showed the acknowledged values, and the cluster accepted new writes and showed those too.
+    Worked,
+    /// The cluster was stuck, lost a value or aborted.
+    Failed,
+    /// The check ended before it saw the cluster work or fail.
+    Unfinished,
+    /// The check does not apply to the run, or the run had already failed.
+    #[default]
+    Skipped,
+}

@@ -313,6 +313,7 @@ fn ending_in_swarm(run: &Run) -> Ending {
         verdict: run.verdict(),
         failures: &run.results().failures(),
         warnings: run.warnings(),
+        recovery: run.results().recovery_observation(),
         is_swarm_run: true,
         is_valid_in_eddy: false,
         has_denied_warnings: false,

@@ -1,12 +1,13 @@
 //! Tests the recovery check as it behaves in real time. The nodes are simulated, but their host claims otherwise.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use eddy_harness::ending::Ending;
 use eddy_harness::host::{Event, Host, NodeFactory, SimulatedHost};
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Load, Run, Simulation, secs};
-use eddy_harness::workload::TxnRwRegister;
+use eddy_harness::simulation::{Load, Run, Simulation, WarningKind, secs};
+use eddy_harness::workload::{GSet, TxnRwRegister, UniqueIds};
 use glomers::prelude::*;
 
 struct SeemsRealTime(SimulatedHost);
@@ -103,13 +104,20 @@ fn run_with_interval(interval: Duration) -> Run {
         interval,
         values: RefCell::default(),
     });
-    let names = ["n0", "n1"].map(str::to_owned);
-    let mut host = SeemsRealTime(SimulatedHost::new(factory, &names, Seed(1)).unwrap());
     let load = Load::of(TxnRwRegister).consistency_model("read-uncommitted");
+    run_nodes(
+        factory,
+        &["n0", "n1"].map(str::to_owned),
+        load.time_limit(secs(10)),
+    )
+}
+
+fn run_nodes(factory: NodeFactory, names: &[String], load: Load) -> Run {
+    let mut host = SeemsRealTime(SimulatedHost::new(factory, names, Seed(1)).unwrap());
     let run = Simulation::new(1).check_convergence().run_on_async_host(
         names.len(),
         &mut host,
-        load.rate(30.0).time_limit(secs(10)),
+        load.rate(30.0),
     );
     // The host blocks on a runtime of its own, and is never pending.
     let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
@@ -125,4 +133,81 @@ fn slow_replication_passes_and_missing_replication_fails() {
         run_with_interval(secs(seconds)).assert_passed();
     }
     assert_eq!(run_with_interval(secs(100_000)).ending(), Ending::Stuck);
+}
+
+/// A set that acknowledges every element, but keeps only those that arrive before `keeps_until`.
+struct ForgetfulSet {
+    keeps_until: Instant,
+    elements: RefCell<Vec<Value>>,
+}
+
+impl Node for ForgetfulSet {
+    type Request = Value;
+    type Reply = Value;
+
+    async fn handle(&self, request: Value, _: &Context) -> Result<Value> {
+        if request["type"] == "read" {
+            return Ok(json!({ "type": "read_ok", "value": self.elements }));
+        }
+        if Instant::now() < self.keeps_until {
+            self.elements.borrow_mut().push(request["element"].clone());
+        }
+        Ok(json!({ "type": "add_ok" }))
+    }
+}
+
+#[test]
+fn set_passes_only_if_a_new_element_is_read_back() {
+    for (seconds, expected) in [(1000, Ending::Worked), (5, Ending::Unobserved)] {
+        let factory = NodeFactory::new(move |_: &Context| ForgetfulSet {
+            keeps_until: Instant::now() + secs(seconds),
+            elements: RefCell::default(),
+        });
+        let run = run_nodes(
+            factory,
+            &["n0".to_owned()],
+            Load::of(GSet).time_limit(secs(3)),
+        );
+        assert_eq!(run.ending(), expected);
+    }
+}
+
+/// From `pause.start` to `pause.end`, this node answers nothing, and each handler waits for the other node.
+struct PausingGenerator {
+    pause: Range<Instant>,
+    count: RefCell<u64>,
+}
+
+impl Node for PausingGenerator {
+    type Request = Value;
+    type Reply = Value;
+
+    async fn handle(&self, request: Value, cx: &Context) -> Result<Value> {
+        if self.pause.contains(&Instant::now()) {
+            if request["type"] == "generate" {
+                let peer = if cx.id() == "n0" { "n1" } else { "n0" };
+                let _: Result<Value> = cx.call(peer, &json!({ "type": "note" })).await;
+            }
+            cx.sleep(self.pause.end - Instant::now()).await;
+        }
+        let count = self.count.replace_with(|count| *count + 1);
+        Ok(json!({ "type": "generate_ok", "id": format!("{}-{count}", cx.id()) }))
+    }
+}
+
+#[test]
+fn deadlock_and_unanswered_requests_are_withdrawn_if_the_nodes_answer_after_the_history() {
+    for (end, expected) in [(40, Ending::Worked), (100_000, Ending::Stuck)] {
+        let factory = NodeFactory::new(move |_: &Context| PausingGenerator {
+            pause: Instant::now() + secs(3)..Instant::now() + secs(end),
+            count: RefCell::default(),
+        });
+        let load = Load::of(UniqueIds).time_limit(secs(10));
+        let run = run_nodes(factory, &["n0", "n1"].map(str::to_owned), load);
+        assert_eq!(run.ending(), expected);
+        for kind in [WarningKind::Deadlock, WarningKind::UnansweredRequest] {
+            let has_warning = run.warnings().iter().any(|warning| warning.kind == kind);
+            assert_eq!(has_warning, expected == Ending::Stuck, "{kind}");
+        }
+    }
 }

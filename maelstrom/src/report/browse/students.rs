@@ -14,7 +14,7 @@ use maud::{Markup, html};
 
 use super::run::ListedRun;
 use crate::report::page::{badge, percent_encode};
-use crate::results::{Bench, SuiteResult, exported_status};
+use crate::results::{Bench, Outcome, RunResult, SuiteResult, exported_status};
 use crate::spec::{Conditions, OfficialTest};
 use crate::suite::Suite;
 use crate::table::Table;
@@ -68,15 +68,13 @@ struct Attempt<'a> {
 
 impl<'a> Attempt<'a> {
     fn from_run(run: &'a ListedRun) -> Attempt<'a> {
-        // A run can reveal a bug, such as two leaders, even if the checker's verdict is valid. `cause` then describes
-        // that bug.
-        let has_bug = run.stored.status() == "valid" && run.stored.cause().is_some();
+        let outcome = run.stored.result.as_ref().map(RunResult::outcome);
         Attempt {
             run,
-            status: if has_bug {
-                "not solved"
-            } else {
-                run.stored.status()
+            status: match (run.stored.status(), outcome) {
+                ("valid", Some(Outcome::Bug(_))) => "not solved",
+                (_, Some(Outcome::Inconclusive(_))) => "inconclusive",
+                (status, _) => status,
             },
             cause: run.stored.cause(),
             run_count: 1,

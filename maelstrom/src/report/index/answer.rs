@@ -108,6 +108,7 @@ fn run_result(
         } else {
             BTreeSet::new()
         },
+        recovery_observation: results.recovery_observation(),
         is_valid_in_eddy: is_valid_in_eddy(&edn),
         ..RunResult::from_metrics(metrics)
     }

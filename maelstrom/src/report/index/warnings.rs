@@ -1,19 +1,14 @@
 //! Renders a run's warnings. Some warnings prove that a node has a bug, even if the checker found the history valid.
 //! Those warnings are shown first.
 
-use eddy_harness::warning::Warning;
+use eddy_harness::ending::proofs;
+use eddy_harness::warning::{Warning, Weight};
 use maud::{Markup, html};
-
-/// Returns whether any of the warnings proves a bug.
-pub(super) fn any_proves_bug(warnings: &[Warning]) -> bool {
-    warnings.iter().any(|warning| warning.kind.proves_bug())
-}
 
 /// Renders the warnings that prove a bug. If the page `explains_stall`, it already shows those of the recovery check.
 pub(super) fn render_bug_warnings(warnings: &[Warning], explains_stall: bool) -> Markup {
-    let bugs = warnings.iter().filter(|warning| {
-        warning.kind.proves_bug() && !(explains_stall && warning.kind.recovery_status().is_some())
-    });
+    let bugs = proofs(warnings)
+        .filter(|warning| !(explains_stall && warning.kind.recovery_status().is_some()));
     html! {
         @if bugs.clone().next().is_some() {
             section.bugs {
@@ -26,7 +21,9 @@ pub(super) fn render_bug_warnings(warnings: &[Warning], explains_stall: bool) ->
 
 /// Renders the warnings that do not prove a bug, followed by the checker's remarks.
 pub(super) fn render_other_warnings(warnings: &[Warning], remarks: &[String]) -> Markup {
-    let other_warnings = warnings.iter().filter(|warning| !warning.kind.proves_bug());
+    let other_warnings = warnings
+        .iter()
+        .filter(|warning| warning.kind.weight() != Weight::Proof);
     html! {
         @if other_warnings.clone().next().is_some() || !remarks.is_empty() {
             h2 { "Warnings" }
@@ -48,7 +45,7 @@ fn render_list<'a>(warnings: impl Iterator<Item = &'a Warning>) -> Markup {
                 li {
                     b { (same_kind[0].kind.counted(count)) }
                     @if !nodes.is_empty() { " (" (nodes.join(", ")) ")" }
-                    @if count == 1 { ": " } @else { ". The first: " }
+                    @if count == 1 { ": " } @else if nodes.len() > 1 { ". For example: " } @else { ". The first: " }
                     (same_kind[0].first)
                 }
             }

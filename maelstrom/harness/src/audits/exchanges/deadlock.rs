@@ -11,8 +11,8 @@ use crate::net::Body;
 use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::workload::CompletedRun;
 
-/// A node must have waited at least this long to count as deadlocked. A correct node also waits at times, for example
-/// for an election or for a lease to expire, but never this long.
+/// A node must have waited at least this long to be suspected of a deadlock. A correct node can wait longer, for example
+/// for an election or for a lease to expire, so the recovery check decides.
 const MIN_WAIT: Duration = Duration::from_secs(3);
 
 /// The maximum number of unanswered requests to remember per link. A *link* is a `[sender, receiver]` pair. A small

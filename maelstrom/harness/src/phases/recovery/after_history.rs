@@ -4,10 +4,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 
 use super::conditions::RecoveryPeriod;
-use super::early_end::EarlyEnd;
 use super::refusals::is_served;
 use super::wait::WaitOutcome;
 use super::{RecoveryCheck, has_warning};
@@ -84,11 +83,7 @@ impl RecoveryCheck<'_, '_> {
                 self.stop_unless_history_is_valid(reason)?;
                 queries = Vec::new();
             }
-        } else if has_warning(outcome, WarningKind::UnreadableWrites) {
-            ensure!(
-                !queries.is_empty(),
-                EarlyEnd::NotNeeded("a warning already proves a bug")
-            );
+        } else if has_warning(outcome, WarningKind::UnreadableWrites) && !queries.is_empty() {
             return self.await_late_values(&period, queries).await;
         }
         self.await_recovery(&period, queries).await

@@ -11,7 +11,8 @@ use crate::workload::DataModel;
 use crate::workload::read_back::Query;
 
 /// How long the check waits between adding elements to a set and first reading them back. Most solutions propagate an
-/// element within this time, so the delay avoids repeated reads. Reading large sets is the main cost of the check.
+/// element within this time, so the delay avoids repeated reads. Reading large sets is the main cost of a simulated
+/// check. In real time, the wait would cost more than the reads.
 const PROPAGATION_TIME: Duration = Duration::from_secs(1);
 
 /// A period in which the cluster is expected to recover, usually from a fault that has just ended.
@@ -64,18 +65,13 @@ impl RecoveryCheck<'_, '_> {
             return Ok(());
         }
 
-        // In a real-time run, do not read back new writes to a set or a counter. Waiting for gossip to spread them
-        // would take too long.
-        if self.runner.host.is_real_time() && !self.model.has_keys() {
-            return Ok(());
-        }
         let mut queries = self.queries(first_new_key)?;
         let is_replicated = self.nodes.len() > 1;
         if is_replicated && self.runner.nodes.kills == 0 {
             let writes = self.prepare_dependent_writes().await?;
             queries.extend(self.make_dependent_writes(writes).await?);
         }
-        if is_replicated && self.model == DataModel::Set {
+        if is_replicated && self.model == DataModel::Set && !self.runner.host.is_real_time() {
             self.runner
                 .idle_until(self.runner.now() + PROPAGATION_TIME)
                 .await?;
@@ -83,7 +79,9 @@ impl RecoveryCheck<'_, '_> {
         // Record the outcome only if the wait failed. The time that a new write takes to propagate is latency, not
         // recovery time.
         let propagation_outcome = self.await_complete_answers(queries).await?;
-        if !matches!(propagation_outcome, WaitOutcome::Succeeded(_)) {
+        if matches!(propagation_outcome, WaitOutcome::Succeeded(_)) {
+            self.has_seen_cluster_work = true;
+        } else {
             let when = format!("since Eddy wrote new values {}", period.when);
             self.record_wait_outcome(
                 &RecoveryPeriod::new(period.started_at, when),

@@ -12,11 +12,12 @@
 //! The check then injects extra faults of its own, one for each [`Outage`] in the run's plan. After each outage, it
 //! waits for the three conditions again.
 //!
-//! Every way out of the check either observed all three conditions, or leaves a warning, or belongs to a run that has
-//! already failed. [`Ending`](crate::ending::Ending) relies on that.
+//! The check has a [`Recovery`] only if it observed all three conditions, or saw one of them fail. It also settles each
+//! [suspicion](Weight::Suspicion) of the audits: it waits long enough to prove a stall, and withdraws the suspicion if
+//! the cluster works.
 //!
 //! The check starts only after the run has ended and its history is final. The check's requests do not count in the
-//! history or the metrics, and the check can only add warnings. Its messages and faults go to a [`RecoveryRecord`].
+//! history or the metrics, and the check changes only the warnings. Its messages and faults go to a [`RecoveryRecord`].
 //!
 //! Many workloads end a run with *final reads*, which read the whole state from every node. Before those reads, the
 //! heal phase gives the cluster `RECOVERY_PERIOD` to recover.
@@ -48,7 +49,7 @@ use crate::nemesis::{Nemesis, end_partition};
 use crate::net::FaultId;
 use crate::runner::Runner;
 use crate::trace::{Phase, RecoveryRecord, fault_intervals};
-use crate::warning::{WarningKind, Warnings};
+use crate::warning::{RecoveryStatus, WarningKind, Warnings, Weight};
 use crate::workload::DataModel;
 use crate::workload::read_back::{Query, probing_queries};
 use early_end::EarlyEnd;
@@ -103,6 +104,8 @@ struct RecoveryCheck<'h, 'a> {
     /// Whether the check has lowered the network latency. The check does this if the cluster makes no progress, because
     /// the nodes' timeouts may be too short for the original latency.
     has_lowered_latency: bool,
+    /// Whether the check has observed all three conditions after the run's own faults.
+    has_seen_cluster_work: bool,
     /// Whether a wait ended before it saw the cluster work or fail.
     is_unfinished: bool,
     /// Whether the writes that seemed unreadable during the run have become readable, or are still arriving.
@@ -128,16 +131,9 @@ pub(super) fn model_to_check(runner: &Runner<'_>, outcome: &Outcome) -> Result<D
         )
     })?;
     let is_real_time = runner.host.is_real_time();
-    // A write that the run never read back may be either late or lost, and the check can find out which. That takes a
-    // minute in real time, which a single node does not need, because it replicates nothing.
-    let may_find_late_writes = !is_real_time || runner.settings.nodes.len() > 1;
-    let allows_check = |kind: WarningKind| match kind {
-        WarningKind::UnreadableWrites => may_find_late_writes,
-        // This warning means that the nodes communicate outside the network, for example through a file. That is a
-        // bug, but the nodes may also be stuck, so the check still runs.
-        WarningKind::SideChannel => true,
-        _ => !kind.proves_bug(),
-    };
+    // Nodes that communicate outside the network have a bug, but they may also be stuck, so the check still runs.
+    let allows_check =
+        |kind: WarningKind| kind.weight() != Weight::Proof || kind == WarningKind::SideChannel;
     ensure!(
         outcome
             .warnings
@@ -166,11 +162,21 @@ pub(super) async fn run(
     let result = check.run_checks(outcome, &mut nemesis).await;
     if let Err(error) = &result {
         check.report_early_end(error);
+    } else if check.recovery.status <= RecoveryStatus::Slow
+        && !check.has_seen_cluster_work
+        && !check.is_unfinished
+    {
+        check.report(
+            WarningKind::UnfinishedCheck,
+            1,
+            "the check ended before it had read back a new write",
+        );
     }
     let RecoveryCheck {
         recovery,
         record,
         warnings,
+        has_seen_cluster_work,
         has_late_writes,
         ..
     } = check;
@@ -184,8 +190,8 @@ pub(super) async fn run(
         doubt.map_or(Ok(()), |doubt| Err(anyhow!("{doubt}")))
     });
     outcome.recovery_record = record;
-    if has_late_writes {
-        (outcome.warnings).retain(|warning| warning.kind != WarningKind::UnreadableWrites);
+    if has_seen_cluster_work || has_late_writes {
+        (outcome.warnings).retain(|warning| warning.kind.weight() != Weight::Suspicion);
     }
     outcome.warnings.extend(warnings);
     // If the check ended early, for example after an interruption or a crash, store the reason instead of a result.
@@ -203,10 +209,10 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         outcome: &'h Outcome,
     ) -> RecoveryCheck<'h, 'a> {
         let (history, settings) = (&outcome.history, &plan.settings);
-        // A suspicion of unreadable writes proves a bug, unless the check refutes it.
+        // Only a full wait can confirm a suspicion.
         let is_patient = plan.is_patient
             || !runner.host.is_real_time()
-            || has_warning(outcome, WarningKind::UnreadableWrites);
+            || (outcome.warnings.iter()).any(|warning| warning.kind.weight() == Weight::Suspicion);
         let stall_timeout = if is_patient {
             STALL_TIMEOUT
         } else {
@@ -226,6 +232,7 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
             all_nodes_accept_writes: false,
             had_endless_retries: has_warning(outcome, WarningKind::EndlessRetry),
             has_lowered_latency: false,
+            has_seen_cluster_work: false,
             is_unfinished: false,
             has_late_writes: false,
             is_history_valid: OnceCell::new(),

@@ -7,8 +7,8 @@ use serde_json::{Value as Json, json};
 use crate::warning::{Warning, WarningKind};
 use crate::workload::read_back::{DependentWrites, Query, Requests, parse_integer};
 
-/// Each node is asked to commit an offset for this many new keys. If the cluster shards its keys, using several keys
-/// makes it likely that the commits reach different shards.
+/// Each node is asked to commit an offset for this many new keys. They are consecutive numbers, so that a cluster
+/// that shards its keys by their remainder cannot give all of them to that node.
 const COMMITS_PER_NODE: usize = 4;
 
 /// Each key gets this many messages, so that its last offset is above 0. A committed offset of 0 would prove nothing,
@@ -42,8 +42,15 @@ struct Commit {
 impl Commits {
     pub fn new(nodes: &[usize], new_key: &mut dyn FnMut() -> u64) -> Commits {
         let mut rounds = Vec::new();
-        for _ in 0..COMMITS_PER_NODE {
-            let keys_by_node: Vec<_> = nodes.iter().map(|node| (*node, new_key())).collect();
+        let keys: Vec<(usize, [u64; COMMITS_PER_NODE])> = nodes
+            .iter()
+            .map(|node| (*node, std::array::from_fn(|_| new_key())))
+            .collect();
+        for index in 0..COMMITS_PER_NODE {
+            let keys_by_node: Vec<_> = keys
+                .iter()
+                .map(|(node, keys)| (*node, keys[index]))
+                .collect();
             rounds.extend((1..=MESSAGES_PER_KEY).map(|message| Round {
                 keys_by_node: keys_by_node.clone(),
                 message,
@@ -163,5 +170,24 @@ impl Query for OffsetsQuery {
             missing.len() as u64,
             text,
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_node_commits_a_key_of_another_shard() {
+        for count in 2..=5 {
+            let nodes = Vec::from_iter(0..count);
+            let mut keys = 0..;
+            let rounds = Commits::new(&nodes, &mut || keys.next().unwrap()).remaining_rounds;
+            for node in nodes {
+                let is_foreign =
+                    |round: &Round| round.keys_by_node[node].1 as usize % count != node;
+                assert!(rounds.iter().any(is_foreign), "node {node} of {count}");
+            }
+        }
     }
 }
