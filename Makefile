@@ -38,8 +38,8 @@ help: ## Lists the targets
 	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
 
 TESTS := $(CARGO) test --locked --workspace --test
-# Parts of the names of the ignored tests that need a browser, WebAssembly or a linter.
-CI_TESTS := browser lints module_gives_the_same_run build_fails_for_an_unknown_step
+# The ignored tests whose reason ends with "`make ci` runs it". They need a browser, WebAssembly or a linter.
+CI_TESTS = $(or $(shell scripts/ci-tests),$(error scripts/ci-tests failed))
 SKIPS := target/skipped-tests.txt
 LIST_SKIPS = scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
 
@@ -60,6 +60,19 @@ ci: lint ## Checks format and lints, and runs the tests that need a browser or W
 	@mkdir -p target && : > $(SKIPS)
 	$(CARGO) test --workspace --no-fail-fast --locked --tests -- --ignored $(CI_TESTS)
 	@$(LIST_SKIPS)
+
+# This is the definition of CI. .ci/run installs the tools, and the test workflow calls that script or this target.
+.PHONY: verify
+verify: ## Runs everything that CI runs, with all seeds; with NO_SKIPS=1 a missing tool is a failure
+	scripts/test-first-command
+	$(MAKE) test SEEDS_PERCENT=100
+	@# The tests of shards start other tests, which must not inherit the fraction of seeds that `make test` sets by default.
+	EDDY_SEEDS_PERCENT=33 $(TESTS) workbench shards::
+	scripts/test-installer
+	scripts/book --module-only
+	BOOK_MODULE="$(CURDIR)"/$(call built)/wasm32-wasip1/book/glomers-book.wasm $(MAKE) ci
+	$(MAKE) doc
+	scripts/test-outside
 
 check-%: ## Checks one package after an edit: format, lints and tests, such as check-broadcast
 	$(CARGO) fmt -p $* --check

@@ -6,7 +6,11 @@ on:
   workflow_dispatch:
 permissions: { contents: read }
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
   archive:
+    # The compiler that the tests use.
+    env: { RUSTUP_TOOLCHAIN: "1.95.0" }
     strategy:
       fail-fast: false
       matrix:
@@ -19,7 +23,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
-      - run: rustup target add ${{ matrix.target }} wasm32-wasip1
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target ${{ matrix.target }},wasm32-wasip1
       - run: scripts/archive ${{ matrix.target }} archives
         env: { TAG: "${{ github.ref_type == 'tag' && github.ref_name || '' }}" }
       - name: The archive works
@@ -34,7 +38,7 @@ jobs:
         with: { name: "${{ matrix.target }}", path: archives/ }
   release:
     if: github.ref_type == 'tag'
-    needs: archive
+    needs: [test, archive]
     runs-on: ubuntu-latest
     permissions: { contents: write }
     steps:

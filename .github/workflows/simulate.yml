@@ -1,5 +1,6 @@
 # Once a week: the simulated scenarios over many seeds and those of the adversary over ten times as many, each split
-# evenly over 16 machines, the use of all this from outside the repository, and the searches that `make test` samples.
+# evenly over 16 machines, the use of all this from outside the repository, the searches that `make test` samples,
+# and an audit of the dependencies.
 name: weekly
 on:
   schedule: [{ cron: "0 3 * * 0" }]
@@ -51,3 +52,12 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           cargo test --locked --workspace --test workbench -- --ignored swarm::
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - run: cargo install --locked cargo-audit
+      - run: git ls-files '*Cargo.lock' | xargs -n 1 cargo audit --file
+      - run: git ls-files '*/package-lock.json' | xargs -n 1 dirname | xargs -n 1 npm audit --prefix
+        if: ${{ !cancelled() }}

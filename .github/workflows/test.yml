@@ -1,39 +1,41 @@
 name: test
-on: [push, pull_request]
+# The release workflow calls this one for a tag.
+on:
+  push: { branches: ["**"] }
+  pull_request:
+  workflow_call:
 permissions: { contents: read }
 jobs:
-  test:
-    # `make ci` and `make doc` deny warnings, and every new compiler has new ones.
-    env: { RUSTUP_TOOLCHAIN: "1.95.0" }
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [ubuntu-latest, macos-latest]
-    runs-on: ${{ matrix.os }}
+  # `make verify` denies warnings, and every new compiler has new ones, so the version is pinned.
+  linux:
+    runs-on: ubuntu-latest
+    # .ci/run installs Debian's packages. The tests need ptrace and a PID namespace.
+    container: { image: "rust:1.95.0-bookworm", options: --privileged --init --shm-size 2g }
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      # Git and Firefox refuse directories that belong to another user.
+      - run: chown -R root . "$HOME"
+      - run: rustup component add clippy rustfmt
       - uses: Swatinem/rust-cache@v2
-      # Without these tools, the checks of scripts and of the book are skipped.
+      - uses: actions/setup-node@v5
+        with: { node-version: 20 }
+      - uses: actions/setup-go@v6
+        with: { go-version: stable, cache: false }
+      - run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - run: .ci/run
+  macos:
+    env: { RUSTUP_TOOLCHAIN: "1.95.0" }
+    runs-on: macos-latest
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --target wasm32-wasip1
+      - uses: Swatinem/rust-cache@v2
       - run: npm ci --prefix maelstrom/src/report/assets
       - run: npm ci --prefix book --ignore-scripts
-      - run: rustup target add wasm32-wasip1
-      - run: scripts/book --module-only
-      - name: Install actionlint, and choose a browser
-        if: runner.os == 'Linux'
-        run: |
-          GOBIN=$HOME/.cargo/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-          # The runner's chromium has no AppArmor profile, so its sandbox cannot start.
-          echo EDDY_BROWSER=/usr/bin/google-chrome >>"$GITHUB_ENV"
-      # One test needs a PID namespace, which Ubuntu allows only to root. On macOS the tests that need Linux are skipped.
-      - run: make test SEEDS_PERCENT=100
-      - run: scripts/test-installer
-      - run: make ci
-        env: { BOOK_MODULE: "${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm" }
-      - run: make examples
-      - run: make doc
-      - run: scripts/test-outside
+      # The tests that need Linux are skipped here, and listed.
+      - run: make verify
   api:
     # A version of cargo-semver-checks reads only some versions of rustdoc's format, so update the two together.
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }

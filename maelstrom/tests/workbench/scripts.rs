@@ -59,6 +59,40 @@ fn workflows_pass_lints() {
     }
 }
 
+/// These scripts are checked only for shellcheck's warnings and errors, not for its notes on style.
+const SCRIPTS_WITH_STYLE_NOTES: [&str; 7] = [
+    "maelstrom/install-upstream",
+    "scripts/check-api",
+    "scripts/install.sh",
+    "scripts/list-skips",
+    "scripts/mutate",
+    "scripts/test-commands",
+    "scripts/test-installer",
+];
+
+#[test]
+#[ignore = "needs shellcheck; `make ci` runs it"]
+fn shell_scripts_pass_lints() {
+    let Some(shellcheck) = find_program(&["shellcheck"]) else {
+        return skipped("the shell scripts need shellcheck on the PATH");
+    };
+    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let search = Command::new("git")
+        .args(["grep", "-lE", "^#!.*[/ ](ba)?sh$", "--", ":!*.rs", ":!*.md"])
+        .current_dir(&repository)
+        .output();
+    let scripts = String::from_utf8(search.unwrap().stdout).unwrap();
+    assert!(scripts.contains(".ci/run"), "{scripts}");
+    for script in scripts.lines() {
+        let severity = if SCRIPTS_WITH_STYLE_NOTES.contains(&script) {
+            "warning"
+        } else {
+            "style"
+        };
+        assert_succeeds(&repository, &shellcheck, &["--severity", severity, script]);
+    }
+}
+
 /// The script that installs Maelstrom verifies the checksum of its download. That must also work on macOS, which has
 /// `shasum` but no `sha256sum`. This test provides a fake `shasum` that prints a wrong checksum, so the script must
 /// reject the download.
