@@ -160,7 +160,7 @@ impl RunTrace {
     }
 
     /// Returns the log from the first operation on. The earlier lines only say that the nodes started.
-    fn log_without_startup(&self) -> Log {
+    pub(crate) fn log_without_startup(&self) -> Log {
         let mut rows = self.messages.iter().flat_map(|table| &table.rows);
         let first_request = rows.find(|row| row.operation.is_some()).map(|row| row.id);
         // In a simulation, the startup may take no time, so the order of the messages decides.

@@ -48,6 +48,13 @@ pub(crate) fn capture_first_panic<T>(function: impl FnOnce() -> T) -> (T, Option
     (function(), FIRST_PANIC.take())
 }
 
+/// Returns the location of the panic that `text` describes, such as `src/a.rs:1:2`.
+pub(crate) fn location(text: &str) -> Option<&str> {
+    let (_, rest) = text.split_once("panicked at ")?;
+    let line = rest.lines().next()?;
+    line.split(": ").next()
+}
+
 /// Returns the message in a panic's payload.
 pub(crate) fn message(panic: &(dyn Any + Send)) -> &str {
     let literal = panic.downcast_ref::<&str>().copied();

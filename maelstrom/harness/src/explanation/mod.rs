@@ -170,6 +170,19 @@ impl Explanation {
         anomaly::draft_from_first_operations(&records).finish("", &headline, None)
     }
 
+    /// Builds an explanation that lists what happened just before `failure` aborted a run.
+    pub(crate) fn of_abort(
+        workload: Decoder<'_>,
+        results: &Results,
+        history: &History,
+        messages: &MessageTable,
+        failure: &anyhow::Error,
+    ) -> Explanation {
+        let records = Records::new(workload, results, history, Some(messages));
+        let headline = format!("the run was aborted: {failure:#}");
+        anomaly::draft_from_last_operations(&records).finish("", &headline, None)
+    }
+
     /// Returns the names of the faults that this explanation mentions, such as `partition`. A fault is included if its
     /// start or its end is one of the events.
     pub fn faults(&self, history: &History) -> BTreeSet<String> {

@@ -8,7 +8,7 @@ use crate::workload::Decoder;
 pub use crate::explanation::EVENTS_MAX;
 
 /// Returns one line for each event that led to the run's anomaly, in chronological order. If there is no anomaly, the
-/// lines list the run's faults and its first few operations.
+/// lines list the run's faults and its first few operations. If the run was aborted, they list the last few.
 ///
 /// The simulation must have recorded all of the run's messages.
 pub fn story(run: &Run) -> Vec<String> {
@@ -33,6 +33,10 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
     // Record the nodes' states, so that a report can show them.
     reduction.watches_states = true;
     let mut run = replay(&reduction).ok()?;
+    if run.failure().is_some() {
+        run.results.diagnosis = Some(explanation_of(&run));
+        return Some(run);
+    }
     let table = run.message_table();
     // An intervention suppresses some faults in a replay, to test whether those faults cause the anomaly.
     run.results.explain_by_replay(
@@ -55,12 +59,13 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
 pub(super) fn explanation_of(run: &Run) -> Explanation {
     let table = run.message_table();
     let (results, history) = (run.results(), run.history());
+    // The history of an aborted run lacks the final reads, so the checker may report losses that never happened.
+    if let Some(failure) = run.failure() {
+        return Explanation::of_abort(run.decoder(), results, history, &table, failure);
+    }
     let anomaly_explanation = Explanation::of(run.decoder(), results, history, Some(&table));
     anomaly_explanation.unwrap_or_else(|| {
-        let headline = match run.failure() {
-            Some(failure) => format!("the run was aborted: {failure:#}"),
-            None => format!("the verdict is {}", run.verdict().name()),
-        };
+        let headline = format!("the verdict is {}", run.verdict().name());
         Explanation::of_operations(run.decoder(), results, history, Some(&table), headline)
     })
 }

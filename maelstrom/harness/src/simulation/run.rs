@@ -14,6 +14,7 @@ use crate::history::{History, Kind};
 use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MemoryLog, MessageLog};
 use crate::observer::NoopObserver;
+use crate::panics;
 use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
 use crate::stacks::Stacks;
@@ -329,8 +330,13 @@ impl Run {
     /// The Kafka anomaly `unseen` means that an acknowledged message never appeared in a poll. Even correct nodes cause
     /// this anomaly when their clients get no replies, so it is omitted if the run has other problems.
     pub(super) fn failure_kinds(&self) -> BTreeSet<String> {
-        if self.failure().is_some() {
-            return ["aborted".to_owned()].into();
+        if let Some(failure) = self.failure() {
+            // A panic on another line is another bug.
+            let kind = match panics::location(&format!("{failure:#}")) {
+                Some(location) => format!("aborted at {location}"),
+                None => "aborted".to_owned(),
+            };
+            return [kind].into();
         }
         let mut failures = self.results().workload_failures();
         if failures.len() > 1 {
@@ -377,6 +383,10 @@ impl Run {
         match self.store(Path::new(&root), &self.metadata(Some(command)), None) {
             Ok(results_path) => {
                 let run_dir = results_path.parent().unwrap_or(&results_path).display();
+                // `eddy analyze` checks the history, which does not show why a run was aborted.
+                if self.failure().is_some() {
+                    return format!("its files: {run_dir}");
+                }
                 format!("its page: `eddy analyze {run_dir} --report {run_dir}` draws it")
             }
             Err(error) => format!("its page: not written: {error:#}"),
@@ -439,7 +449,7 @@ impl Run {
         }
     }
 
-    fn trace(&self) -> RunTrace {
+    pub(super) fn trace(&self) -> RunTrace {
         RunTrace {
             messages: Some(self.message_table()),
             states: StateLog::of(self.states()),

@@ -61,7 +61,13 @@ pub(super) fn shrink_and_report(
         shrink_replays(budget, Reduction::of_run(run_index), &replay)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay_command}");
     let mut smallest_run = replay_and_explain(reduction, &replay)?;
-    smallest_run.results = smallest_run.explained_results();
+    if smallest_run.failure().is_none() {
+        smallest_run.results = smallest_run.explained_results();
+    } else {
+        let log = smallest_run.trace().log_without_startup();
+        let history = &smallest_run.outcome.history;
+        smallest_run.results.quote_log(history, &log);
+    }
     let diagnosis = smallest_run.results.diagnosis().cloned();
     let explanation = diagnosis.unwrap_or_else(|| explanation_of(&smallest_run));
     let mut lines = vec![
@@ -83,7 +89,7 @@ pub(super) fn shrink_and_report(
 /// All messages of that run are recorded. Returns `None` if the original run is valid, or if `budget` is 0.
 ///
 /// The total cost of the replays, counted in messages and operations, is at most `budget` times the cost of the
-/// original run. `simulate` must produce the same run on every call.
+/// original run. An aborted run counts as at least 1,000. `simulate` must produce the same run on every call.
 ///
 /// ```
 /// # use eddy_harness::simulation::{Load, Run, Simulation, secs, shrink, story};

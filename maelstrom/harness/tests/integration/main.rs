@@ -5,6 +5,7 @@ mod endings;
 mod evidence;
 mod explore;
 mod layers;
+mod panics;
 mod real_time;
 mod recovery;
 mod restarts;

@@ -109,6 +109,24 @@ pub(in crate::explanation) fn draft_from_first_operations<'a>(
     draft
 }
 
+/// Returns a draft explanation that lists the last few operations and faults of a run. Operations that were still
+/// pending take precedence, however old they are.
+pub(in crate::explanation) fn draft_from_last_operations<'a>(
+    records: &'a Records<'a>,
+) -> Draft<'a> {
+    let mut draft = Draft::new(records);
+    for fault in records.faults.iter().rev().take(EVENTS_MAX / 2) {
+        draft.add_fault(fault, None);
+    }
+    let mut operations: Vec<_> = records.history.pairs().collect();
+    operations.sort_by_key(|(_, completion)| completion.is_none());
+    let remaining_event_count = EVENTS_MAX - draft.events.len();
+    for (invocation, _) in operations.into_iter().rev().take(remaining_event_count) {
+        draft.add_operation(invocation, Tone::Plain);
+    }
+    draft
+}
+
 /// A contradiction between exactly two operations, with the text that describes it.
 struct Conflict<'a> {
     operations: [&'a Operation; 2],

@@ -10,7 +10,7 @@ mod register;
 mod stock;
 mod sum;
 
-pub(super) use generic::draft_from_first_operations;
+pub(super) use generic::{draft_from_first_operations, draft_from_last_operations};
 pub(super) use log::view::{LogView, sent_keys};
 
 use super::draft::Draft;

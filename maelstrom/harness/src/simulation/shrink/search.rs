@@ -44,6 +44,11 @@ const TRIALS_WITHOUT_WORKLOAD_MAX: u64 = 15;
 /// time to start its processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
+/// The least cost that the budget assumes for an aborted run. Such a run may end after a few requests, whereas each
+/// trial that passes runs to its end, so a few trials would exhaust a multiple of its real cost. This is roughly the
+/// cost of a complete test with a few hundred requests.
+const ABORTED_RUN_COST_MIN: u64 = 1_000;
+
 /// The result of shrinking a run.
 #[derive(Debug)]
 pub struct Shrunk {
@@ -78,11 +83,16 @@ pub fn shrink_replays(
     if best_summary.failures.is_empty() {
         return None;
     }
+    let original_cost = if best_summary.is_aborted {
+        best_summary.cost.max(ABORTED_RUN_COST_MIN)
+    } else {
+        best_summary.cost
+    };
     let mut search = Search {
         replay,
         original_failure_kinds: best_summary.failures.clone(),
         original_fault_kinds: best_summary.fault_kinds.clone(),
-        remaining_budget: best_summary.cost.saturating_mul(budget),
+        remaining_budget: original_cost.saturating_mul(budget),
         trials: 0,
         last_tried_witnesses: None,
         best_reduction: initial_reduction,
@@ -441,6 +451,7 @@ struct TrialSummary {
     nodes: usize,
     clients: usize,
     time_limit: Duration,
+    is_aborted: bool,
     has_fault_scripts: bool,
     /// Whether nodes were killed.
     has_kills: bool,
@@ -485,6 +496,7 @@ impl TrialSummary {
             nodes: settings.nodes.len(),
             clients: settings.concurrency,
             time_limit: settings.time_limit,
+            is_aborted: run.failure().is_some(),
             has_fault_scripts: run.has_fault_scripts,
             has_kills: run.kills() > 0,
             has_stall: run.outcome.recovery_record.stall.is_some(),
