@@ -123,6 +123,7 @@ compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcas
 reference: ## Regenerates the results of our steps that ship with eddy, and docs/broadcast.svg
 	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::
 	UPDATE_EXPECT=1 $(TESTS) workbench -- reference::chart
+	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored lesson_tables::
 
 .PHONY: test-list-append
 test-list-append: test-txn-list-append ## The same as test-txn-list-append

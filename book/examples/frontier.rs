@@ -83,7 +83,8 @@ fn main() -> io::Result<()> {
             measure_with_and_without_partitions(move |cx: &Context| Broadcast::new(cx, windows));
         add_row(name, Kind::Solution, fault_free, partitioned)?;
     }
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/broadcast/pictures/frontier.svg");
+    let path =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/broadcast/pictures/frontier.svg");
     std::fs::write(path, chart(points).to_svg())?;
 
     writeln!(out, "\n| nodes | latency | msgs/op | median ms | max ms |")?;

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use crate::lesson_steps::follow_numbered_steps;
+
 /// Creates a workspace for one test, with the files that the script reads.
 fn workspace(test: &str) -> PathBuf {
     let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
@@ -53,6 +55,7 @@ fn new_challenge_is_complete_and_has_its_name_everywhere() {
         "DESIGN.md",
         "src/lib.rs",
         "src/main.rs",
+        "src/simple.rs",
         "tests/two_words.rs",
     ];
     for file in files {
@@ -69,11 +72,10 @@ fn new_challenge_is_complete_and_has_its_name_everywhere() {
     }
     let main = read(&place, "challenges/two-words/src/main.rs");
     assert!(main.contains("use two_words::Strategy;"), "{main}");
-    assert!(
-        place
-            .join("challenges/two-words/src/steps/first.rs")
-            .exists()
-    );
+    let folder = place.join("challenges/two-words");
+    assert!(folder.join("pictures").is_dir());
+    assert!(folder.join("src/strategy.rs").is_file());
+    follow_numbered_steps(&folder);
 
     let suites = read(&place, "maelstrom/suites.toml");
     let added = suites

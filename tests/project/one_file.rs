@@ -1,5 +1,5 @@
 //! Compiles and runs the programs that readers copy: each one-file solution as the `main.rs` of a crate of its own, and
-//! the first step of a lesson with the Rust starter's `main.rs`.
+//! the first and last programs of a lesson's text with the Rust starter's `main.rs`.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::lesson_steps::code_of_step;
+use crate::lesson_steps::{first_program, last_program};
 
 /// The only crates that a one-file solution may use.
 const DEPENDENCIES: [&str; 2] = ["glomers", "serde"];
@@ -60,12 +60,11 @@ fn compile(challenge: &str) -> PathBuf {
     compile_text(challenge, &fs::read_to_string(file).unwrap())
 }
 
-/// Compiles the text that a lesson shows as its first step. The starter's library is called `node`, and a module of
-/// that name stands in for it.
-fn compile_first_step(challenge: &str) -> PathBuf {
+/// Compiles a `src/lib.rs` of the starter. The starter's library is called `node`, and a module of that name stands in
+/// for it.
+fn compile_in_starter(name: &str, library: &str) -> PathBuf {
     let main = include_str!("../../maelstrom/starters/rust/src/main.rs");
-    let text = format!("mod node {{\n{}}}\n{main}", code_of_step(challenge, 1));
-    compile_text(&format!("{challenge}-step-1"), &text)
+    compile_text(name, &format!("mod node {{\n{library}}}\n{main}"))
 }
 
 fn compile_text(name: &str, text: &str) -> PathBuf {
@@ -126,7 +125,17 @@ fn last_reply(program: &Path, requests: &[Value]) -> Value {
 }
 
 fn first_step_reply(challenge: &str, requests: &[Value]) -> Value {
-    last_reply(&compile_first_step(challenge), requests)
+    let name = format!("{challenge}-first-step");
+    last_reply(
+        &compile_in_starter(&name, &first_program(challenge)),
+        requests,
+    )
+}
+
+fn last_step_reply(challenge: &str, node_name: &str, requests: &[Value]) -> Value {
+    let name = format!("{challenge}-last-step");
+    let library = last_program(challenge, node_name);
+    last_reply(&compile_in_starter(&name, &library), requests)
 }
 
 fn solution_reply(challenge: &str, requests: &[Value]) -> Value {
@@ -147,6 +156,35 @@ fn first_step_of_a_lesson_runs_in_the_starter() {
     let poll = json!({"type": "poll", "offsets": {"a": 0}});
     let reply = first_step_reply("kafka", &[send, poll]);
     assert_eq!(reply["msgs"], json!({"a": [[0, 7]]}));
+
+    let txn = json!({"type": "txn", "txn": [["r", 1, null], ["w", 1, 7], ["r", 1, null]]});
+    let reply = first_step_reply("txn-rw-register", &[txn]);
+    assert_eq!(
+        reply["txn"],
+        json!([["r", 1, null], ["w", 1, 7], ["r", 1, 7]])
+    );
+}
+
+#[test]
+fn lesson_followed_to_its_one_file_solution_runs_in_the_starter() {
+    let requests = [
+        json!({"type": "broadcast", "message": 7}),
+        json!({"type": "read"}),
+    ];
+    let reply = last_step_reply("broadcast", "Broadcast", &requests);
+    assert_eq!(reply["messages"], json!([7]));
+
+    let send = json!({"type": "send", "key": "a", "msg": 7});
+    let poll = json!({"type": "poll", "offsets": {"a": 0}});
+    let reply = last_step_reply("kafka", "Kafka", &[send, poll]);
+    assert_eq!(reply["msgs"], json!({"a": [[0, 7]]}));
+
+    let txn = json!({"type": "txn", "txn": [["r", 1, null], ["w", 1, 7], ["r", 1, null]]});
+    let reply = last_step_reply("txn-rw-register", "Registers", &[txn]);
+    assert_eq!(
+        reply["txn"],
+        json!([["r", 1, null], ["w", 1, 7], ["r", 1, 7]])
+    );
 }
 
 #[test]

@@ -1,9 +1,12 @@
 //! Challenges 3a to 3e: a client sends a value to one node, and that value must reach all nodes.
 //!
-//! - `simple.rs` is a complete solution in one file. Read it first.
-//! - `programs/` has a complete program for each step of the lesson (`README.md`): `flood`, `retry`, `gossip`, `star`,
-//!   `tree`, `batches` and `timed`.
-//! - [`hardened`] contains the default solution, [`Broadcast`]. It builds on the [`dissemination`] crate.
+//! Read the code in this order:
+//!
+//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
+//! 2. `simple.rs` is the one-file solution, to which those steps lead.
+//! 3. [`hardened`] contains the default solution, [`Broadcast`]. It builds on the [`dissemination`] crate.
+//!
+//! [`Variant`] creates a node of any of them.
 
 pub mod hardened;
 
@@ -14,10 +17,16 @@ mod simple;
 mod strategy;
 mod watched;
 
+pub use hardened::{Broadcast, Reply, Request, Windows};
+pub use strategy::Variant;
+
+// Kept only for backward compatibility.
+#[doc(hidden)]
+#[deprecated]
 pub use compat::{Strategy, steps};
 #[doc(hidden)]
 #[deprecated(since = "0.2.0")]
 pub use compat::{batches, flood};
-pub use hardened::{Broadcast, Reply, Request, Windows};
+#[doc(hidden)]
+#[deprecated]
 pub use steps::node;
-pub use strategy::Variant;

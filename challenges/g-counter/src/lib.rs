@@ -1,11 +1,12 @@
 //! Challenge 4: a grow-only counter on top of seq-kv, a key-value service whose reads may be stale.
 //!
-//! The lesson in `README.md` develops a solution in several steps.
+//! Read the code in this order:
 //!
-//! - `simple.rs` is a complete solution in one file. Read it first.
-//! - `programs/` has a complete program for each step: `one_key`, `compare_and_set`, `change_first`, `own_key` and
-//!   `memory`.
-//! - Module [`hardened`] contains [`GCounter`], the default solution.
+//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
+//! 2. `simple.rs` is the one-file solution, to which those steps lead.
+//! 3. [`hardened`] contains the default solution, [`GCounter`].
+//!
+//! [`Variant`] creates a node of any of them.
 
 pub mod hardened;
 
@@ -16,9 +17,15 @@ mod protocol;
 mod simple;
 mod strategy;
 
-pub use compat::{Strategy, steps};
 pub use hardened::share;
 pub use hardened::{Ack, GCounter};
 pub use protocol::{Reply, Request};
-pub use steps::node;
 pub use strategy::Variant;
+
+// Kept only for backward compatibility.
+#[doc(hidden)]
+#[deprecated]
+pub use compat::{Strategy, steps};
+#[doc(hidden)]
+#[deprecated]
+pub use steps::node;

@@ -1,11 +1,12 @@
 //! Kafka-style logs, for Fly.io's challenges 5a to 5c. Clients append messages to a log and read them back by offset.
 //!
-//! The crate's README is a lesson that develops the solution in steps.
+//! Read the code in this order:
 //!
-//! - `simple.rs` is a complete solution in one file. Read it first.
-//! - `programs/` has a complete program for each other step: `memory`, `read_write`, `compare_and_set`, `leader` and
-//!   `copies`.
-//! - [`hardened`] contains [`Kafka`], the final solution, which the binary runs by default.
+//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
+//! 2. `simple.rs` is the one-file solution, to which those steps lead.
+//! 3. [`hardened`] contains the default solution, [`Kafka`].
+//!
+//! [`Variant`] creates a node of any of them.
 
 pub mod hardened;
 
@@ -16,10 +17,17 @@ mod simple;
 mod strategy;
 mod watched;
 
-// `Strategy` and `steps` exist only for backward compatibility. Their replacement is `Variant`.
-pub use compat::{Strategy, steps};
 pub use hardened::settings::Settings;
 pub use hardened::{Kafka, Reply, Request};
-pub use steps::logs;
-pub use steps::node;
 pub use strategy::Variant;
+
+// Kept only for backward compatibility.
+#[doc(hidden)]
+#[deprecated]
+pub use compat::{Strategy, steps};
+#[doc(hidden)]
+#[deprecated]
+pub use steps::logs;
+#[doc(hidden)]
+#[deprecated]
+pub use steps::node;

@@ -108,7 +108,7 @@ impl Node for Kafka {
                 offsets: self.list_committed(keys),
             },
             Request::Replicate(batch) => {
-                cx.refuse_clients()?;
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 self.apply(batch);
                 Reply::ReplicateOk
             }

@@ -439,7 +439,7 @@ impl Node for Raft {
             request,
             Request::Read { .. } | Request::Write { .. } | Request::Cas { .. }
         ) {
-            cx.refuse_clients()?;
+            cx.refuse_clients()?; // Fails unless the sender is a node.
         }
         let server = || self.server.borrow_mut();
         match request {

@@ -68,7 +68,7 @@ impl Node for Counter {
             }
             Request::Read => Some(Reply::ReadOk { value: self.sum() }),
             Request::Gossip(gossip) => {
-                cx.refuse_clients()?;
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 self.merge(gossip);
                 None
             }

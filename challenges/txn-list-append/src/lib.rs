@@ -13,12 +13,20 @@ mod compat;
 mod simple;
 mod strategy;
 
-pub use compat::Database;
-pub use compat::hardened::*;
-pub use compat::root::*;
 pub use hardened::lists;
 pub use hardened::lists::{Function, Lists, MicroOp, Transaction};
 pub use hardened::{REQUEST_TIMEOUT, RaftNode, Request};
 pub use steps::node;
 pub use steps::node::Reply;
 pub use strategy::Strategy;
+
+// Kept only for backward compatibility.
+#[doc(hidden)]
+#[deprecated]
+pub use compat::Database;
+#[doc(hidden)]
+#[deprecated]
+pub use compat::hardened::*;
+#[doc(hidden)]
+#[deprecated]
+pub use compat::root::*;

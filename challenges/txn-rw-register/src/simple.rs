@@ -88,7 +88,7 @@ impl Node for Registers {
                 Reply::TxnOk { txn }
             }
             Request::Replicate { writes } => {
-                cx.refuse_clients()?;
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 self.apply(writes);
                 Reply::ReplicateOk
             }

@@ -3,12 +3,8 @@
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
-use crate::steps::clocks::Clocks;
-use crate::steps::counters::Counters;
-use crate::steps::local::Local;
-use crate::steps::node::StepNode;
-use crate::steps::write_sets::WriteSets;
-use crate::steps::writes::Writes;
+use crate::programs::{step1_local, step2_writes, step3_write_sets, step4_counters, step5_clocks};
+use crate::watched::watched;
 use crate::{ROUND_INTERVAL, Registers, simple};
 
 /// A value of `--strategy`: one of the lesson's intermediate steps, or one of the two complete solutions.
@@ -35,11 +31,31 @@ impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::Local => AnyNode::new(StepNode::new(Local)),
-            Self::Writes => AnyNode::new(StepNode::new(Writes)),
-            Self::WriteSets => AnyNode::new(StepNode::new(WriteSets)),
-            Self::Counters => AnyNode::new(StepNode::new(Counters::default())),
-            Self::Clocks => AnyNode::new(StepNode::new(Clocks::default())),
+            Self::Local => watched(
+                step1_local::MyNode::new(cx),
+                |node| &node.registers,
+                |value| *value,
+            ),
+            Self::Writes => watched(
+                step2_writes::MyNode::new(cx),
+                |node| &node.registers,
+                |value| *value,
+            ),
+            Self::WriteSets => watched(
+                step3_write_sets::MyNode::new(cx),
+                |node| &node.registers,
+                |value| *value,
+            ),
+            Self::Counters => watched(
+                step4_counters::MyNode::new(cx),
+                |node| &node.latest,
+                |write| write.value,
+            ),
+            Self::Clocks => watched(
+                step5_clocks::MyNode::new(cx),
+                |node| &node.latest,
+                |write| write.value,
+            ),
             Self::Simple => AnyNode::new(simple::Registers::default()),
             Self::Rounds => AnyNode::new(Registers::new(cx, ROUND_INTERVAL)),
         }

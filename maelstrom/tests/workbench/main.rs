@@ -10,6 +10,7 @@ mod comparing;
 mod console;
 mod documented_commands;
 mod interruption;
+mod lesson_tables;
 mod limited;
 mod limits;
 mod live;

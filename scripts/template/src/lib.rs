@@ -1,22 +1,13 @@
-//! Challenge: @NAME@, in steps. The README explains how each step fixes a failure of the previous one.
+//! Challenge: @NAME@.
+//!
+//! Read the code in this order:
+//!
+//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
+//! 2. `simple.rs` is the one-file solution, to which those steps lead.
 
-pub mod steps;
+mod programs;
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
+mod simple;
+mod strategy;
 
-use clap::ValueEnum;
-use glomers::{AnyNode, Context};
-
-/// The steps, in the order of the lesson. The last one is the solution.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Strategy {
-    /// Reply immediately.
-    First,
-}
-
-impl Strategy {
-    /// Creates a node that follows this strategy. `cx` knows its id, its peers and its services.
-    pub fn node(self, cx: &Context) -> AnyNode {
-        match self {
-            Self::First => AnyNode::new(steps::first::First::new(cx)),
-        }
-    }
-}
+pub use strategy::Strategy;

@@ -7,11 +7,10 @@ use eddy_harness::simulation::{Load, Simulation, for_each_seed, ms, secs};
 use eddy_harness::workload;
 use glomers::Context;
 
-#[test]
-fn first_answers_requests_during_partitions() {
+fn assert_answers_during_partitions(strategy: Strategy) {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
-            .nodes(3, |cx: &Context| Strategy::First.node(cx))
+            .nodes(3, move |cx: &Context| strategy.node(cx))
             .latency(Latency::exponential(ms(100)))
             .nemesis(Partition::any().every(secs(2)))
             .run(Load::of(workload::Echo).rate(100.0).time_limit(secs(10)));
@@ -19,4 +18,14 @@ fn first_answers_requests_during_partitions() {
         assert_eq!(run.ok_fraction(), 1.0);
         assert_eq!(run.messages_per_op(), 0.0);
     });
+}
+
+#[test]
+fn first_answers_requests_during_partitions() {
+    assert_answers_during_partitions(Strategy::First);
+}
+
+#[test]
+fn simple_answers_requests_during_partitions() {
+    assert_answers_during_partitions(Strategy::Simple);
 }

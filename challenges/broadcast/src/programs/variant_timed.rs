@@ -1,4 +1,4 @@
-//! An optional step after step 5, which goes beyond what the challenge requires.
+//! Step 5 with timed batches. The lesson's "Beyond the challenge" uses it to show one idea of the hardened solution.
 //!
 //! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. At regular
 //! intervals, the hub sends a *round* of batches, one to each leaf. Each leaf schedules its own batch so that the batch

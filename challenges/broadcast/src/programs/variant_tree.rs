@@ -1,4 +1,5 @@
-//! A variant of step 4 that replaces the star topology with a tree.
+//! Not a step of the lesson: step 4 with a tree instead of the star. `eddy rank broadcast` compares the two, to show
+//! what it costs to take the load off the hub.
 //!
 //! A tree needs the same number of messages as a star. The tree's advantage is that no node has more than five
 //! neighbors: a parent and four children. In exchange, a value takes more hops.

@@ -1,7 +1,7 @@
 //! The steps of the lesson (`README.md`), one program per file.
 //!
-//! Each file is a complete `src/lib.rs` for the Rust starter, so the files share no code. A test checks that the lesson
-//! shows everything that a numbered step changes.
+//! Each file is a complete `src/lib.rs` for the Rust starter, so the files share no code. A test checks that following
+//! the lesson produces each numbered step.
 
 pub mod step1_one_key;
 pub mod step2_compare_and_set;

@@ -1,6 +1,7 @@
 //! The steps of the lesson in this crate's README, one per file. Each step is a strategy for replicating the set. A
 //! [`StepNode`](node::StepNode) can run any of these strategies.
 
+// The files are named so that they sort in the order of the lesson.
 pub mod node;
 #[path = "step1_once.rs"]
 pub mod once;

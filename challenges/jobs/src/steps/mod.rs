@@ -4,6 +4,7 @@
 //! A policy uses only its node's local view, handles one job at a time, and sends no messages. To add a policy,
 //! implement [`Policy`] in a new file and add a variant to [`Kind`].
 
+// The files are named so that they sort in the order of the lesson.
 #[path = "step4_best.rs"]
 mod best;
 #[path = "variant_least_connections.rs"]

@@ -1,5 +1,6 @@
 //! The node implementations that the lesson (`README.md`) presents. Each implementation is one *step* of the lesson.
 
+// The files are named so that they sort in the order of the lesson.
 #[path = "step1_copies.rs"]
 pub mod copies;
 pub mod node;

@@ -9,6 +9,7 @@
 //! All steps share the node implementation in `hardened::node`. Steps 3 to 5 also share the Raft groups in
 //! `hardened::consensus`.
 
+// The files are named so that they sort in the order of the lesson.
 #[path = "step2_bully.rs"]
 pub(crate) mod bully;
 #[path = "step1_one_node.rs"]

@@ -1,3 +1,5 @@
+//! Not a step of the lesson: sharding without consensus, which `DESIGN.md` compares with the steps.
+//!
 //! A variant of the lesson's step 2 (primary-backup replication). A consistent-hash ring assigns products to shards.
 //! Each shard has an ordered list of member nodes, and the first live member is the primary.
 //!

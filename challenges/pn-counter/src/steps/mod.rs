@@ -1,6 +1,7 @@
 //! The steps of the PN-Counter lesson. Each step has its own file, and defines how a [`StepNode`](node::StepNode)
 //! replicates the counter.
 
+// The files are named so that they sort in the order of the lesson.
 #[path = "step1_changes.rs"]
 pub mod changes;
 pub mod node;

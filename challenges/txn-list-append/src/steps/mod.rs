@@ -1,6 +1,7 @@
 //! The lesson in `README.md` develops its solution in steps. Module `keys` is step 1, and module `whole` is step 2.
 //! Module `node` contains their shared code.
 
+// The files are named so that they sort in the order of the lesson.
 #[path = "step1_keys.rs"]
 pub mod keys;
 pub mod node;

@@ -1,5 +1,7 @@
 //! Defines and executes micro-operations, the individual reads and writes in a transaction.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::hardened::store::Store;
@@ -78,6 +80,13 @@ pub(crate) fn execute(txn: &mut [MicroOp], store: &Store) -> Vec<Write> {
         }
     }
     writes
+}
+
+/// Returns a transaction's last write to each register. Earlier writes must not be replicated, because other nodes
+/// could then read intermediate values.
+pub(crate) fn write_set(writes: Vec<Write>) -> Vec<Write> {
+    let last_writes: BTreeMap<Key, Integer> = writes.into_iter().collect();
+    last_writes.into_iter().collect()
 }
 
 #[cfg(test)]

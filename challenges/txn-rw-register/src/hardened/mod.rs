@@ -25,10 +25,9 @@ use std::cell::RefCell;
 use dissemination::{Dissemination, Gossip, Item, Windows};
 use glomers::prelude::*;
 
-use crate::hardened::micro_op::execute;
+use crate::hardened::micro_op::{execute, write_set};
 use crate::hardened::store::Store;
 use crate::hardened::timestamp::{Clock, Timestamp};
-use crate::steps::write_sets::write_set;
 use crate::{Key, MicroOp, Write};
 
 /// The default time between two replication rounds. At this interval, a cluster of two nodes sends about 40 messages

@@ -9,7 +9,7 @@ use crate::hardened::timestamp::Timestamp;
 use crate::{Integer, Key, Write};
 
 /// The maximum number of registers that a node reports to the test harness for display.
-const MAX_DISPLAYED_REGISTERS: usize = 12;
+pub(crate) const MAX_DISPLAYED_REGISTERS: usize = 12;
 
 /// The latest value of each register, with its timestamp.
 #[derive(Debug, Default, PartialEq)]
@@ -44,8 +44,8 @@ impl Store {
         }
     }
 
-    /// Overwrites registers unconditionally, so the last write to arrive wins. Only steps 1 to 3 of the README's lesson
-    /// use this method. Those steps have no clock, so the stored timestamp is a placeholder.
+    /// Overwrites registers unconditionally, so the last write to arrive wins. Only the deprecated module `steps` uses
+    /// this method. The stored timestamp is a placeholder.
     pub(crate) fn overwrite(&mut self, writes: &[Write]) {
         let writes = writes.iter();
         self.0

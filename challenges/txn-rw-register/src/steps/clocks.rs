@@ -1,7 +1,4 @@
-//! Step 5 of the lesson: order transactions with a hybrid logical clock. This is a Lamport clock that never falls
-//! behind the wall clock. If two writes conflict, the one that is later in real time now wins.
-//!
-//! As in step 4, a transaction that writes costs two messages per peer: the writes and their acknowledgement.
+//! Kept only for backward compatibility. Read `src/programs/step5_clocks.rs` instead.
 
 use glomers::prelude::*;
 

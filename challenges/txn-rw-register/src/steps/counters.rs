@@ -1,16 +1,12 @@
-//! Step 4 of the lesson: order transactions with a Lamport clock (a counter), and let the greatest timestamp win.
-//!
-//! The replicas now converge. However, a Lamport clock counts transactions rather than time. During a partition, the
-//! clocks on the busier side advance faster, so an old write from that side can overwrite a newer write from the other
-//! side.
+//! Kept only for backward compatibility. Read `src/programs/step4_counters.rs` instead.
 
 use glomers::prelude::*;
 
 use crate::Write;
+use crate::hardened::micro_op::write_set;
 use crate::hardened::store::Store;
 use crate::hardened::timestamp::{Clock, Timestamp};
 use crate::steps::node::{Install, Step};
-use crate::steps::write_sets::write_set;
 use crate::steps::writes::deliver_to_all;
 
 /// Replicates the writes of each transaction, along with a Lamport timestamp.

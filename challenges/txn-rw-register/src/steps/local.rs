@@ -1,6 +1,4 @@
-//! Step 1 of the lesson: execute transactions on the node's own registers, and replicate nothing.
-//!
-//! **Wrong** if there are several nodes: a node never sees the writes of another node.
+//! Kept only for backward compatibility. Read `src/programs/step1_local.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,5 +1,6 @@
-//! The steps of the lesson. Each step has its own module and implements [`Step`](node::Step). The module `node` holds
-//! the code that all steps share.
+//! Kept only for backward compatibility. The lesson and `--strategy` use the programs in `src/programs/`.
+//!
+//! This library has one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each strategy.
 
 pub mod clocks;
 pub mod counters;

@@ -1,5 +1,4 @@
-//! The node implementation that is common to the lesson's five steps. A node executes transactions on its own
-//! registers.
+//! Kept only for backward compatibility. This is the node that runs a [`Step`].
 
 use std::cell::RefCell;
 
@@ -9,7 +8,7 @@ use crate::hardened::micro_op::execute;
 use crate::hardened::store::Store;
 use crate::{MicroOp, Write};
 
-/// One step of the lesson. A step decides how writes are replicated, and which of two conflicting writes wins.
+/// A strategy, which decides how writes are replicated, and which of two conflicting writes wins.
 pub trait Step: 'static {
     /// Commits the writes of a transaction that this node has executed. The writes are in program order, and may
     /// include several writes to one register.
@@ -25,8 +24,8 @@ pub trait Step: 'static {
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "install")]
 pub struct Install {
-    /// The transaction's commit time, according to the sender's logical clock. It is `None` in steps 1 to 3, which have
-    /// no clock.
+    /// The transaction's commit time, according to the sender's logical clock. It is `None` if the sender has no
+    /// clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
     /// The writes to apply.

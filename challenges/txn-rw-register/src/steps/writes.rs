@@ -1,7 +1,4 @@
-//! Step 2 of the lesson: replicate each write in its own message.
-//!
-//! **Wrong**: other nodes can see part of a transaction, including intermediate values that the transaction later
-//! overwrites.
+//! Kept only for backward compatibility. Read `src/programs/step2_writes.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,8 +1,4 @@
-//! Step 5: batching. Collect values, and send many in one message.
-//!
-//! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. A client's value
-//! waits twice, first for the leaf's next batch and then for the hub's next batch. Every batch is acknowledged, so half
-//! of the messages are acknowledgements.
+//! Kept only for backward compatibility. Read `src/programs/step5_batches.rs` instead.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

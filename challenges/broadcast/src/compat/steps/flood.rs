@@ -1,6 +1,4 @@
-//! Step 1: flooding. Send every new value to all neighbors, once.
-//!
-//! **Wrong**: if a partition drops a message, nothing resends it, so a node may never receive the value.
+//! Kept only for backward compatibility. Read `src/programs/step1_flood.rs` instead.
 
 use glomers::prelude::*;
 

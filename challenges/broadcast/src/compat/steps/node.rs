@@ -1,4 +1,4 @@
-//! The node that all steps of the library share. It stores values and replies to clients.
+//! Kept only for backward compatibility. This is the node that runs a [`Step`].
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

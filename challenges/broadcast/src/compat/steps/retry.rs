@@ -1,6 +1,4 @@
-//! Step 2: retry every message until it is acknowledged.
-//!
-//! No value is lost, but the acknowledgements double the number of messages.
+//! Kept only for backward compatibility. Read `src/programs/step2_retry.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,7 +1,4 @@
-//! Step 4: forward values over a star topology. One node is the *hub*, and every other node talks only to the hub. Each
-//! node then receives each value once.
-//!
-//! Every message still carries only one value.
+//! Kept only for backward compatibility. Read `src/programs/step4_star.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,11 +1,4 @@
-//! An optional step of the lesson, which goes beyond what the challenge requires.
-//!
-//! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. At regular
-//! intervals, the hub sends a *round* of batches, one to each leaf. Each leaf schedules its own batch so that the batch
-//! reaches the hub just before the next round.
-//!
-//! Both directions thus use batches, yet a value waits only once, at its leaf. Every batch is still acknowledged, which
-//! doubles the number of messages. The hub is a single point of failure.
+//! Kept only for backward compatibility. Read `src/programs/variant_timed.rs` instead.
 
 use std::cell::Cell;
 

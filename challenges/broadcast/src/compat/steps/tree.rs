@@ -1,7 +1,4 @@
-//! A variant of step 4 that replaces the star topology with a tree. Each node has up to four children.
-//!
-//! A tree needs the same number of messages as a star. The tree's advantage is that no node has more than five
-//! neighbors: a parent and four children. In exchange, a value takes more hops.
+//! Kept only for backward compatibility. Read `src/programs/variant_tree.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,7 +1,4 @@
-//! Step 3: write before each read. This prevents stale reads, because seq-kv never shows a node a state from before
-//! that node's last write.
-//!
-//! However, every operation takes at least four messages, and all nodes contend for the key that holds the sum.
+//! Kept only for backward compatibility. Read `src/programs/step3_change_first.rs` instead.
 
 use glomers::prelude::*;
 

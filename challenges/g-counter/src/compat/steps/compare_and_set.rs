@@ -1,6 +1,4 @@
-//! Step 2: update the sum with compare-and-set, so that no update is lost.
-//!
-//! **Wrong**: seq-kv allows stale reads, so a read may miss an add that finished long ago.
+//! Kept only for backward compatibility. Read `src/programs/step2_compare_and_set.rs` instead.
 
 use glomers::prelude::*;
 

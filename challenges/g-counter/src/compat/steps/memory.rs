@@ -1,7 +1,4 @@
-//! Step 5: cache the other nodes' totals in memory, and serve reads from that cache. A node's *total* is the sum of the
-//! adds that it has received. The cache is refreshed periodically.
-//!
-//! **Wrong** if a node restarts: its total starts again from zero, and its next add overwrites the total in seq-kv.
+//! Kept only for backward compatibility. Read `src/programs/step5_memory.rs` instead.
 
 use glomers::prelude::*;
 
@@ -14,7 +11,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(1500);
 /// A counter that caches the sum of the other nodes' totals in memory.
 #[derive(Default)]
 pub struct Memory {
-    /// The counter from step 4, which tracks this node's total and writes it to seq-kv.
+    /// The counter that tracks this node's total and writes it to seq-kv.
     own_key: OwnKey,
     cached_sum: Cell<u128>,
 }

@@ -1,6 +1,6 @@
-//! The lesson's steps as a library: one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each idea.
+//! Kept only for backward compatibility. The lesson and `--strategy` use the programs in `src/programs/`.
 //!
-//! The lesson and `--strategy` use the complete programs in `src/programs/` instead.
+//! This library has one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each strategy.
 
 pub mod change_first;
 pub mod compare_and_set;

@@ -1,4 +1,4 @@
-//! The node that is common to all steps of the library.
+//! Kept only for backward compatibility. This is the node that runs a [`Step`].
 
 use glomers::prelude::*;
 

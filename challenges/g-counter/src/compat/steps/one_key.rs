@@ -1,7 +1,4 @@
-//! Step 1: keep the sum under one key, and implement `add` as a read followed by a write.
-//!
-//! **Wrong**: if two nodes add concurrently, one node can overwrite the sum that the other just wrote. This is a lost
-//! update.
+//! Kept only for backward compatibility. Read `src/programs/step1_one_key.rs` instead.
 
 use glomers::prelude::*;
 

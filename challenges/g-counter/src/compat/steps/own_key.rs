@@ -1,9 +1,4 @@
-//! Step 4: give each node its own key, so that adds do not contend. The key holds the node's *total*, the sum of the
-//! adds that the node has received. To serve a read, a node writes to a dummy key and then reads every other node's
-//! total. With three nodes, that takes three requests to seq-kv, or six messages.
-//!
-//! **Wrong** if a node restarts: its total starts again from zero, and its next add overwrites the total in seq-kv. If
-//! a node has several clients, a delayed write may also overwrite a newer total.
+//! Kept only for backward compatibility. Read `src/programs/step4_own_key.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,7 +1,4 @@
-//! Step 3: append with compare-and-set, so that every message gets its own offset.
-//!
-//! The logs are stored in lin-kv. A `send` needs at least two round trips to lin-kv, one to read the log and one for
-//! the compare-and-set. A `poll` needs one round trip per log.
+//! Kept only for backward compatibility. Read `src/programs/step3_compare_and_set.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,12 +1,4 @@
-//! An extra step, which the challenge does not require: the leader replicates each message to all nodes before
-//! acknowledging the send.
-//!
-//! As in step 4, each key has a leader that assigns its offsets. A restarted leader recovers its logs from the
-//! replicas, but no send succeeds while any node is down.
-//!
-//! This step is safe under two conditions. First, at most one node crashes at a time. Second, if a node crashes, none
-//! of its earlier messages arrives after its restart. The full solution in module `hardened` counts each node's
-//! restarts, so it can detect such late messages.
+//! Kept only for backward compatibility. Read `src/programs/variant_copies.rs` instead.
 
 use std::collections::BTreeMap;
 

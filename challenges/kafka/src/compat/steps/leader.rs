@@ -1,6 +1,4 @@
-//! Step 4: keep each log in the memory of one node, the log's *leader*. Other nodes forward requests to the leader.
-//!
-//! **Wrong** if a leader restarts, because a restart erases the leader's logs.
+//! Kept only for backward compatibility. Read `src/programs/step4_leader.rs` instead.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A node's in-memory logs.
+//! Kept only for backward compatibility. These are a node's in-memory logs.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,6 +1,4 @@
-//! Step 1: keep the logs in memory.
-//!
-//! **Wrong** with several nodes: each node has its own logs, so two nodes assign the same offset to different messages.
+//! Kept only for backward compatibility. Read `src/programs/step1_memory.rs` instead.
 
 use glomers::prelude::*;
 

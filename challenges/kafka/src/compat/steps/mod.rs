@@ -1,7 +1,7 @@
-//! The lesson's steps as a library: one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each idea.
+//! Kept only for backward compatibility. The lesson and `--strategy` use the programs in `src/programs/`.
 //!
-//! The lesson and `--strategy` use the complete programs in `src/programs/` instead. Unlike those programs,
-//! `StepNode` keeps a committed offset only on the node that received it.
+//! This library has one [`StepNode`](node::StepNode), and a [`Step`](node::Step) for each strategy.
+//! Unlike the programs, `StepNode` keeps a committed offset only on the node that received it.
 
 pub mod compare_and_set;
 pub mod copies;

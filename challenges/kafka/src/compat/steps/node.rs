@@ -1,4 +1,4 @@
-//! The node that all steps of the library share. It replies to clients and stores their committed offsets.
+//! Kept only for backward compatibility. This is the node that runs a [`Step`].
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

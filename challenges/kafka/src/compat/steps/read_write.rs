@@ -1,7 +1,4 @@
-//! Step 2: keep the logs in lin-kv, which all nodes share.
-//!
-//! **Wrong**: if two nodes append concurrently, one overwrites the other's message. This is a lost
-//! update.
+//! Kept only for backward compatibility. Read `src/programs/step2_read_write.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,3 +1,5 @@
+//! Kept only for backward compatibility. Read `src/simple.rs` instead.
+//!
 //! Leader election: a candidate requests votes from all other nodes, and needs a quorum.
 
 use std::rc::Rc;

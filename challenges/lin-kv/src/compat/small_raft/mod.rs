@@ -1,3 +1,5 @@
+//! Kept only for backward compatibility. Read `src/simple.rs` instead.
+//!
 //! A small Raft that implements [`Step`]. The one-file solution replaces it in the lesson, but cannot implement that
 //! trait, because it has its own message types and sends its replies as separate messages.
 //!

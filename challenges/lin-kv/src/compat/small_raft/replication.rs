@@ -1,3 +1,5 @@
+//! Kept only for backward compatibility. Read `src/simple.rs` instead.
+//!
 //! Log replication and commitment.
 
 use std::rc::Rc;

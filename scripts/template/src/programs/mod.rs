@@ -1,0 +1,6 @@
+//! The steps of the lesson (`README.md`), one program per file.
+//!
+//! Each file is a complete `src/lib.rs` for the Rust starter, so the files share no code. A test checks that following
+//! the lesson produces each numbered step.
+
+pub mod step1_first;

@@ -1,3 +1,0 @@
-//! The steps of the lesson, one file each.
-
-pub mod first;
