@@ -7,6 +7,22 @@
 //!
 //! Eddy [inspects](inspect) each file before running it. If the file might not be a node, Eddy runs it only with the
 //! user's consent.
+//!
+//! | a file is a node if | examples |
+//! |---|---|
+//! | its name has two of these: a workload, a part such as `3a`, and `maelstrom` or `challenge` | `maelstrom-echo`, `3a_broadcast.clj`, `ch5b` |
+//! | its name is exactly that of a challenge, it contains the protocol's messages, and it is not a shell script | `target/debug/unique_ids`, `src/txn.js`, `3a-broadcast/main` |
+//! | it uses Maelstrom's Go or Python library, the crate `maelstrom-node`, or our runtime or starters | `bin/g-counter-cas`, `node.py` |
+//!
+//! Build and test scripts never count. A name does not count below `scripts/` or `tools/`, and a name such as `echo.py`
+//! does not count if the script starts other programs. Every executable that was not used is listed on stderr, with the
+//! reason.
+//!
+//! A challenge gets the node for its part (`broadcast-d`, `kafka-multi-node`), or else the one for its workload, or
+//! else the one for the next later part. Of two builds of one program, Eddy takes the newer. If a challenge still has
+//! none, Eddy probes the nodes whose paths name no challenge: it starts each as a one-node cluster in an empty
+//! directory, and sends it the first requests of each challenge. `--init-timeout` gives a slow program more time to
+//! start.
 
 mod choice;
 mod inspect;

@@ -26,7 +26,7 @@ const QUANTILES: [(&str, f64); 4] = [
 ];
 
 /// The maximum combined width of all values on one line of text output, in characters. Values that do not fit are
-/// truncated. The HTML page has no such limit.
+/// truncated. On the HTML page, this is the limit for each cell.
 const MAX_VALUE_CHARS: usize = 72;
 
 /// A cell is never truncated to fewer characters than this, no matter how many runs share the line.
@@ -147,17 +147,10 @@ impl Comparison {
             .iter()
             .map(|directory| ComparedRun::read(directory))
             .collect::<Result<Vec<ComparedRun>>>()?;
-        let measurements =
-            directories
-                .iter()
-                .zip(&runs)
-                .enumerate()
-                .map(|(index, (directory, run))| {
-                    (
-                        column_label(index),
-                        Measurement::from_stored(directory, &run.stored),
-                    )
-                });
+        let measurements = directories
+            .iter()
+            .zip(&runs)
+            .map(|(directory, run)| Measurement::from_stored(directory, &run.stored));
         Ok(Comparison::new(
             BuildComparison::of_runs(measurements.collect()),
             &runs,
@@ -294,7 +287,7 @@ impl Comparison {
             } @else {
                 h2 { (title) }
                 div.runs { @for (i, url) in self.run_urls.iter().enumerate() { (render_run_card(overview, i, url)) } }
-                @for section in other_sections { (render_section(section, overview)) }
+                @for section in other_sections { (render_section(section)) }
             }
         };
         page::render(
@@ -365,14 +358,8 @@ fn render_run_card(overview: &Section, i: usize, url: &str) -> Markup {
     }
 }
 
-/// Renders a section as a table, omitting the rows that already appear on the run cards.
-fn render_section(section: &Section, overview: &Section) -> Markup {
-    let is_not_on_card = |row: &&ComparedRow| {
-        overview
-            .rows
-            .iter()
-            .all(|card_row| card_row.name != row.name)
-    };
+/// Renders a section as a table.
+fn render_section(section: &Section) -> Markup {
     let count = section.rows.first().map_or(0, |row| row.values.len());
     let header = [String::new()]
         .into_iter()
@@ -382,8 +369,9 @@ fn render_section(section: &Section, overview: &Section) -> Markup {
         name,
         values,
         changes,
-    } in section.rows.iter().filter(is_not_on_card)
+    } in &section.rows
     {
+        let values = fit_cells(values, MAX_VALUE_CHARS);
         let cells = values.iter().zip(changes).map(|(value, change)| {
             html! { (value) @if !change.is_empty() { " " span.quiet { "(" (change) ")" } } }
         });

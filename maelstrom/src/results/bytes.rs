@@ -1,38 +1,55 @@
 //! The metric for the size of a run's traffic, which the checkers' results do not have.
 
-use eddy_harness::trace::{EndpointRole, MessageTable, role};
+use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-use super::{Metric, RunResult, RunTermination};
+use super::{Metric, RunResult, RunTermination, measure_batches};
+use crate::history::History;
+
+/// The note below a table in which bytes/op is missing.
+pub const MISSING_BYTES_NOTE: &str =
+    "bytes/op is unknown for a run with a message over 16 KiB or an incomplete message log.";
 
 /// Returns the metric for the bytes of JSON body per operation, in the messages that msgs/op counts.
 pub fn bytes_per_op() -> Metric {
     Metric::Workload("bytes/op".to_owned())
 }
 
-/// Returns the value of [`bytes_per_op`], or `None` unless every message between servers was recorded in full.
-pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Option<f64> {
+/// Returns the messages that msgs/op counts.
+pub(super) fn server_messages(messages: &MessageTable) -> impl Iterator<Item = &MessageRow> {
     let is_server: Vec<bool> = messages
         .endpoints
         .iter()
         .map(|name| role(name) != EndpointRole::Client)
         .collect();
-    let bytes = messages
+    messages
         .rows
         .iter()
-        .filter(|row| is_server[row.src] && is_server[row.dest])
+        .filter(move |row| is_server[row.src] && is_server[row.dest])
+}
+
+/// Returns the value of [`bytes_per_op`], or `None` unless every message between servers was recorded in full.
+pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Option<f64> {
+    let bytes = server_messages(messages)
         .map(|row| (!messages.is_body_truncated(row)).then(|| messages.body(row).len()))
         .sum::<Option<usize>>()?;
     (operations > 0 && !messages.is_truncated()).then(|| bytes as f64 / operations as f64)
 }
 
 impl RunResult {
-    /// Adds [`bytes_per_op`] to the metrics. `read_messages` is called only if the run has metrics.
-    pub fn with_bytes(mut self, read_messages: impl FnOnce() -> Option<MessageTable>) -> RunResult {
+    /// Adds [`bytes_per_op`] to the metrics, and measures the run's batches. `read_messages` is called only if the run
+    /// has metrics.
+    pub fn with_bytes(
+        mut self,
+        history: &History,
+        read_messages: impl FnOnce() -> Option<MessageTable>,
+    ) -> RunResult {
         if let RunTermination::Checked(metrics) = &mut self.termination
             && let Some(messages) = read_messages()
-            && let Some(value) = measure_bytes_per_op(&messages, metrics.operations)
         {
-            metrics.values.insert(bytes_per_op(), value);
+            let bytes = measure_bytes_per_op(&messages, metrics.operations);
+            metrics.values.extend(bytes.map(|it| (bytes_per_op(), it)));
+            let has_stable_latency = metrics.values.keys().any(|it| it.name() == "stable-count");
+            self.batches = measure_batches(history, &messages, has_stable_latency);
         }
         self
     }

@@ -43,6 +43,7 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     Ok(with_bytes_if_assessed(
         finished_run.to_result(),
         spec,
+        &finished_run.history,
         || report::read_messages(&finished_run.directory, &finished_run.history).ok()?,
     ))
 }
@@ -55,7 +56,7 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate(seed)?;
     let result = result_from_in_memory_run(spec, seed, &run);
-    Ok(with_bytes_if_assessed(result, spec, || {
+    Ok(with_bytes_if_assessed(result, spec, run.history(), || {
         Some(run.message_table())
     }))
 }
@@ -64,12 +65,13 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 fn with_bytes_if_assessed(
     result: RunResult,
     spec: &TestSpec,
+    history: &History,
     read_messages: impl FnOnce() -> Option<MessageTable>,
 ) -> RunResult {
     if spec.suite_tags.is_empty() {
         result
     } else {
-        result.with_bytes(read_messages)
+        result.with_bytes(history, read_messages)
     }
 }
 

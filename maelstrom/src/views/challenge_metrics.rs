@@ -3,7 +3,8 @@
 use super::scorecard::{Comparison, ScorecardLine};
 use crate::report::BuildComparison;
 use crate::results::{
-    Metric, Reference, RunResult, SuiteResult, bytes_per_op, format_metric_or_dash,
+    Bench, MISSING_BYTES_NOTE, Metric, Reference, RunResult, SuiteResult, bytes_per_op,
+    format_metric_or_dash,
 };
 use crate::table::{Table, wrap_text};
 
@@ -31,24 +32,63 @@ pub(super) fn format_metrics(
     header.extend(has_limits.then_some("Fly.io's limit"));
     header.extend(solutions.iter().map(|(title, _)| *title));
     let mut table = Table::new(header);
+    let previous = builds.map(BuildComparison::baseline);
+    if let Some(previous) = previous {
+        let assessment = result.assessment().name().to_owned();
+        table.push(["result".to_owned(), assessment, previous.result()]);
+    }
+    let mut notes = Vec::new();
     for comparison in &comparisons {
-        let format_value = |value| format_metric_or_dash(&comparison.metric, value);
+        let metric = &comparison.metric;
+        let mut has_gap = result.worst(metric).is_none();
+        let mut format_value = |value: Option<f64>| {
+            has_gap |= value.is_none();
+            format_metric_or_dash(metric, value)
+        };
         let [name, user_value, limit, _] = comparison.cells();
         let mut cells = vec![name, user_value];
-        cells.extend(
-            builds.map(|builds| format_value(builds.baseline().worst(&comparison.metric, &seeds))),
-        );
+        // The worst run of a build that failed is the failure. Its other runs would flatter it.
+        cells.extend(previous.map(|build| match build.failure() {
+            Some(_) => "–".to_owned(),
+            None => format_value(build.worst(metric, &seeds)),
+        }));
         cells.extend(has_limits.then_some(limit));
         cells.extend(
             solutions
                 .iter()
-                .map(|(_, solution)| format_value(solution.worst(&comparison.metric))),
+                .map(|(_, solution)| format_value(solution.worst(metric))),
         );
         table.push(cells);
+        if has_gap && *metric == bytes_per_op() {
+            notes.push(MISSING_BYTES_NOTE.to_owned());
+        }
     }
-    let answer = builds.filter(|_| result.is_correct()).map(|builds| {
-        let text = format!("Since the previous build: {}", builds.answer());
-        format!("\n{}\n", wrap_text(&text, ""))
-    });
-    Some(table.to_text() + &answer.unwrap_or_default())
+    if let Some(previous) = previous.filter(|build| build.failure().is_none()) {
+        notes.extend(previous.note_on_other_runs(&seeds, result.runs.len()));
+    }
+    notes.extend(
+        solutions
+            .first()
+            .map(|(_, ours)| describe_our_runs(ours, result)),
+    );
+    let notes = notes.iter().map(|note| wrap_text(note, "") + "\n");
+    let answer = builds
+        .filter(|_| result.is_correct())
+        .map(|builds| format!("\n{}\n", builds.to_summary()));
+    Some(table.to_text() + &String::from_iter(notes.chain(answer)))
+}
+
+/// Says how the measurement of our solutions differs from that of the user's program.
+fn describe_our_runs(ours: &SuiteResult, yours: &SuiteResult) -> String {
+    let seeds = |result: &SuiteResult| Vec::from_iter(result.runs.iter().map(|run| run.seed));
+    let conditions = if yours.custom_options_caveat().is_some() {
+        " with the official options"
+    } else if yours.bench == Bench::Simulated && seeds(ours) != seeds(yours) {
+        " on other seeds"
+    } else {
+        ""
+    };
+    format!(
+        "Ours were simulated in process{conditions}, so their latencies lack the time that yours spends on I/O."
+    )
 }

@@ -327,6 +327,13 @@ fn scorecard_and_ranking_enforce_limits_for_maelstrom_runs() {
 }
 
 #[test]
+fn missing_bytes_have_a_reason() {
+    let test = "test 3d --bin maelstrom-broadcast --bench maelstrom";
+    let output = run_eddy(&create_test_directory(), test, 0);
+    assert!(output.contains("incomplete message log"), "{output}");
+}
+
+#[test]
 fn invalid_arguments_are_rejected_with_a_hint() {
     let dir = create_test_directory();
     for (arguments, expected) in [

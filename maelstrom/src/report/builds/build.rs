@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::contrast::UNPAIRED_RUNS_MIN;
 use super::measurement::{Measurement, Status, test_options};
 use crate::report::RunRecord;
 use crate::results::{Bench, MachineLoad, Metric, low_rate};
@@ -29,6 +30,8 @@ pub struct Build {
     pub(super) label: String,
     /// The runs, of which there is at least one. A simulated seed appears only once.
     pub(super) runs: Vec<Measurement>,
+    /// The runs whose metrics are shown and compared, in the order of their seeds.
+    pub(super) sample: Vec<Measurement>,
     /// The options of the test, by name.
     pub(super) options: BTreeMap<String, String>,
     /// The directories of the runs that are still stored.
@@ -49,6 +52,7 @@ impl Build {
                 builds.push(Build {
                     label: String::new(),
                     runs: Vec::new(),
+                    sample: Vec::new(),
                     options,
                     directories: Vec::new(),
                 });
@@ -105,25 +109,78 @@ impl Build {
         self.runs.iter().filter(|run| run.status == Status::Counted)
     }
 
+    /// Selects the runs that passed. Enough runs on a quiet machine replace those on an overloaded one.
+    pub(super) fn select_sample(&mut self) {
+        self.runs
+            .iter_mut()
+            .for_each(Measurement::read_stored_messages);
+        self.sample = self.counted_runs().cloned().collect();
+        self.sample.sort_by_key(|run| run.record.seed);
+        let is_quiet = |run: &Measurement| run.overload().is_none();
+        if self.counted_runs().filter(|run| is_quiet(run)).count() >= UNPAIRED_RUNS_MIN {
+            self.sample.retain(is_quiet);
+        }
+    }
+
+    /// Returns whether most runs passed. Otherwise those that did were lucky, and do not represent the build.
+    pub(super) fn is_comparable(&self) -> bool {
+        self.counted_runs().count() > self.runs.iter().filter(|run| run.has_failed()).count()
+    }
+
     pub(super) fn run_count(&self) -> usize {
-        self.counted_runs().count()
+        self.sample.len()
+    }
+
+    pub(super) fn seeds(&self) -> Vec<u64> {
+        self.sample.iter().map(|run| run.record.seed).collect()
     }
 
     pub(super) fn values(&self, metric: &Metric) -> Vec<f64> {
-        self.counted_runs()
+        self.sample
+            .iter()
             .filter_map(|run| run.value(metric))
             .collect()
     }
 
-    /// Returns the worst value of a metric. A simulated build uses only `seeds` if it has all of them, so that the
-    /// result is comparable with that of another build on those seeds.
-    pub fn worst(&self, metric: &Metric, seeds: &[u64]) -> Option<f64> {
-        let run_with_seed = |seed: &u64| self.counted_runs().find(|run| run.record.seed == *seed);
-        let runs = seeds
+    /// Returns the values for a table or a plot, which leave out the lucky runs of a build that mostly fails.
+    pub(super) fn shown_values(&self, metric: &Metric) -> Vec<f64> {
+        if self.is_comparable() {
+            self.values(metric)
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// Returns a metric's value in every batch of every run, or nothing if a run lacks them.
+    pub(super) fn batches(&self, metric: &Metric) -> Vec<f64> {
+        self.sample
             .iter()
-            .map(run_with_seed)
+            .filter(|run| run.value(metric).is_some())
+            .map(|run| run.batches.get(metric.name()).cloned())
             .collect::<Option<Vec<_>>>()
+            .unwrap_or_default()
+            .concat()
+    }
+
+    /// Returns the request rate that each run reached, in ops/s.
+    pub(super) fn rates(&self) -> Vec<f64> {
+        let rate = |run: &Measurement| run.operations as f64 / run.record.time_limit_s;
+        self.sample.iter().map(rate).collect()
+    }
+
+    /// Returns the simulated runs with these seeds, if the build has all of them.
+    pub(super) fn runs_with_seeds(&self, seeds: &[u64]) -> Option<Vec<&Measurement>> {
+        seeds
+            .iter()
+            .map(|seed| self.counted_runs().find(|run| run.record.seed == *seed))
+            .collect::<Option<_>>()
             .filter(|_| self.bench() == Bench::Simulated)
+    }
+
+    /// Returns the worst value of a metric in the runs with `seeds`, or else in all runs.
+    pub fn worst(&self, metric: &Metric, seeds: &[u64]) -> Option<f64> {
+        let runs = self
+            .runs_with_seeds(seeds)
             .unwrap_or_else(|| self.counted_runs().collect());
         let worse = if metric.has_lower_bound_target() {
             f64::min
@@ -137,24 +194,27 @@ impl Build {
 
     /// Returns the highest load, if the machine was overloaded in any run.
     pub(super) fn overload(&self) -> Option<MachineLoad> {
-        self.counted_runs()
-            .filter_map(|run| run.load)
-            .filter(|load| load.is_overloaded())
+        self.sample
+            .iter()
+            .filter_map(Measurement::overload)
             .max_by(|a, b| a.average.total_cmp(&b.average))
     }
 
     /// Returns the lowest rate of any run in ops/s, if it is well below the requested rate.
     pub(super) fn low_rate(&self) -> Option<f64> {
-        let operations = self.counted_runs().map(|run| run.operations).min()?;
+        let operations = self.sample.iter().map(|run| run.operations).min()?;
         low_rate(self.record().rate, self.record().time_limit_s, operations)
     }
 
-    /// Returns each run's ratio of requested to invoked operations, with its value of a metric.
-    pub(super) fn values_by_shortfall(&self, metric: &Metric) -> Vec<(f64, f64)> {
-        let requested = self.record().rate * self.record().time_limit_s;
-        self.counted_runs()
-            .filter_map(|run| Some((requested / run.operations.max(1) as f64, run.value(metric)?)))
-            .collect()
+    /// Returns the directories of the stored runs, beginning with those whose metrics are compared.
+    pub(super) fn examples(&self) -> Vec<PathBuf> {
+        let mut paths = self.directories.clone();
+        paths.sort_by_key(|path| {
+            self.sample
+                .iter()
+                .all(|run| run.directory.as_ref() != Some(path))
+        });
+        paths
     }
 
     /// Returns the program and its arguments, with paths relative to the working directory where possible.

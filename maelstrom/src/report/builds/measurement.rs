@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::report::{RunDirectory, RunRecord, read_messages};
 use crate::results::{
-    Bench, MachineLoad, Metric, RunResult, RunTermination, StoredRun, bytes_per_op,
-    lost_value_count, measure_bytes_per_op,
+    Batches, Bench, MachineLoad, Metric, RunResult, RunTermination, StoredRun, bytes_per_op,
+    lost_value_count, measure_batches, measure_bytes_per_op,
 };
 use crate::spec::SuiteTag;
 
@@ -22,7 +22,7 @@ pub enum Status {
     /// The run is in progress, or the user or the harness ended it. It says nothing about the program.
     Unfinished,
     LostValues,
-    /// The run showed another bug.
+    /// The run failed in another way, or aborted.
     Failed,
 }
 
@@ -36,6 +36,10 @@ pub struct Measurement {
     pub(super) status: Status,
     /// The value of each metric, by its name.
     pub(super) metrics: BTreeMap<String, f64>,
+    #[serde(default)]
+    pub(super) batches: Batches,
+    /// Why the run failed, in the words of its own result.
+    pub(super) reason: Option<String>,
     pub(super) operations: usize,
     pub(super) load: Option<MachineLoad>,
     /// The directory of the run, if it was stored. It may have been deleted since.
@@ -69,6 +73,8 @@ impl Measurement {
                 .filter(|(_, value)| value.is_finite())
                 .map(|(metric, value)| (metric.name().to_owned(), *value))
                 .collect(),
+            batches: result.batches.clone(),
+            reason: result.bug_reason(),
             operations: result.operations,
             load: result.load,
             directory: result.directory.clone(),
@@ -77,7 +83,7 @@ impl Measurement {
         }
     }
 
-    /// Describes a stored run, except for its [bytes](Measurement::add_stored_bytes).
+    /// Describes a stored run, except for its [bytes and batches](Measurement::read_stored_messages).
     pub(in crate::report) fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
         let path = directory.path();
         let record = run.record.clone().unwrap_or_default();
@@ -102,18 +108,28 @@ impl Measurement {
         }
     }
 
-    /// Adds the bytes per operation from the stored messages, if that metric is missing. This reads every message.
-    pub(super) fn add_stored_bytes(&mut self) {
-        let name = bytes_per_op().name().to_owned();
+    /// Adds the bytes per operation and the batches, if they are missing. This reads every stored message.
+    pub(super) fn read_stored_messages(&mut self) {
         if self.status == Status::Counted
-            && !self.metrics.contains_key(&name)
+            && self.batches.is_empty()
             && let Some(directory) = &self.directory
             && let Ok(history) = RunDirectory::open(directory).history()
             && let Ok(Some(messages)) = read_messages(directory, &history)
-            && let Some(value) = measure_bytes_per_op(&messages, self.operations)
         {
-            self.metrics.insert(name, value);
+            let bytes = measure_bytes_per_op(&messages, self.operations);
+            self.metrics
+                .extend(bytes.map(|it| (bytes_per_op().name().to_owned(), it)));
+            let has_stable_latency = self.metrics.contains_key("stable-count");
+            self.batches = measure_batches(&history, &messages, has_stable_latency);
         }
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        matches!(self.status, Status::Failed | Status::LostValues)
+    }
+
+    pub(super) fn overload(&self) -> Option<MachineLoad> {
+        self.load.filter(|load| load.is_overloaded())
     }
 
     pub(super) fn value(&self, metric: &Metric) -> Option<f64> {

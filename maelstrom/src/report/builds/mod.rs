@@ -1,5 +1,5 @@
-//! Compares builds of a program, and answers whether a change has helped. A difference counts only if it exceeds the
-//! spread of the builds' runs.
+//! Compares builds of a program, and answers whether a change has helped. A difference counts only if it matters, and
+//! exceeds the spread of the builds' runs. Too little data is not "no change".
 
 mod build;
 mod contrast;
@@ -19,7 +19,7 @@ pub use log::{Subject, append_to_metrics_log};
 pub use measurement::Measurement;
 
 use self::build::Build;
-use self::contrast::Contrast;
+use self::contrast::{Contrast, Finding, UNPAIRED_RUNS_MIN};
 use crate::results::{Bench, Metric, SuiteResult, bytes_per_op};
 use crate::suite::Suite;
 
@@ -28,6 +28,9 @@ const LATEST: &str = "latest";
 
 /// The number of runs that a build with too few should get. Three allow a test, but five find a much smaller change.
 const ADVISED_RUNS: usize = 5;
+
+/// Advice multiplies the number of runs by at most this, because a few runs give only a rough estimate of the need.
+const ADVISED_GROWTH_MAX: f64 = 8.0;
 
 /// A comparison of one or more builds with the first.
 #[derive(Clone, Debug)]
@@ -39,21 +42,26 @@ pub struct BuildComparison {
 
 impl BuildComparison {
     fn new(mut builds: Vec<Build>, omissions: Vec<String>) -> BuildComparison {
-        for run in builds.iter_mut().flat_map(|build| &mut build.runs) {
-            run.add_stored_bytes();
+        builds.iter_mut().for_each(Build::select_sample);
+        let mut paired: Vec<&mut Build> = builds
+            .iter_mut()
+            .filter(|build| build.bench() == Bench::Simulated && build.is_comparable())
+            .collect();
+        let seeds: Vec<Vec<u64>> = paired.iter().map(|build| build.seeds()).collect();
+        let is_shared = |seed: &u64| seeds.iter().all(|it| it.contains(seed));
+        if seeds.iter().flatten().any(is_shared) {
+            for build in &mut paired {
+                build.sample.retain(|run| is_shared(&run.record.seed));
+            }
         }
         BuildComparison { builds, omissions }
     }
 
-    /// Compares exactly these runs, of which there is at least one. Each run has a label, and a build is named after
-    /// its first run.
-    pub(super) fn of_runs(runs: Vec<(String, Measurement)>) -> BuildComparison {
-        let mut builds = Build::group(runs.iter().map(|(_, run)| run.clone()).collect());
-        for (label, run) in runs.into_iter().rev() {
-            let starts_with_run = |build: &&mut Build| build.runs[0].directory == run.directory;
-            if let Some(build) = builds.iter_mut().find(starts_with_run) {
-                build.label = label;
-            }
+    /// Compares exactly these runs, of which there is at least one.
+    pub(super) fn of_runs(runs: Vec<Measurement>) -> BuildComparison {
+        let mut builds = Build::group(runs);
+        for (index, label) in wording::labels(&builds).into_iter().enumerate() {
+            builds[index].label = label;
         }
         BuildComparison::new(builds, Vec::new())
     }
@@ -112,19 +120,20 @@ impl BuildComparison {
         let (earlier, elsewhere): (Vec<Build>, Vec<Build>) =
             builds.partition(|build| build.bench() == latest.bench());
         let mut omissions = Vec::new();
-        let Some(index) = earlier.iter().position(|build| build.run_count() > 0) else {
-            if !earlier.is_empty() {
-                omissions.push("Every run of the earlier builds failed or lost values.".to_owned());
-            }
+        if earlier.is_empty() {
             omissions.extend(elsewhere.first().map(|build| {
                 let place = build.bench().phrase();
                 format!("The runs {place} are left out, because the harness differs.")
             }));
             return Some(BuildComparison::new(vec![latest], omissions));
-        };
+        }
+        let index = earlier
+            .iter()
+            .position(|build| build.counted_runs().count() > 0)
+            .unwrap_or(0);
         if index > 0 {
             omissions.push(
-                "The builds between these two are left out, because their runs failed or lost values."
+                "The builds between these two are left out, because none of their runs passed."
                     .to_owned(),
             );
         }
@@ -148,10 +157,10 @@ impl BuildComparison {
     /// the only build. Returns none if a build has no stored run left.
     pub(super) fn example_runs(&self) -> Vec<PathBuf> {
         match &self.builds[..] {
-            [build] => build.directories.iter().take(2).rev().cloned().collect(),
+            [build] => build.examples().into_iter().take(2).rev().collect(),
             builds => builds
                 .iter()
-                .map(|build| build.directories.first().cloned())
+                .map(|build| build.examples().first().cloned())
                 .collect::<Option<_>>()
                 .unwrap_or_default(),
         }
@@ -209,6 +218,8 @@ impl BuildComparison {
             .collect();
         if !answers.is_empty() {
             answers.join("\n")
+        } else if let Some(problem) = self.baseline().problem() {
+            format!("There is only one build, and it {problem}.")
         } else if self.baseline().may_mix_versions() {
             "No answer, because these runs may or may not be of the same build.".to_owned()
         } else if self.baseline().run_count() > 1 {
@@ -219,27 +230,33 @@ impl BuildComparison {
         }
     }
 
-    /// Returns each build that needs more runs, with the number of runs that a command should perform.
-    fn missing_runs(&self) -> Vec<(&Build, usize)> {
-        let metrics = self.metrics();
-        let needed_runs = if self.contrasts().any(|it| it.lacks_runs(&metrics)) {
-            statistics::UNPAIRED_RUNS_MIN
-        } else if self
-            .contrasts()
-            .any(|it| !it.uncertain_metrics().is_empty())
-        {
-            ADVISED_RUNS
-        } else {
-            0
-        };
-        self.builds
-            .iter()
-            .filter(|build| build.run_count() < needed_runs)
-            .map(|build| match build.bench() {
-                // A simulation starts with the seeds that it has already run.
-                Bench::Simulated => (build, ADVISED_RUNS),
-                _ => (build, ADVISED_RUNS - build.run_count()),
+    /// Returns the number of runs that each build needs to settle the most important open metric, if there is one.
+    fn needed_runs(&self) -> Option<usize> {
+        let needed_runs = |contrast: Contrast<'_>| {
+            let change = contrast
+                .changes(&Metric::MAIN)
+                .find(|it| it.finding() == Finding::Unsure)?;
+            let growth = change
+                .shortage()
+                .unwrap_or_default()
+                .clamp(2.0, ADVISED_GROWTH_MAX);
+            Some(if contrast.has_overload() {
+                ADVISED_RUNS
+            } else {
+                ADVISED_RUNS.max((growth * contrast.run_count() as f64).ceil() as usize)
             })
-            .collect()
+        };
+        self.contrasts().filter_map(needed_runs).max()
+    }
+
+    /// Returns the builds that should run again. The baseline may no longer exist, so the last build first catches up.
+    fn builds_to_run(&self, needed_runs: usize) -> &[Build] {
+        let [baseline, build] = &self.builds[..] else {
+            return &self.builds;
+        };
+        let count = baseline.counted_runs().count();
+        let has_enough = count >= needed_runs && baseline.overload().is_none();
+        let is_ahead = count >= UNPAIRED_RUNS_MIN && build.run_count() < UNPAIRED_RUNS_MIN;
+        &self.builds[usize::from(has_enough || is_ahead)..]
     }
 }

@@ -1,13 +1,14 @@
 //! Formats a comparison of builds as text, JSON or HTML.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::slice;
 
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
-use super::contrast::Contrast;
-use super::statistics::mean;
-use super::{ADVISED_RUNS, Build, BuildComparison, plot};
+use super::contrast::{Contrast, Finding};
+use super::statistics::{CONFIDENCE_PERCENT, mean};
+use super::{Build, BuildComparison, plot};
 use crate::results::{Bench, Metric, format_metric_value};
 use crate::spec::SuiteTag;
 use crate::table::{Table, align_columns, wrap_text};
@@ -18,7 +19,30 @@ struct Advice {
     commands: Vec<String>,
 }
 
+impl Advice {
+    fn to_text(&self) -> String {
+        let text = format!(
+            "{}\n  {}",
+            wrap_text(&self.instruction, ""),
+            self.commands.join(" &&\n  ")
+        );
+        text.trim_end().to_owned()
+    }
+}
+
 impl BuildComparison {
+    /// Returns the answer and the command that settles it, for the result of a test.
+    pub fn to_summary(&self) -> String {
+        let answer = match self.baseline().failure() {
+            Some(_) => self.answer(),
+            None => format!("Since the previous build: {}", self.answer()),
+        };
+        let mut lines = vec![wrap_text(&answer, "")];
+        lines.extend(self.omissions.iter().cloned());
+        lines.extend(self.advice().as_ref().map(Advice::to_text));
+        lines.join("\n")
+    }
+
     /// Returns the answer, followed by the builds, their metrics and the caveats.
     pub fn to_text(&self) -> String {
         let descriptions: Vec<Vec<String>> = self
@@ -26,13 +50,7 @@ impl BuildComparison {
             .iter()
             .map(|build| vec![format!("{}:", build.label), describe(build)])
             .collect();
-        let advice = self.advice().map(|advice| {
-            format!(
-                "{}\n  {}",
-                wrap_text(&advice.instruction, ""),
-                advice.commands.join("\n  ")
-            )
-        });
+        let advice = self.advice().as_ref().map(Advice::to_text);
         let parts = [
             wrap_text(&self.answer(), ""),
             align_columns(&descriptions),
@@ -64,7 +82,7 @@ impl BuildComparison {
                 "label": build.label,
                 "program": build.program(),
                 "bench": build.bench(),
-                "counted-runs": build.run_count(),
+                "counted-runs": build.counted_runs().count(),
                 "runs": runs.collect::<Json>(),
             })
         };
@@ -73,19 +91,19 @@ impl BuildComparison {
                 .iter()
                 .filter_map(|metric| {
                     let change = contrast.change(metric)?;
-                    let difference = change.difference;
+                    let is_comparable = contrast.builds().into_iter().all(Build::is_comparable);
                     let json = json!({
-                        "finding": change.finding,
-                        "difference": difference.estimate,
-                        "margin": difference.margin,
-                        "percent": difference.percent(difference.estimate),
+                        "finding": if is_comparable { change.finding() } else { Finding::Unsure },
+                        "difference": change.difference,
+                        "margin": change.margin,
+                        "percent": change.percent(change.difference),
                     });
                     Some((metric.name(), json))
                 })
                 .collect();
             json!({
                 "build": contrast.build.label,
-                "paired-seeds": contrast.pairs().len(),
+                "paired-seeds": if contrast.is_paired() { contrast.build.run_count() } else { 0 },
                 "metrics": changes,
             })
         };
@@ -109,7 +127,7 @@ impl BuildComparison {
             @for caveat in self.caveats() { p.caveat { (caveat) } }
             @if let Some(advice) = self.advice() {
                 p { (advice.instruction) }
-                @for command in &advice.commands { pre { (command) } }
+                @if !advice.commands.is_empty() { pre { (advice.commands.join(" &&\n")) } }
             }
             (plot::render(self))
             div.summary { (self.table().to_html()) }
@@ -123,65 +141,79 @@ impl BuildComparison {
             .iter()
             .flat_map(|build| [&build.label, "change"]);
         let mut table = Table::new(["", &self.baseline().label].into_iter().chain(labels));
-        let counts = self.builds[1..]
-            .iter()
-            .flat_map(|build| [build.run_count().to_string(), String::new()]);
-        let baseline_count = self.baseline().run_count().to_string();
-        table.push(
-            ["runs".to_owned(), baseline_count]
-                .into_iter()
-                .chain(counts),
-        );
-        for metric in self.metrics() {
-            let mut cells = vec![metric.name().to_owned(), spread(self.baseline(), &metric)];
+        let mut add_row = |name: &str, metrics: &[Metric], cell: &dyn Fn(&Build) -> String| {
+            let mut cells = vec![name.to_owned(), cell(self.baseline())];
             for contrast in self.contrasts() {
-                let change = contrast.change(&metric);
-                cells.push(spread(contrast.build, &metric));
-                cells.push(change.map(|change| change.cell()).unwrap_or_default());
+                cells.push(cell(contrast.build));
+                cells.push(contrast.changes(metrics).map(|it| it.cell()).collect());
             }
             table.push(cells);
+        };
+        if self.builds.iter().any(|build| build.problem().is_some()) {
+            add_row("result", &[], &Build::result);
+        }
+        add_row("runs", &[], &|build| build.run_count().to_string());
+        if self.contrasts().any(|it| it.rate_phrase().is_some()) {
+            add_row("ops/s", &[], &|build| {
+                spread(build.rates(), |rate| format!("{rate:.0}"))
+            });
+        }
+        for metric in self.metrics() {
+            // Two decimals would hide a change in a small value.
+            let format = |value: f64| match metric {
+                Metric::MsgsPerOp if value > 0.0 && value < 0.5 => format!("{value:.4}"),
+                _ => format_metric_value(&metric, value),
+            };
+            add_row(metric.name(), slice::from_ref(&metric), &|build| {
+                spread(build.shown_values(&metric), format)
+            });
         }
         table
     }
 
     fn legend(&self) -> String {
-        let metrics = self.metrics();
-        let methods: BTreeSet<String> = self
+        let mut legend = "Mean (range) of the runs that passed.".to_owned();
+        if self
             .contrasts()
-            .filter(|contrast| contrast.build.run_count() > 0 && !contrast.lacks_runs(&metrics))
-            .map(Contrast::method)
-            .collect();
-        methods
-            .iter()
-            .fold("Mean (range) of the runs.".to_owned(), |legend, method| {
-                format!("{legend} {method}")
-            })
+            .any(|it| it.changes(&Metric::MAIN).count() > 0)
+        {
+            legend += &format!(
+                " ± is the {CONFIDENCE_PERCENT} % confidence interval.\n\
+                 A change must exceed 3 % (latency: 5 % and 1 ms; ok-fraction: 1 %)."
+            );
+        }
+        legend
     }
 
     fn advice(&self) -> Option<Advice> {
-        let mut missing_runs = self.missing_runs();
-        let mut instruction = "To add enough runs:";
-        if missing_runs.iter().any(|(build, _)| build.is_replaced()) {
-            // A restored program has a new stamp, so its earlier runs will not count.
-            missing_runs = self.builds.iter().map(|it| (it, ADVISED_RUNS)).collect();
-            instruction = "A program has been replaced since its runs. For enough runs, build each version again and \
-                           test it:";
-        }
-        let commands: Option<Vec<String>> = missing_runs
-            .iter()
-            .map(|(build, count)| build.command_for_runs(*count))
-            .collect();
-        let Some(mut commands) = commands else {
-            return Some(Advice {
-                instruction: format!(
-                    "For enough runs, test each build again, as with `eddy suite --repeat {ADVISED_RUNS}`."
-                ),
-                commands: Vec::new(),
-            });
+        let total = self.needed_runs()?;
+        let builds = self.builds_to_run(total);
+        let is_busy = self.contrasts().any(Contrast::has_overload);
+        let is_replaced = builds.iter().any(Build::is_replaced);
+        let command = |build: &Build| {
+            // A simulation repeats its first seeds, and a restored program has a new stamp.
+            let starts_over = is_busy || is_replaced || build.bench() == Bench::Simulated;
+            let kept = if starts_over { 0 } else { build.run_count() };
+            build.command_for_runs(total.saturating_sub(kept).max(1))
         };
+        let mut commands: Vec<String> = builds
+            .iter()
+            .map(command)
+            .collect::<Option<_>>()
+            .unwrap_or_default();
         commands.dedup();
-        (!commands.is_empty()).then(|| Advice {
-            instruction: instruction.to_owned(),
+        let place = if is_busy { " on a quieter machine" } else { "" };
+        let instruction = if commands.is_empty() {
+            format!(
+                "To be sure, test each build again{place}, as with `eddy suite --repeat {total}`."
+            )
+        } else if is_replaced {
+            format!("To be sure, build each version again and test it{place}:")
+        } else {
+            format!("To be sure, run this{place}:")
+        };
+        Some(Advice {
+            instruction,
             commands,
         })
     }
@@ -206,13 +238,12 @@ fn describe(build: &Build) -> String {
 }
 
 /// Returns the mean and the range of a metric, as in `1.23 (1.21–1.25)`.
-fn spread(build: &Build, metric: &Metric) -> String {
-    let mut values = build.values(metric);
+fn spread(mut values: Vec<f64>, format: impl Fn(f64) -> String) -> String {
     values.sort_by(f64::total_cmp);
     let (Some(&min), Some(&max)) = (values.first(), values.last()) else {
         return "–".to_owned();
     };
-    let [min, mean, max] = [min, mean(&values), max].map(|it| format_metric_value(metric, it));
+    let [min, mean, max] = [min, mean(&values), max].map(format);
     if min == max {
         mean
     } else {

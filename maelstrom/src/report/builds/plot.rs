@@ -41,7 +41,7 @@ pub(super) fn render(comparison: &BuildComparison) -> Markup {
             rows.push(Row {
                 label: &build.label,
                 class: if index == 0 { "baseline" } else { "changed" },
-                values: build.values(&metric),
+                values: build.shown_values(&metric),
             });
         }
         if rows.iter().all(|row| row.values.is_empty()) {
@@ -78,7 +78,7 @@ pub(super) fn render(comparison: &BuildComparison) -> Markup {
         }
         p.quiet {
             "Each dot is a run, and further left is better."
-            @if !solutions.is_empty() { " Our solutions ran in simulation." }
+            @if !solutions.is_empty() { " Our solutions were simulated in process, so their latencies include no time for I/O." }
         }
     }
 }

@@ -7,7 +7,6 @@ use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
 use super::measurement::Status;
-use super::statistics::Finding;
 use super::*;
 use crate::Workbench;
 use crate::report::RunRecord;
@@ -51,67 +50,188 @@ fn simulate<M: IntoNode + 'static>(
     let host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(node_seed)).unwrap();
     let run = Run::perform(plan.runner_plan(), host, plan.summary());
     RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
+        .with_bytes(run.history(), || Some(run.message_table()))
 }
 
 /// Logs the builds' runs in order, and compares the latest builds.
 fn compare(builds: &[Vec<Measurement>]) -> BuildComparison {
     let store = tempfile::tempdir().unwrap();
     for run in builds.iter().flatten() {
-        append_to_metrics_log(store.path(), run).unwrap();
+        let run = Measurement {
+            time: String::new(),
+            ..run.clone()
+        };
+        append_to_metrics_log(store.path(), &run).unwrap();
     }
     let subject = Subject::Workload("broadcast".to_owned());
     BuildComparison::of_latest_builds(store.path(), &subject).unwrap()
 }
 
 fn finding(comparison: &BuildComparison, metric: &Metric) -> Option<Finding> {
-    Some(comparison.contrasts().next()?.change(metric)?.finding)
+    Some(comparison.contrasts().next()?.change(metric)?.finding())
+}
+
+/// Simulates a build on the default seeds of a shortened challenge. `version` is its stamp, and varies its random numbers.
+fn simulate_build<M: IntoNode + 'static>(
+    challenge: &str,
+    seconds: u32,
+    version: u64,
+    make_node: impl Fn(&Context) -> M + Clone + 'static,
+) -> Vec<Measurement> {
+    let options = Suite::named(challenge).unwrap()[0]
+        .options
+        .join(" ")
+        .replace("--time-limit 20", &format!("--time-limit {seconds}"));
+    let run = |seed| {
+        let result = simulate(&options, [seed, 1000 * version + seed], make_node.clone());
+        measurement(&result, Bench::Simulated, &version.to_string(), seed)
+    };
+    reference_seeds(challenge).into_iter().map(run).collect()
+}
+
+fn main_findings(builds: &[Vec<Measurement>]) -> [Finding; 3] {
+    let comparison = compare(builds);
+    Metric::MAIN.map(|metric| finding(&comparison, &metric).unwrap())
+}
+
+/// Seven builds make 21 pairs.
+#[test]
+fn rebuilt_program_shows_no_change() {
+    let programs: [fn(u64) -> Vec<Measurement>; 2] = [
+        |version| simulate_build("3d", 2, version, |cx| Variant::Simple.node(cx)),
+        |version| simulate_build("5c", 1, version, |cx| kafka::Variant::Leader.node(cx)),
+    ];
+    for program in programs {
+        let builds = Vec::from_iter((0..7).map(program));
+        let false_changes = (0..7)
+            .flat_map(|after| (0..after).map(move |before| [before, after]))
+            .map(|pair| main_findings(&pair.map(|index| builds[index].clone())))
+            .filter(|it| it.contains(&Finding::Lower) || it.contains(&Finding::Higher));
+        assert!(false_changes.count() <= 1);
+    }
 }
 
 #[test]
-fn rebuilt_program_shows_no_clear_change() {
-    let options = "-w broadcast --node-count 5 --time-limit 5 --rate 20 --latency 100";
-    let has_clear_change = |trial: &u64| {
-        let builds = [1, 2].map(|build| {
-            let run = |seed| {
-                let seeds = [seed, 1000 * build + seed];
-                let result = simulate(options, seeds, |cx| Variant::Simple.node(cx));
-                measurement(&result, Bench::Simulated, &build.to_string(), seed)
-            };
-            (3 * trial..3 * trial + 3).map(run).collect()
-        });
-        let comparison = compare(&builds);
-        Metric::MAIN
-            .iter()
-            .any(|metric| finding(&comparison, metric) != Some(Finding::NoClearChange))
-    };
-    assert!((0..20).filter(has_clear_change).count() <= 1);
+fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
+    let mut builds = [kafka::Variant::CompareAndSet, kafka::Variant::Leader]
+        .map(|step| simulate_build("5c", 2, step as u64, move |cx| step.node(cx)));
+    assert_eq!(main_findings(&builds)[0], Finding::Lower);
+    for runs in &mut builds {
+        runs.truncate(1);
+        runs[0].bench = Bench::Eddy;
+    }
+    assert_eq!(main_findings(&builds)[0], Finding::Lower);
+}
+
+#[test]
+fn counter_with_own_keys_has_more_messages_but_no_higher_latency() {
+    let builds = [g_counter::Variant::ChangeFirst, g_counter::Variant::OwnKey]
+        .map(|step| simulate_build("4", 10, step as u64, move |cx| step.node(cx)));
+    let [messages, median, max] = main_findings(&builds);
+    assert_eq!([messages, median], [Finding::Higher, Finding::Same]);
+    assert_ne!(max, Finding::Higher);
 }
 
 #[test]
 fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
-    let options = Suite::named("3d").unwrap()[0].options.join(" ");
-    let comparison = compare(&[350, 300].map(|round_ms| {
+    let builds = [350, 300].map(|round_ms| {
         let windows = Windows::every(Duration::from_millis(round_ms));
-        let run = |seed| {
-            let result = simulate(&options, [seed; 2], move |cx| Broadcast::new(cx, windows));
-            measurement(&result, Bench::Simulated, &round_ms.to_string(), seed)
-        };
-        reference_seeds("3d").into_iter().map(run).collect()
-    }));
-    let [messages, latencies @ ..] = Metric::MAIN.map(|metric| finding(&comparison, &metric));
-    assert_eq!(messages, Some(Finding::Higher));
-    assert!(
-        latencies.contains(&Some(Finding::Lower)) && !latencies.contains(&Some(Finding::Higher)),
-        "{}",
-        comparison.to_text()
+        simulate_build("3d", 10, round_ms, move |cx| Broadcast::new(cx, windows))
+    });
+    assert_eq!(
+        main_findings(&builds)[..2],
+        [Finding::Higher, Finding::Lower]
     );
+}
+
+#[test]
+fn batches_agree_with_the_checkers_metrics() {
+    let run = &simulate_build("3d", 4, 0, |cx| Variant::Star.node(cx))[0];
+    for name in ["msgs/op", "bytes/op", "median ms", "max ms", "ok-fraction"] {
+        let values = [statistics::mean(&run.batches[name]), run.metrics[name]];
+        assert!(contrast::ratio(values) < 1.1, "{name}: {values:?}");
+    }
+}
+
+#[test]
+fn difference_without_spread_counts_only_above_its_threshold() {
+    for (metric, values, expected) in [
+        (Metric::MsgsPerOp, [100.0, 98.0], Finding::Same),
+        (Metric::MsgsPerOp, [100.0, 96.0], Finding::Lower),
+        (Metric::MsgsPerOp, [0.0, 0.0], Finding::Same),
+        (Metric::MsgsPerOp, [0.0, 0.1], Finding::Higher),
+        (Metric::Median, [0.63, 0.67], Finding::Same),
+        (Metric::Median, [0.63, 2.0], Finding::Higher),
+        (Metric::Median, [200.0, 208.0], Finding::Same),
+    ] {
+        let comparison = compare(&[0, 1].map(|index| {
+            let mut runs = runs(Bench::Simulated, &index.to_string(), &[1.0; 2]);
+            for run in &mut runs {
+                run.metrics.insert(metric.name().to_owned(), values[index]);
+            }
+            runs
+        }));
+        assert_eq!(finding(&comparison, &metric), Some(expected), "{values:?}");
+    }
+}
+
+#[test]
+fn table_shows_only_the_seeds_that_are_compared() {
+    let text = compare(&[
+        runs(Bench::Simulated, "old", &[10.0, 10.0, 28.0]),
+        runs(Bench::Simulated, "new", &[12.0, 12.0]),
+    ])
+    .to_text();
+    assert!(text.starts_with("20 % more messages"), "{text}");
+    assert!(
+        !text.contains("28") && text.contains("1 unmatched seed"),
+        "{text}"
+    );
+}
+
+#[test]
+fn lucky_run_of_a_failing_build_is_not_compared() {
+    let mut broken = runs(Bench::Simulated, "old", &[1.23; 3]);
+    broken[1].status = Status::LostValues;
+    broken[2].status = Status::Failed;
+    let text = compare(&[broken, runs(Bench::Simulated, "new", &[5.0; 3])]).to_text();
+    assert!(
+        text.starts_with("The previous build failed 2 of 3 runs."),
+        "{text}"
+    );
+    assert!(
+        !text.contains("1.23") && !text.contains("more messages"),
+        "{text}"
+    );
+}
+
+#[test]
+fn aborted_run_keeps_its_own_reason_and_is_not_the_example() {
+    let directories = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut build = runs(Bench::Maelstrom, "new", &[5.0; 3]);
+    let aborted = RunResult::aborted("n1 did not answer init".to_owned());
+    build.push(measurement(&aborted, Bench::Maelstrom, "new", 3));
+    for (run, directory) in build[2..].iter_mut().zip(&directories) {
+        run.directory = Some(directory.path().to_owned());
+    }
+    let comparison = compare(&[runs(Bench::Maelstrom, "old", &[10.0; 3]), build]);
+    let text = comparison.to_text();
+    assert!(
+        text.starts_with("The latest build aborted in 1 of 4 runs. 50 % fewer"),
+        "{text}"
+    );
+    assert!(
+        text.contains("n1 did not answer") && !text.contains("bug"),
+        "{text}"
+    );
+    assert_eq!(comparison.last_build().examples()[0], directories[0].path());
 }
 
 #[test]
 fn equal_seeds_are_paired_only_in_simulation() {
     for (bench, expected) in [
         (Bench::Simulated, Finding::Lower),
-        (Bench::Eddy, Finding::NoClearChange),
+        (Bench::Eddy, Finding::Unsure),
     ] {
         let comparison = compare(&[
             runs(bench, "old", &[10.0, 20.0, 30.0]),
@@ -127,9 +247,15 @@ fn replays_of_one_seed_are_too_few_runs() {
     let comparison = compare(&[replays("old", 10.0), replays("new", 5.0)]);
     assert_eq!(
         finding(&comparison, &Metric::MsgsPerOp),
-        Some(Finding::TooFewRuns)
+        Some(Finding::Unsure)
     );
-    assert_eq!(comparison.missing_runs().len(), 2);
+    let answer = comparison.answer();
+    assert!(
+        answer.starts_with("50 % fewer messages")
+            && answer.ends_with("from too few runs to be sure."),
+        "{answer}"
+    );
+    assert_eq!(comparison.needed_runs(), Some(ADVISED_RUNS));
 }
 
 #[test]
@@ -152,31 +278,58 @@ fn baseline_is_the_latest_working_build_on_the_same_harness() {
     let values = |build: &Build| build.values(&Metric::MsgsPerOp);
     assert_eq!(
         Vec::from_iter(comparison.builds.iter().map(values)),
-        [vec![6.0, 5.0], vec![3.0]]
+        [vec![5.0, 6.0], vec![3.0]]
     );
 }
 
-/// The runs are those of 3d on Maelstrom at loads of 11 to 16 on two cores, as pairs of ops/s and msgs/op.
-#[test]
-fn traffic_on_an_overloaded_machine_is_compared_at_equal_rates() {
-    let one_file = [(59, 1.78), (67, 1.64), (75, 1.50), (76, 1.47), (82, 1.40)];
-    let hardened = [(50, 1.91), (60, 1.63), (68, 1.48), (75, 1.38)];
-    let build = |stamp, measured: &[(usize, f64)]| {
-        let run = |&(rate, msgs_per_op): &(usize, f64)| Measurement {
-            operations: 20 * rate,
-            load: Some(MachineLoad {
-                average: 13.0,
-                cores: 2,
-            }),
-            ..runs(Bench::Maelstrom, stamp, &[msgs_per_op]).remove(0)
-        };
-        measured.iter().map(run).collect()
-    };
-    for (before, after, expected) in [
-        (&one_file[..], &hardened[..], Finding::Lower),
-        (&one_file[2..], &one_file[..3], Finding::NoClearChange),
-    ] {
-        let comparison = compare(&[build("old", before), build("new", after)]);
-        assert_eq!(finding(&comparison, &Metric::MsgsPerOp), Some(expected));
+/// Returns three equal runs on an overloaded machine.
+fn busy_runs(stamp: &str, rate: usize, msgs_per_op: f64) -> Vec<Measurement> {
+    let mut runs = runs(Bench::Maelstrom, stamp, &[msgs_per_op; 3]);
+    for run in &mut runs {
+        run.operations = 20 * rate;
+        run.load = Some(MachineLoad {
+            average: 13.0,
+            cores: 2,
+        });
     }
+    runs
+}
+
+#[test]
+fn traffic_changes_only_beyond_what_the_machine_could_explain() {
+    let same_program = compare(&[busy_runs("old", 59, 1.78), busy_runs("new", 82, 1.40)]);
+    assert_eq!(
+        finding(&same_program, &Metric::MsgsPerOp),
+        Some(Finding::Unsure)
+    );
+    assert!(same_program.to_text().contains("on a quieter machine"));
+
+    let answer = compare(&[busy_runs("old", 10, 4.96), busy_runs("new", 80, 0.61)]).answer();
+    assert!(
+        answer.starts_with("88 % fewer messages, at a higher rate (10 → 80 ops/s)."),
+        "{answer}"
+    );
+}
+
+#[test]
+fn overload_leaves_all_but_a_large_change_in_median_latency_open() {
+    for (median, expected) in [(330.0, Finding::Unsure), (715.0, Finding::Higher)] {
+        let mut slower = busy_runs("new", 100, 1.0);
+        for run in &mut slower {
+            run.metrics.insert(Metric::Median.name().to_owned(), median);
+        }
+        assert_eq!(
+            main_findings(&[busy_runs("old", 100, 1.0), slower])[1],
+            expected
+        );
+    }
+}
+
+#[test]
+fn quiet_runs_replace_overloaded_ones() {
+    let comparison = compare(&[
+        busy_runs("only", 59, 1.78),
+        runs(Bench::Maelstrom, "only", &[1.2; 3]),
+    ]);
+    assert_eq!(comparison.baseline().values(&Metric::MsgsPerOp), [1.2; 3]);
 }

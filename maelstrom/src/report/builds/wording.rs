@@ -2,91 +2,81 @@
 
 use std::collections::BTreeSet;
 
-use eddy_harness::text::{counted, list};
+use eddy_harness::text::{counted, list, rounded};
 
 use super::BuildComparison;
 use super::build::Build;
-use super::contrast::{Change, Contrast};
+use super::contrast::{Change, Contrast, Finding, is_latency, ratio};
 use super::measurement::Status;
-use super::statistics::{CONFIDENCE_PERCENT, Finding};
-use crate::results::{Metric, bytes_per_op};
+use super::statistics::mean;
+use crate::results::{Bench, MISSING_BYTES_NOTE, Metric, bytes_per_op};
+
+/// Request rates are mentioned if they differ by more than this factor, which is the threshold for messages.
+const NOTABLE_RATE_RATIO: f64 = 1.03;
+
+/// Below this latency, the absolute threshold applies, and changes are given in ms instead of percent.
+const SHORT_LATENCY_MS: f64 = 20.0;
 
 impl Contrast<'_> {
-    /// Returns a sentence such as "12 % fewer messages, and no clear change in latency." Further sentences state the
-    /// clear changes in the rest of `metrics`.
+    /// Returns a sentence for each of these that exist: the changes, the open metrics, the equal metrics, and each
+    /// build's problem. Metrics other than Fly.io's are mentioned only if they have changed.
     pub fn answer(self, metrics: &[Metric]) -> String {
-        for build in [self.build, self.baseline] {
-            if build.run_count() == 0 {
-                return format!("No answer, because no run of {} counts.", build.name());
+        let (mut changed, mut unsure, mut same) = (Vec::new(), Vec::new(), Vec::new());
+        for change in self.changes(metrics) {
+            match change.finding() {
+                Finding::Lower | Finding::Higher => changed.push(change),
+                _ if !Metric::MAIN.contains(&change.metric) => {}
+                Finding::Unsure => unsure.push(change),
+                Finding::Same => same.push(format!("{} ({})", change.noun(), change.bound())),
             }
         }
-        if self.lacks_runs(metrics) {
-            return "Too few runs to tell a change from noise.".to_owned();
+        let mut rate = self.rate_phrase();
+        let mut measured = |changes| describe(changes) + &rate.take().unwrap_or_default();
+        let mut sentences = Vec::new();
+        if !changed.is_empty() {
+            sentences.push(measured(&changed));
         }
-        let clear_change = |metric: &Metric| self.change(metric).filter(|it| it.is_clear());
-        let messages = clear_change(&Metric::MsgsPerOp)
-            .map(|change| format!("{} messages", change.phrase("fewer", "more")));
-        let mut answer = match (messages, self.latency_phrase()) {
-            (None, None) => "no clear change in messages or latency.".to_owned(),
-            (Some(messages), None) => format!("{messages}, and no clear change in latency."),
-            (None, Some(latency)) => format!("{latency}, and no clear change in messages."),
-            (Some(messages), Some(latency)) => format!("{messages}, and {latency}."),
-        };
-        answer[..1].make_ascii_uppercase();
-        for metric in metrics.iter().filter(|it| !Metric::MAIN.contains(it)) {
-            answer.extend(clear_change(metric).map(|change| {
-                if *metric == bytes_per_op() {
-                    format!(" It sends {} bytes.", change.phrase("fewer", "more"))
-                } else {
-                    let phrase = change.phrase("lower", "higher");
-                    format!(" Its {} is {phrase}.", metric.name())
-                }
-            }));
+        if !unsure.is_empty() {
+            let doubt = if self.has_overload() {
+                "from a machine too busy"
+            } else {
+                "from too few runs"
+            };
+            sentences.push(format!("{}, {doubt} to be sure", measured(&unsure)));
         }
-        let uncertain_metrics = self.uncertain_metrics();
-        if !uncertain_metrics.is_empty() {
-            let names = list(uncertain_metrics.iter().map(|it| it.name().to_owned()));
-            answer += &format!(" The runs vary too much to rule out a large change in {names}.");
+        if !same.is_empty() {
+            // A noisy latency must not be the headline of a comparison in which the messages are settled.
+            let leads = changed.is_empty() && unsure.iter().all(|it| is_latency(&it.metric));
+            let position = if leads { 0 } else { sentences.len() };
+            sentences.insert(
+                position,
+                format!("the same {}{}", list(same), rate.unwrap_or_default()),
+            );
         }
-        if self.has_overload() {
-            answer += " The machine was overloaded.";
+        if sentences.is_empty() {
+            sentences.push("too few runs passed to compare the metrics".to_owned());
         }
-        answer
-    }
-
-    /// Describes the clear changes in latency, as in "lower latency (median -9 %, maximum -10 %)".
-    fn latency_phrase(self) -> Option<String> {
-        let changes: Vec<(&str, Change)> = [("median", Metric::Median), ("maximum", Metric::Max)]
-            .into_iter()
-            .filter_map(|(name, metric)| Some((name, self.change(&metric)?)))
-            .filter(|(_, change)| change.is_clear())
-            .collect();
-        let directions: Vec<Finding> = changes.iter().map(|(_, it)| it.finding).collect();
-        let direction = match directions[..] {
-            [] => return None,
-            [first, second] if first != second => "mixed changes in",
-            [Finding::Lower, ..] => "lower",
-            _ => "higher",
-        };
-        let amounts: Vec<String> = changes
-            .iter()
-            .map(|(name, change)| format!("{name} {}", change.signed_amount()))
-            .collect();
-        Some(format!("{direction} latency ({})", amounts.join(", ")))
-    }
-
-    /// Names the statistical test.
-    pub fn method(self) -> String {
-        let test = match self.pairs().len() {
-            0 if self.adjusts_for_rate() => {
-                "Welch's t-test. Changes in msgs/op and bytes/op are those at equal \
-                                             request rates, from an analysis of covariance"
-                    .to_owned()
+        for build in self.builds() {
+            if let Some(problem) = build.problem() {
+                let position = build.failure().map_or(sentences.len(), |_| 0);
+                sentences.insert(position, format!("{} {problem}", build.name()));
             }
-            0 => "Welch's t-test".to_owned(),
-            count => format!("a paired t-test on {count} equal seeds"),
-        };
-        format!("± is the {CONFIDENCE_PERCENT} % confidence interval of {test}.")
+        }
+        for sentence in &mut sentences {
+            sentence[..1].make_ascii_uppercase();
+        }
+        sentences.join(". ") + "."
+    }
+
+    /// Returns a phrase such as ", at a higher rate (80 → 450 ops/s)", unless the rates differ only by chance.
+    pub fn rate_phrase(self) -> Option<String> {
+        let [before, after] = self.builds().map(|build| mean(&build.rates()));
+        let has_cause = self.baseline.record().rate != self.build.record().rate
+            || self.baseline.low_rate().or(self.build.low_rate()).is_some()
+            || self.has_overload();
+        let direction = if after < before { "lower" } else { "higher" };
+        (has_cause && ratio([before, after]) > NOTABLE_RATE_RATIO)
+            .then(|| format!(", at a {direction} rate ({before:.0} → {after:.0} ops/s)"))
     }
 
     /// Returns the differences between the builds' runs that the programs do not explain.
@@ -119,7 +109,7 @@ impl Contrast<'_> {
             caveats.push(format!("The tests differ in {}.", list(differences)));
         }
         let faults = [baseline, build].map(|it| &it.record().faults);
-        if !self.shares_faults() && faults.iter().any(|faults| !faults.is_empty()) {
+        if self.has_unequal_faults() && self.builds().into_iter().all(Build::is_comparable) {
             let is_partition = |fault: &String| fault == "partition";
             let noun = if faults.into_iter().flatten().all(is_partition) {
                 "partitions"
@@ -135,47 +125,185 @@ impl Contrast<'_> {
     }
 }
 
+/// Returns a phrase such as "10 % more messages and lower latency (median -19 %, maximum -12 %)".
+fn describe(changes: &[Change]) -> String {
+    let is_one_latency_phrase = |a: &Change, b: &Change| {
+        (&a.metric, &b.metric) == (&Metric::Median, &Metric::Max) && a.direction() == b.direction()
+    };
+    list(
+        changes
+            .chunk_by(is_one_latency_phrase)
+            .map(|group| match group {
+                [median, max] => format!(
+                    "{} latency (median {}, maximum {})",
+                    median.direction(),
+                    median.signed_amount(0),
+                    max.signed_amount(0)
+                ),
+                _ => group[0].phrase(),
+            }),
+    )
+}
+
 impl Change {
-    /// Returns a phrase such as "12 % fewer".
-    fn phrase(self, if_lower: &str, if_higher: &str) -> String {
-        let estimate = self.difference.estimate;
-        let direction = if estimate < 0.0 { if_lower } else { if_higher };
-        match self.difference.percent(estimate.abs()) {
-            Some(percent) => format!("{percent:.0} % {direction}"),
-            None => direction.to_owned(),
+    fn noun(&self) -> &str {
+        match &self.metric {
+            Metric::Median => "median latency",
+            Metric::Max => "maximum latency",
+            metric => metric.name(),
         }
     }
 
-    /// Returns the change in percent, such as "-12 %", or says that the metric was zero.
-    fn signed_amount(self) -> String {
-        match self.difference.percent(self.difference.estimate) {
-            Some(percent) => format!("{percent:+.0} %"),
-            None => "up from 0".to_owned(),
-        }
-    }
-
-    /// Returns the change for a table, such as "-12.0 % ± 1.5". A change that is not clear says so first.
-    pub fn cell(self) -> String {
-        let difference = self.difference;
-        let Some(margin) = difference.margin else {
-            return "too few runs".to_owned();
-        };
-        if difference.estimate == 0.0 && margin == 0.0 {
-            return "none".to_owned();
-        }
-        let amount = match [difference.estimate, margin].map(|it| difference.percent(it)) {
-            [Some(estimate), Some(margin)] => format!("{estimate:+.1} % ± {margin:.1}"),
-            _ => format!("{:+.2} ± {margin:.2}", difference.estimate),
-        };
-        if self.is_clear() {
-            amount
+    fn direction(&self) -> &'static str {
+        if self.difference.abs() <= self.threshold() {
+            "similar"
+        } else if self.difference < 0.0 {
+            "lower"
         } else {
-            format!("unclear ({amount})")
+            "higher"
+        }
+    }
+
+    /// Returns a phrase such as "12 % fewer messages" or "lower median latency (-9 %)".
+    fn phrase(&self) -> String {
+        let things = [(Metric::MsgsPerOp, "messages"), (bytes_per_op(), "bytes")]
+            .into_iter()
+            .find(|(metric, _)| *metric == self.metric && self.difference.abs() > self.threshold());
+        match things.zip(self.percent(self.difference)) {
+            Some(((_, things), percent @ ..0.0)) => format!("{:.0} % fewer {things}", -percent),
+            Some(((_, things), percent)) => format!("{percent:.0} % more {things}"),
+            None => format!(
+                "{} {} ({})",
+                self.direction(),
+                self.noun(),
+                self.signed_amount(0)
+            ),
+        }
+    }
+
+    /// Formats the size of an amount, as a percentage with this many decimals where that makes sense.
+    fn amount(&self, amount: f64, decimals: usize) -> String {
+        match self.percent(amount) {
+            _ if is_latency(&self.metric) && self.baseline < SHORT_LATENCY_MS => {
+                format!("{} ms", rounded(amount, 2))
+            }
+            Some(percent) => format!("{percent:.decimals$} %"),
+            None => format!("{amount:.2}"),
+        }
+    }
+
+    fn signed_amount(&self, decimals: usize) -> String {
+        let decimals = decimals.max(usize::from(self.difference.abs() <= self.threshold()));
+        let sign = if self.difference < 0.0 { '-' } else { '+' };
+        format!("{sign}{}", self.amount(self.difference.abs(), decimals))
+    }
+
+    /// States the largest change that could be hidden, as in "within 3 %".
+    fn bound(&self) -> String {
+        let bound = self.difference.abs() + self.margin.unwrap_or_default();
+        format!("within {}", self.amount(bound.max(self.threshold()), 0))
+    }
+
+    /// Returns the change for a table, such as "-12.0 % ± 1.5 %".
+    pub fn cell(&self) -> String {
+        let margin = self.margin.map(|it| format!(" ± {}", self.amount(it, 1)));
+        let measured = self.signed_amount(1) + &margin.unwrap_or_default();
+        match self.finding() {
+            Finding::Lower | Finding::Higher => measured,
+            Finding::Same => format!("same, {}", self.bound()),
+            Finding::Unsure => format!("{measured}, not sure"),
         }
     }
 }
 
+/// Names builds by the first of these that tells them apart: their labels, the last words of their commands, their
+/// commands, or the directories of their first runs.
+pub(super) fn labels(builds: &[Build]) -> Vec<String> {
+    let namings: [fn(&Build) -> Option<String>; 4] = [
+        |build| build.record().label.clone(),
+        |build| {
+            Some(
+                build
+                    .record()
+                    .program
+                    .last()?
+                    .rsplit('/')
+                    .next()?
+                    .to_owned(),
+            )
+        },
+        |build| Some(build.program()),
+        |build| Some(build.runs[0].time.clone()),
+    ];
+    namings
+        .into_iter()
+        .filter_map(|naming| builds.iter().map(naming).collect::<Option<Vec<_>>>())
+        .find(|names| {
+            BTreeSet::from_iter(names.iter().filter(|it| !it.is_empty())).len() == builds.len()
+        })
+        .unwrap_or_else(|| (1..=builds.len()).map(|it| it.to_string()).collect())
+}
+
 impl Build {
+    /// Returns a phrase such as "failed 9 of 10 runs", if any run failed or aborted.
+    pub fn failure(&self) -> Option<String> {
+        let failures: Vec<_> = self.runs.iter().filter(|run| run.has_failed()).collect();
+        let has_verdict = failures.iter().any(|run| !run.metrics.is_empty());
+        let verb = if has_verdict { "failed" } else { "aborted in" };
+        let runs = counted(self.runs.len(), "run");
+        (!failures.is_empty()).then(|| format!("{verb} {} of {runs}", failures.len()))
+    }
+
+    /// Says that the build failed, or which of Fly.io's limits it misses.
+    pub(super) fn problem(&self) -> Option<String> {
+        let is_missed = |(metric, limit): &(&Metric, &f64)| {
+            self.counted_runs()
+                .filter_map(|run| run.value(metric))
+                .any(|it| !metric.is_within(it, **limit))
+        };
+        let misses: Vec<String> = self
+            .tags()
+            .iter()
+            .filter_map(|tag| {
+                let names: Vec<&str> = tag
+                    .suite
+                    .limits
+                    .iter()
+                    .filter(is_missed)
+                    .map(|(it, _)| it.name())
+                    .collect();
+                (!names.is_empty())
+                    .then(|| format!("{} ({})", tag.suite.short_name(), names.join(", ")))
+            })
+            .collect();
+        self.failure()
+            .or((!misses.is_empty())
+                .then(|| format!("misses Fly.io's limits for {}", list(misses))))
+    }
+
+    /// Returns the result of the runs, for a table.
+    pub fn result(&self) -> String {
+        let result = match self.problem() {
+            Some(_) => "misses limits",
+            None if self.sample.is_empty() => "unfinished",
+            None => "no failure",
+        };
+        self.failure().unwrap_or(result.to_owned())
+    }
+
+    /// Returns a note if [`Build::worst`] covers other runs than a result with these seeds and this many runs.
+    pub fn note_on_other_runs(&self, seeds: &[u64], run_count: usize) -> Option<String> {
+        let runs = counted(self.runs.len(), "run");
+        if self.bench() == Bench::Simulated {
+            let note = "The previous build did not run all of these seeds.";
+            self.runs_with_seeds(seeds)
+                .is_none()
+                .then(|| note.to_owned())
+        } else {
+            (self.runs.len() != run_count).then(|| format!("The previous build had {runs}."))
+        }
+    }
+
     /// Returns the build's name in a sentence, such as "the latest build" or "build A".
     pub(super) fn name(&self) -> String {
         if [super::PREVIOUS, super::LATEST].contains(&&*self.label) {
@@ -200,16 +328,22 @@ impl BuildComparison {
                 caveats.push(format!("{text} {}.", list(details)));
             }
         };
-        for (status, text) in [
-            (Status::LostValues, "Not counted, because values were lost:"),
-            (Status::Failed, "Not counted, because of a bug:"),
-            (Status::Unfinished, "Not counted, because unfinished:"),
-        ] {
-            add_caveat(text, &|build| {
-                let count = build.runs.iter().filter(|run| run.status == status).count();
-                (count > 0).then(|| counted(count, "run"))
-            });
-        }
+        add_caveat("Not counted, because unfinished:", &|build| {
+            let count = build
+                .runs
+                .iter()
+                .filter(|run| run.status == Status::Unfinished)
+                .count();
+            (count > 0).then(|| counted(count, "run"))
+        });
+        add_caveat("Not compared:", &|build| {
+            let count = build.counted_runs().count() - build.run_count();
+            let kind = match build.bench() {
+                Bench::Simulated => "unmatched seed",
+                _ => "overloaded run",
+            };
+            (count > 0).then(|| counted(count, kind))
+        });
         add_caveat(
             "The machine was overloaded, which raises latencies and msgs/op:",
             &|build| Some(build.overload()?.to_string()),
@@ -226,6 +360,20 @@ impl BuildComparison {
                     .then(|| counted(build.directories.len(), "run"))
             },
         );
+        caveats.extend(self.builds.iter().filter_map(|build| {
+            let reason = build.runs.iter().find_map(|run| run.reason.as_ref())?;
+            Some(format!(
+                "A run of {} that is not counted: {reason}",
+                build.name()
+            ))
+        }));
+        if self
+            .builds
+            .iter()
+            .any(|it| it.values(&bytes_per_op()).len() < it.run_count())
+        {
+            caveats.push(MISSING_BYTES_NOTE.to_owned());
+        }
         caveats.extend(self.omissions.iter().cloned());
         caveats
     }

@@ -152,6 +152,28 @@ fn option_that_does_not_apply_to_the_workload_is_ignored() {
 }
 
 #[test]
+fn node_arguments_name_the_builds_and_appear_among_the_options() {
+    let temp_dir = tempfile::tempdir().unwrap();
+    let runs = ["flood", "star"].map(|step| {
+        let run = create_run(
+            &temp_dir.path().join(format!("{step}-run")),
+            "0 invoke add 1\n0 ok add 1",
+            5.0,
+            true,
+        );
+        let mut record = run.record().unwrap().unwrap();
+        record.program = vec!["node".to_owned(), step.to_owned()];
+        std::fs::write(run.file("test.json"), json!(record).to_string()).unwrap();
+        run
+    });
+    let comparison = Comparison::from_runs(&runs.each_ref()).unwrap();
+    assert!(comparison.builds.answer().starts_with("star against flood"));
+    let page = comparison.to_page();
+    let (_, options) = page.split_once("options that differ").unwrap();
+    assert!(options.contains("node star"), "{options}");
+}
+
+#[test]
 fn truncation_keeps_the_end_of_a_path_but_the_start_of_a_sentence() {
     let path = "x".repeat(100) + "/latest";
     assert!(
