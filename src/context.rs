@@ -23,6 +23,7 @@ use crate::outbox::{Field, Outbox};
 use crate::pending::{self, Awaited, Caller, Origin, PendingTasks};
 use crate::service::{Kv, Tso};
 use crate::show::Shown;
+use crate::startup::Startup;
 use crate::wire::Init;
 use crate::{Error, Result};
 
@@ -60,6 +61,7 @@ struct Shared {
     calls_backlog: Backlog,
     tasks_backlog: Backlog,
     shown: Shown,
+    startup: Startup,
 }
 
 impl Context {
@@ -82,6 +84,7 @@ impl Context {
             calls_backlog: Backlog::new("calls without a reply"),
             tasks_backlog: Backlog::new("spawned tasks"),
             shown: Shown::on_this_thread(),
+            startup: Startup::new(),
         };
         Self {
             shared: Rc::new(shared),
@@ -348,6 +351,10 @@ impl Context {
 
     pub(crate) fn shown(&self) -> &Shown {
         &self.shared.shown
+    }
+
+    pub(crate) fn startup(&self) -> &Startup {
+        &self.shared.startup
     }
 
     pub(crate) fn pending(&self) -> &PendingTasks {

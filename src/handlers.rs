@@ -72,6 +72,8 @@ impl<N: Node> RawNode for N {
             kind,
             body,
         } = *request;
+        // Even a request that is refused shows that the cluster is running.
+        cx.startup().record_request();
         let checked = check_if_from_client(body.get(), 1, src, cx);
         let header = RequestHeader {
             msg_id,
@@ -115,6 +117,7 @@ fn start<N: Node>(
     cx: &Context,
     handlers: &mut Handlers,
 ) {
+    cx.startup().record_request();
     let request_cx = handlers.context(cx, src);
     let handler_cx = request_cx.clone();
     let mut handler = Guarded::new(async move { node.handle(request, &handler_cx).await });

@@ -44,6 +44,7 @@
 //! | [`refuse_clients`] | keeps clients out of the protocol between nodes |
 //! | [`send`] | sends a message once; the network may lose it |
 //! | [`deliver`] | repeats a request in the background until it is acknowledged |
+//! | [`wait_for_cluster`] | waits until a background task may send its first message |
 //! | [`call`], [`retry`] | waits for the reply; repeats what failed for the moment |
 //! | [`lin_kv`], [`seq_kv`], [`lww_kv`], [`lin_tso`] | clients of Maelstrom's services |
 //! | [`spawn_with`], [`sleep`] | runs a task beside the handlers; waits |
@@ -189,6 +190,7 @@
 //! [`refuse_clients`]: Context::refuse_clients
 //! [`send`]: Context::send
 //! [`deliver`]: Context::deliver
+//! [`wait_for_cluster`]: Context::wait_for_cluster
 //! [`call`]: Context::call
 //! [`retry`]: Context::retry
 //! [`lin_kv`]: Context::lin_kv
@@ -224,6 +226,7 @@ mod serve;
 mod server;
 mod service;
 mod show;
+mod startup;
 #[doc(hidden)]
 pub mod state_change;
 mod stdio;

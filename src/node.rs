@@ -50,6 +50,9 @@ pub trait Node: 'static {
     /// Runs concurrently with the handlers from `init_ok` on, for gossip, elections and timers. It is
     /// cancelled when the node stops. Report an unrecoverable error with [`Context::fail`]. A panic
     /// stops the node in the same way.
+    ///
+    /// A task that sends messages before any request has arrived should begin with
+    /// [`Context::wait_for_cluster`].
     async fn background(&self, _cx: &Context) {}
 }
 

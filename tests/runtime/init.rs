@@ -6,7 +6,7 @@ use std::rc::Rc;
 use glomers::prelude::*;
 use serde_json::json;
 
-use crate::rig::{Rig, ScriptedNode, in_virtual_time, init};
+use crate::rig::{Rig, ScriptedNode, in_virtual_time, init, ms};
 
 #[test]
 fn node_is_constructed_with_its_id_and_peers() {
@@ -177,4 +177,35 @@ fn requests_before_init_are_refused_as_temporarily_unavailable() {
             [r#"c0 {"type":"init_ok","in_reply_to":1}"#]
         );
     });
+}
+
+/// Returns a node that writes to n2 as soon as its cluster is running.
+fn greeter(cx: &Context) -> ScriptedNode {
+    cx.spawn_with(async |cx| {
+        cx.wait_for_cluster().await;
+        cx.send("n2", &json!({"type": "hello"}));
+    });
+    ScriptedNode
+}
+
+const HELLO: &str = r#"n2 {"type":"hello"}"#;
+
+#[test]
+fn wait_for_cluster_ends_five_seconds_after_init() {
+    in_virtual_time(async || {
+        let mut rig = Rig::started(greeter).await;
+        assert_eq!(rig.output_after(ms(4900)).await, [""; 0]);
+        assert_eq!(rig.output_after(ms(110)).await, [HELLO]);
+    });
+}
+
+#[test]
+fn wait_for_cluster_ends_with_any_request() {
+    for (sender, kind) in [("c1", "echo"), ("n3", "echo"), ("c1", "unknown")] {
+        in_virtual_time(async || {
+            let mut rig = Rig::started(greeter).await;
+            rig.send(sender, json!({"type": kind, "echo": "x"}));
+            assert_eq!(rig.output_after(ms(1)).await, [HELLO]);
+        });
+    }
 }

@@ -5,6 +5,7 @@ mod limits;
 mod options;
 #[path = "../solutions/mod.rs"]
 mod solutions;
+mod start;
 
 use eddy_harness::check::Verdict;
 use eddy_harness::net::Latency;

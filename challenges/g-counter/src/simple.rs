@@ -63,6 +63,7 @@ impl Node for Counter {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             if let Err(error) = self.refresh(cx).await {
                 cx.log(&format!("cannot refresh the totals from seq-kv: {error}"));

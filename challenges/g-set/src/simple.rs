@@ -65,6 +65,7 @@ impl Node for GSet {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             cx.sleep(GOSSIP_INTERVAL).await;
             let elements = self.elements.borrow().clone();

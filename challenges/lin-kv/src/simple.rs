@@ -465,6 +465,7 @@ impl Node for Raft {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             cx.sleep(TICK).await;
             self.server.borrow_mut().on_tick(cx);

@@ -76,6 +76,7 @@ impl Node for Counter {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             cx.sleep(GOSSIP_INTERVAL).await;
             let totals = self.totals.borrow().clone();

@@ -42,7 +42,10 @@ fn first_message_with_note(command: &mut Command) -> String {
     let body =
         json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1", "n2"]});
     let init = json!({"src": "c0", "dest": "n0", "body": body});
-    writeln!(child.stdin.as_mut().expect("a pipe"), "{init}").expect("the node reads its input");
+    // Any request ends the node's wait for its cluster.
+    let request = json!({"src": "c0", "dest": "n0", "body": {"type": "ping"}});
+    writeln!(child.stdin.as_mut().expect("a pipe"), "{init}\n{request}")
+        .expect("the node reads its input");
     let message = BufReader::new(child.stdout.as_mut().expect("a pipe"))
         .lines()
         .map_while(Result::ok)

@@ -88,6 +88,7 @@ impl Node for Broadcast {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         self.dissemination.run(cx).await;
     }
 }

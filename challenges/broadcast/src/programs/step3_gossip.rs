@@ -71,6 +71,7 @@ impl Node for MyNode {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             cx.sleep(GOSSIP_INTERVAL).await;
             let values = self.values.borrow().iter().copied().collect();

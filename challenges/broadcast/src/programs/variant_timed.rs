@@ -84,6 +84,7 @@ impl Node for MyNode {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         // Until a round arrives, assume that the hub started at the same time as this node.
         let started_at = Instant::now();
         let mut lead_time = Duration::ZERO;

@@ -15,8 +15,9 @@ fn cluster_recovers_from_every_outage_within_the_bounds() {
         // If a minority of the nodes is down or cut off, the majority must serve requests within this time.
         failover: ms(100),
     };
-    let cluster = |seed| {
-        Simulation::new(seed).nodes(5, |cx: &Context| Broadcast::new(cx, Windows::balanced()))
-    };
-    assert_recovers(&bounds, cluster, || Load::of(workload::Broadcast));
+    for windows in [Windows::balanced(), Windows::frugal(), Windows::swift()] {
+        let cluster =
+            |seed| Simulation::new(seed).nodes(5, move |cx: &Context| Broadcast::new(cx, windows));
+        assert_recovers(&bounds, cluster, || Load::of(workload::Broadcast));
+    }
 }

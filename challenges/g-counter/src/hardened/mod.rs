@@ -290,6 +290,7 @@ impl Node for GCounter {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         // This node may have restarted. Load its stored share, and fence off any late writes from its previous process.
         let own_share = share::take_over(cx).await;
         self.recovered_total.set(own_share.total);

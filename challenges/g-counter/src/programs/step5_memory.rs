@@ -47,6 +47,7 @@ impl Node for MyNode {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             cx.sleep(REFRESH_INTERVAL).await;
             match sum_of_others(cx).await {

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use eddy_harness::history::{Kind, Operation};
+use eddy_harness::history::{Kind, Operation, Process};
 use eddy_harness::simulation::Run;
 
 /// Returns the completed operations as `(invocation, completion)` pairs. `f` selects the kind of operation, such as
@@ -23,20 +23,29 @@ fn successful_ops<'a>(
     completed_ops(run, f).filter(|(_, completion)| completion.kind == Kind::Ok)
 }
 
+fn node_of(op: &Operation, run: &Run) -> usize {
+    match op.process {
+        Process::Client(process) => process as usize % run.settings().nodes.len(),
+        Process::Nemesis => unreachable!("the nemesis neither adds nor reads"),
+    }
+}
+
 fn int_value(op: &Operation) -> i64 {
     op.value.as_int().expect("an integer")
 }
 
 /// Asserts that every read lies between two bounds. A read must include all adds that were acknowledged at least `lag`
-/// before the read began. It must not include any add that was invoked after the read completed.
+/// before the read began, and all that its own node had acknowledged.
+/// It must not include any add that was invoked after the read completed.
 pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     let acked_adds: Vec<_> = successful_ops(run, "add").collect();
     let pairs = run.history().pairs();
     let invoked_adds: Vec<_> = pairs.map(|(op, _)| op).filter(|op| op.f == "add").collect();
     for (read, completion) in successful_ops(run, "read") {
-        let required_adds = acked_adds
-            .iter()
-            .filter(|(_, ack)| ack.index < read.index && ack.time + lag <= read.time);
+        let required_adds = acked_adds.iter().filter(|(_, ack)| {
+            ack.index < read.index
+                && (ack.time + lag <= read.time || node_of(ack, run) == node_of(read, run))
+        });
         let lower_bound: i64 = required_adds.map(|(add, _)| int_value(add)).sum();
         let possible_adds = invoked_adds
             .iter()

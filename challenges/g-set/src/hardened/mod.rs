@@ -44,6 +44,7 @@ impl Step for Rounds {
     }
 
     async fn background(&self, _: &Set, cx: &Context) {
+        cx.wait_for_cluster().await;
         self.0.run(cx).await;
     }
 }

@@ -74,11 +74,6 @@ const LEADER_WAIT_TIMEOUT: Duration = Duration::from_millis(900);
 /// unknown. The clients' own timeout is slightly longer.
 const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// How long a newly started node waits before it sends anything. The other nodes may still be starting, and Maelstrom
-/// aborts a run if a message is sent to a node that is not running yet. The wait ends early if this node receives a
-/// request.
-const STARTUP_DELAY: Duration = Duration::from_millis(100);
-
 /// How long a node waits before it retries a failed registration. On every start, a node registers in lin-kv to get a
 /// new incarnation number.
 const REGISTRATION_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -136,8 +131,6 @@ pub struct Kafka {
     is_started: Cell<bool>,
     /// Notified when the broker has started.
     start_signal: Notify,
-    /// Notified if a request arrives during startup. This ends the startup delay early.
-    first_message_signal: Notify,
     /// Notified when the timer task must wake up earlier than `timer_deadline`.
     timer_signal: Notify,
     /// The time at which the timer task will wake up, or `None` while the task is not sleeping.
@@ -162,7 +155,6 @@ impl Kafka {
             broker: RefCell::new(broker),
             is_started: Cell::new(is_single_node),
             start_signal: Notify::new(),
-            first_message_signal: Notify::new(),
             timer_signal: Notify::new(),
             timer_deadline: Cell::new(None),
             proposal_signal: Notify::new(),
@@ -214,10 +206,9 @@ impl Kafka {
         }
     }
 
-    /// Waits until the other nodes are probably running. Then registers this incarnation and starts the broker.
+    /// Waits until the other nodes are running. Then registers this incarnation and starts the broker.
     async fn start(&self, cx: &Context) {
-        // Wait for the first message or for the startup delay, whichever comes first.
-        let _ = timeout(STARTUP_DELAY, self.first_message_signal.notified()).await;
+        cx.wait_for_cluster().await;
         let incarnation = loop {
             match leadership::begin_incarnation(cx).await {
                 Ok(incarnation) => break incarnation,
@@ -293,9 +284,6 @@ impl Node for Kafka {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        if !self.is_started.get() {
-            self.first_message_signal.notify_one();
-        }
         Ok(Some(match request {
             Request::Send { key, msg } => self.send(key, msg, cx).await?,
             Request::Poll { offsets } => Reply::PollOk {

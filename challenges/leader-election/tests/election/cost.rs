@@ -121,3 +121,22 @@ fn lease_failover_time_is_comparable_to_bully() {
     assert!(median(&lease_failovers) <= secs(1));
     assert!(median(&lease_failovers) <= 3 * median(&bully_failovers));
 }
+
+#[test]
+fn lease_failover_takes_one_promise_and_one_election() {
+    for_seeds(4, |seed| {
+        let (simulation, latest_claim) = cluster(seed, Strategy::Lease, 5);
+        let killed_at = secs(2) + ms(seed.0 * 137 % 700);
+        let kill = LeaderNemesis::new(LeaderFault::Kill, &latest_claim).between(killed_at, secs(5));
+        let run = simulation
+            .nemesis(kill)
+            .run(load(5).rate(500.0).time_limit(secs(10)));
+        // The promise, the first candidacy, three round trips and two disk writes. The clients' polling adds the rest.
+        let bound = ms(1010 + 40 + 60 + 4) + ms(100);
+        let failovers = analysis(&run).failovers();
+        assert!(
+            failovers.len() == 1 && failovers[0] <= bound,
+            "{failovers:?}"
+        );
+    });
+}

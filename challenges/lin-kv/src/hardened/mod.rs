@@ -100,6 +100,7 @@ impl Node for LinKv {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         self.0.run(cx).await;
     }
 }

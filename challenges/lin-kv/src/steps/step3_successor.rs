@@ -220,6 +220,7 @@ impl Step for Successor {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             if self.is_primary.get() {
                 let replica = self.replica.borrow().clone();

@@ -71,6 +71,8 @@ fn entries_sent_after_rejections(leader: &mut ControlledNode) -> usize {
 fn backlog_is_resent_once_for_many_rejections_and_again_if_lost() {
     let mut leader =
         ControlledNode::start("n0", &["n0", "n1"], Watched::new).expect("the node starts");
+    // Any request ends the node's wait for its cluster.
+    leader.send("c0", json!({"type": "ping"}));
     leader.run_for(ms(1000));
     let term = leader.next_body().expect("n0 asks for a vote")["term"].take();
     let vote = json!({"type": "request_vote_reply", "term": term, "vote_granted": true});

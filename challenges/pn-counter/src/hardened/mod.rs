@@ -111,6 +111,7 @@ impl Step for Rounds {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         self.dissemination.run(cx).await;
     }
 }

@@ -46,6 +46,7 @@ impl Step for Totals {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             cx.sleep(GOSSIP_INTERVAL).await;
             let total = self.own_total.get();

@@ -67,6 +67,7 @@ impl Node for RaftNode {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         self.0.run(cx).await;
     }
 }

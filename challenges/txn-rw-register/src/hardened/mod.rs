@@ -147,6 +147,7 @@ impl Node for Registers {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         self.dissemination.run(cx).await;
     }
 }

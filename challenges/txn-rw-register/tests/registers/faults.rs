@@ -4,9 +4,10 @@
 //! In the network statistics, `dropped` counts the messages that a partition blocked, and `lost` counts the messages
 //! that were lost at random.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use eddy_harness::history::Process;
 use eddy_harness::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause, Schedule,
 };
@@ -18,6 +19,7 @@ use tokio::time::sleep;
 
 use crate::checks::find_lost_writes;
 use crate::load::{CLOCK_TOLERANCE, assert_read_atomic, node, txn_load};
+use crate::transaction::Transaction;
 
 /// A predicate that checks whether the faults of a run really happened.
 type FaultCheck = fn(&Run) -> bool;
@@ -57,11 +59,37 @@ fn load() -> Load {
 /// register ends up with the value of an older write, one that completed before the lost write began.
 fn assert_totally_available(run: &Run) {
     assert_eq!(run.ok_fraction(), 1.0);
+    assert_no_client_goes_back(run);
     let (transactions, state) = assert_read_atomic(run);
     assert_eq!(
         find_lost_writes(&transactions, &state, CLOCK_TOLERANCE),
         [""; 0]
     );
+}
+
+/// Asserts read-your-writes and monotonic reads: once a client has read or written a value, it never reads an empty
+/// register or a value that it had seen before that one.
+fn assert_no_client_goes_back(run: &Run) {
+    let mut values_seen = BTreeMap::new();
+    for (invocation, completion) in run.history().pairs() {
+        let Process::Client(client) = invocation.process else {
+            continue;
+        };
+        let txn = Transaction::from_operations(invocation, completion).expect("it succeeded");
+        let writes = txn
+            .writes
+            .into_iter()
+            .map(|(key, value)| (key, Some(value)));
+        for (key, value) in txn.reads.into_iter().chain(writes) {
+            let seen = values_seen
+                .entry((client, key))
+                .or_insert_with(|| vec![None]);
+            if seen.last() != Some(&value) {
+                assert!(!seen.contains(&value), "{completion:?} after {seen:?}");
+                seen.push(value);
+            }
+        }
+    }
 }
 
 /// Asserts isolation but not availability, because a paused or killed node cannot reply to transactions.

@@ -24,7 +24,7 @@ pub struct Transaction {
 
 impl Transaction {
     /// Builds a transaction from its invocation and completion. Returns `None` if the transaction definitely failed.
-    fn from_operations(invocation: &Operation, completion: Option<&Operation>) -> Option<Self> {
+    pub fn from_operations(invocation: &Operation, completion: Option<&Operation>) -> Option<Self> {
         let ok_completion = completion.filter(|completion| completion.kind == Kind::Ok);
         if completion.is_some_and(|completion| completion.kind == Kind::Fail) {
             return None;

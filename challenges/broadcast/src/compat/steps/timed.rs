@@ -53,6 +53,7 @@ impl Step for Timed {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         let mut lead_time = Duration::ZERO;
         if !is_hub(cx.id(), cx) {
             self.hub_latency.set(measure_hub_latency(cx).await);

@@ -26,6 +26,7 @@ impl Step for Memory {
     }
 
     async fn background(&self, cx: &Context) {
+        cx.wait_for_cluster().await;
         loop {
             cx.sleep(REFRESH_INTERVAL).await;
             match sum_of_others(cx).await {

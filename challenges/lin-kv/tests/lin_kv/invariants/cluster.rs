@@ -53,8 +53,11 @@ impl Cluster {
                 // crate would propose the write again to every new leader. The logs would then grow too long to check,
                 // because a node reports only the last few entries of its log.
                 strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
-            });
-            node.expect("the node starts")
+            })
+            .expect("the node starts");
+            // Any request ends the node's wait for its cluster.
+            node.send("c0", json!({"type": "ping"}));
+            node
         };
         // A node reports its state only if it starts while `watch_states` is on. The invariant checks need those
         // reports.
