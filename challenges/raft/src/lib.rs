@@ -77,6 +77,7 @@
 //!     }
 //!
 //!     async fn background(&self, cx: &Context) {
+//!         cx.wait_for_cluster().await;
 //!         self.0.run(cx).await;
 //!     }
 //! }

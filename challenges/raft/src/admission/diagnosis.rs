@@ -51,7 +51,9 @@ impl<S: Participant> Admission<S> {
     /// Returns the reason why the server is blocked from participating, or `None` if it is not blocked. A server does
     /// not count as blocked during its first few roll calls.
     pub fn blocked_reason(&self) -> Option<&'static str> {
-        if self.is_admitted() || self.now < self.interval * ROLL_CALLS_UNTIL_BLOCKED {
+        if self.is_admitted()
+            || self.roll_call.elapsed(self.now) < self.interval * ROLL_CALLS_UNTIL_BLOCKED
+        {
             return None;
         }
         let ignores_roll_calls = |server: &NodeId| !self.roll_call.has_responded(server);

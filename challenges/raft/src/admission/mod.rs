@@ -12,7 +12,8 @@
 //! - As a replacement. The other servers' reports give it a [`Floor`], which keeps it from contradicting a vote or an
 //!   acknowledgment that it has forgotten.
 //!
-//! Module [`roll_call`] collects the reports, and module [`cluster_id`] identifies a cluster by its founders.
+//! Module [`roll_call`] collects the reports, and module [`cluster_id`] identifies a cluster by its founders. Module
+//! [`first_election`] gives an existing cluster the time to contradict an optimistic founder.
 //!
 //! [`Admission`] is a filter between a server and the network. It drops some of the server's messages, which is safe
 //! because Raft tolerates message loss. The filters of different servers exchange [`Note`]s, which are attached to the
@@ -20,6 +21,7 @@
 
 mod cluster_id;
 mod diagnosis;
+mod first_election;
 mod note;
 mod participant;
 mod roll_call;
@@ -27,11 +29,11 @@ mod start_mode;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::marker::PhantomData;
 use std::time::Duration;
 
 use glomers::NodeId;
 
+use self::first_election::HeldReplies;
 pub use self::note::{Note, Report};
 pub use self::participant::{Participant, Purpose};
 use self::roll_call::RollCall;
@@ -39,9 +41,9 @@ pub use self::start_mode::StartMode;
 pub use self::state::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::Voters;
 
-/// A founder that is its cluster's only initial voter waits for this many roll calls before it ignores silent servers.
-/// Fewer would miss the responses on a slow network. More would delay a cluster whose other servers start later.
-const ROLL_CALLS_OF_LONE_FOUNDER: u32 = 4;
+/// A founder that looks for an existing cluster waits for this many roll call intervals before it ignores silent servers.
+/// Fewer would miss the responses on a slow network. More would delay a cluster that starts during a partition.
+const INTERVALS_FOR_SILENT_SERVERS: u32 = 4;
 
 /// A message that is ready to be sent.
 #[derive(Debug)]
@@ -83,7 +85,7 @@ pub struct Admission<S: Participant> {
     /// Diagnostic messages for the driver to print.
     log_messages: VecDeque<String>,
     failure: Option<String>,
-    server: PhantomData<fn(&S)>,
+    held_replies: HeldReplies<S>,
 }
 
 impl<S: Participant> Admission<S> {
@@ -121,6 +123,7 @@ impl<S: Participant> Admission<S> {
             },
         });
         let mut admission = Self {
+            held_replies: HeldReplies::new(&id, initial_voters),
             id,
             initial_voters: initial_voters.into(),
             is_catching_up: state.floor().is_some_and(|floor| report.log < floor.log),
@@ -135,7 +138,6 @@ impl<S: Participant> Admission<S> {
             logged_reason: None,
             log_messages: VecDeque::new(),
             failure: None,
-            server: PhantomData,
         };
         if is_unlisted_founder {
             admission.become_founder();
@@ -229,6 +231,10 @@ impl<S: Participant> Admission<S> {
         }
         match (self.state.floor(), purpose) {
             (None, _) => self.roll_call.record_sender(from),
+            (Some(_), Purpose::PreVoteReply) if self.assumes_new_cluster(server) => {
+                let due_at = now + self.interval * INTERVALS_FOR_SILENT_SERVERS;
+                self.held_replies.hold(from.clone(), packet, due_at);
+            }
             (Some(floor), _) if floor.allows(purpose) => server.step(now, from, packet),
             // The floor forbids this pre-vote, because the candidate's log is behind `floor.log`. But if this server's
             // own log has reached `floor.log`, the server will reject the pre-vote by itself, so delivery is safe. The
@@ -251,15 +257,24 @@ impl<S: Participant> Admission<S> {
         let floor = self.state.floor();
         let has_all_data = floor.is_some_and(|floor| server.report().log >= floor.log);
         server.allow_elections(has_all_data);
+        if self.assumes_new_cluster(server) {
+            self.held_replies.release(server, now);
+        } else {
+            self.held_replies.discard();
+        }
         if has_all_data && std::mem::take(&mut self.is_catching_up) {
             self.log(diagnosis::JOINED);
         }
         self.log_changed_reason();
     }
 
-    /// Returns the time at which the next roll call is due, or `None` once the server has been admitted.
+    /// Returns the time at which the next roll call or a delayed message is due, or `None` if there is neither.
     pub fn deadline(&self) -> Option<Duration> {
-        (!self.is_admitted()).then(|| self.roll_call.due_at())
+        if self.is_admitted() {
+            self.held_replies.due_at()
+        } else {
+            Some(self.roll_call.due_at())
+        }
     }
 
     /// Filters the messages in the server's output, and adds any roll calls and responses that are due.
@@ -307,6 +322,18 @@ impl<S: Participant> Admission<S> {
         messages.into_iter().filter_map(to_outbound).collect()
     }
 
+    /// Returns whether the server is an optimistic founder that has seen neither an election nor a cluster.
+    fn assumes_new_cluster(&self, server: &S) -> bool {
+        self.start_mode == StartMode::Optimistic
+            && server.report().term == 0
+            && matches!(&self.state.status, Status::Member { founders, .. } if !self.is_cluster(founders))
+    }
+
+    /// Returns whether these founders are a quorum. Fewer are not a cluster yet.
+    fn is_cluster(&self, founders: &Founders) -> bool {
+        cluster_id::founder_count(founders) > self.initial_voters.len() / 2
+    }
+
     /// Compares the cluster ID of a message with this server's. Returns false if the sender belongs to another cluster.
     fn accept_cluster_id(
         &mut self,
@@ -315,6 +342,10 @@ impl<S: Participant> Admission<S> {
         their_founders: Founders,
         purpose: Purpose,
     ) -> bool {
+        // A late founder adopts the cluster's ID at once. Otherwise it would accept the votes of servers that the
+        // cluster remembers, and that have restarted empty.
+        let has_found_cluster =
+            self.assumes_new_cluster(server) && self.is_cluster(&their_founders);
         let Status::Member { founders, floor } = &mut self.state.status else {
             return true;
         };
@@ -335,7 +366,7 @@ impl<S: Participant> Admission<S> {
         self.foreign_servers.remove(from);
         // A founder counts once it has taken part in another server's election or in a leader's term. Until then, its
         // replacement could still become a founder, and the two disks would contradict each other.
-        if matches!(purpose, Purpose::VoteReply(_) | Purpose::Other) {
+        if has_found_cluster || matches!(purpose, Purpose::VoteReply(_) | Purpose::Other) {
             let known_count = cluster_id::founder_count(founders);
             founders.extend(their_founders);
             if cluster_id::founder_count(founders) > known_count {
@@ -362,9 +393,8 @@ impl<S: Participant> Admission<S> {
             self.responses
                 .insert(from.clone(), Note::Founders(founders));
         }
-        // Fewer founders than a quorum are not a cluster yet. The message may even come from a disk that is gone.
-        let is_cluster = cluster_id::founder_count(their_founders) > self.initial_voters.len() / 2;
-        if !is_cluster || !self.foreign_servers.insert(from.clone()) {
+        // A message that is not from a cluster may even come from a disk that is gone.
+        if !self.is_cluster(their_founders) || !self.foreign_servers.insert(from.clone()) {
             return;
         }
         let voters = server.report().voters;
@@ -417,8 +447,8 @@ impl<S: Participant> Admission<S> {
 
     /// Returns whether the roll call allows the server to become a founder.
     fn may_found(&self) -> bool {
-        let has_waited_enough =
-            self.is_lone_founder() && self.now >= self.interval * ROLL_CALLS_OF_LONE_FOUNDER;
+        let has_waited_enough = self.is_lone_founder()
+            && self.roll_call.elapsed(self.now) >= self.interval * INTERVALS_FOR_SILENT_SERVERS;
         let has_all_responses = self.roll_call.missing_peers().next().is_none();
         self.roll_call.highest_term() == 0 && (has_all_responses || has_waited_enough)
     }

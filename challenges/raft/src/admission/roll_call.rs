@@ -50,6 +50,8 @@ pub(super) struct RollCall {
     interval: Duration,
     /// The time of the next roll call.
     due_at: Duration,
+    /// The time of the first roll call, which a driver may hold long after the server has started.
+    began_at: Option<Duration>,
 }
 
 impl RollCall {
@@ -60,6 +62,7 @@ impl RollCall {
             senders: BTreeSet::new(),
             interval,
             due_at: Duration::ZERO,
+            began_at: None,
         }
     }
 
@@ -75,12 +78,18 @@ impl RollCall {
         self.due_at
     }
 
+    /// Returns the time since the first roll call, which is zero if there has been none.
+    pub(super) fn elapsed(&self, now: Duration) -> Duration {
+        now.saturating_sub(self.began_at.unwrap_or(now))
+    }
+
     /// If a roll call is due, returns the servers to poll and schedules the next roll call. Otherwise returns an empty
     /// set.
     pub(super) fn take_due_recipients(&mut self, now: Duration) -> BTreeSet<NodeId> {
         if now < self.due_at {
             return BTreeSet::new();
         }
+        self.began_at.get_or_insert(now);
         self.due_at = now + self.interval;
         let reported_voters = self.reports().flat_map(|report| report.voters.iter());
         let known_servers = reported_voters.chain(&self.peers).chain(&self.senders);

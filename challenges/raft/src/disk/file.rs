@@ -1,25 +1,19 @@
 //! Stores a node's Raft log in a real file, and selects the data directory.
 
-use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
-use std::process;
 use std::sync::Arc;
 
 use glomers::Context;
 
 use super::node_dir::{NodeDir, with_path};
-use super::{Disk, DiskWriteFuture, NODE_REPLACEMENT_HINT};
+use super::{Disk, DiskWriteFuture, NODE_REPLACEMENT_HINT, temp_dir};
 use crate::admission::StartMode;
 
 /// The environment variable that names the data directory. Eddy, the test harness, sets it to a directory that survives
 /// node restarts.
 const DATA_DIR_ENV_VAR: &str = "EDDY_DATA_DIR";
-
-/// The name prefix of temporary data directories. The prefix is followed by the ID and start time of the process that
-/// owns the directory.
-const TEMP_DIR_PREFIX: &str = "glomers-raft-";
 
 /// A `Disk` that is backed by a real file. The file is synced on another thread, so the node can handle messages in the
 /// meantime.
@@ -202,10 +196,10 @@ async fn run_blocking<T: Send + 'static>(
 /// value of `EDDY_DATA_DIR`, or a new temporary directory.
 ///
 /// A temporary directory cannot be found again after a restart, so a node that will be restarted needs `explicit_dir`
-/// or `EDDY_DATA_DIR`. Eddy sets that variable. Maelstrom does not set it, but also never restarts a node.
+/// or `EDDY_DATA_DIR`. Eddy sets that variable. Maelstrom does not.
 ///
 /// Each process gets a new temporary directory, so that the process cannot recover the log of an earlier test. On
-/// systems with `/proc`, the temporary directories of exited processes are removed.
+/// Unix, the temporary directories of exited processes are removed.
 ///
 /// # Errors
 ///
@@ -217,91 +211,18 @@ pub fn data_dir(explicit_dir: Option<PathBuf>) -> io::Result<PathBuf> {
         Some(dir) => Ok(dir),
         None => {
             let temp = std::env::temp_dir();
-            remove_abandoned_dirs(&temp);
-            create_temp_dir(&temp)
+            temp_dir::remove_abandoned(&temp);
+            let (dir, lock) = temp_dir::create(&temp)?;
+            // The operating system releases the lock when the process ends.
+            std::mem::forget(lock);
+            Ok(dir)
         }
     }
-}
-
-/// Creates a new directory whose name contains this process's ID and start time.
-fn create_temp_dir(temp_root: &Path) -> io::Result<PathBuf> {
-    let pid = process::id();
-    let start_ticks = start_time(pid).unwrap_or(0);
-    let mut suffix = 0;
-    loop {
-        let dir = temp_root.join(format!("{TEMP_DIR_PREFIX}{pid}-{start_ticks}-{suffix}"));
-        match fs::create_dir(&dir) {
-            Ok(()) => return Ok(dir),
-            Err(e) if e.kind() == ErrorKind::AlreadyExists => suffix += 1,
-            Err(e) => return Err(with_path(&dir, &e)),
-        }
-    }
-}
-
-/// Removes the temporary directories of exited processes. Process IDs can be reused, so a directory is kept only if a
-/// running process has both the ID and the start time in the directory's name.
-fn remove_abandoned_dirs(temp_root: &Path) {
-    // Without `/proc`, there is no way to tell which processes have exited.
-    if start_time(process::id()).is_none() {
-        return;
-    }
-    for entry in fs::read_dir(temp_root).into_iter().flatten().flatten() {
-        let owner = parse_owner(&entry.file_name());
-        if owner.is_some_and(|(pid, start_ticks)| start_time(pid) != Some(start_ticks)) {
-            // Ignore errors, because a leftover directory does no harm.
-            let _ = fs::remove_dir_all(entry.path());
-        }
-    }
-}
-
-/// Parses the process ID and start time from the name of a temporary directory.
-fn parse_owner(name: &OsStr) -> Option<(u32, u64)> {
-    let mut parts = name.to_str()?.strip_prefix(TEMP_DIR_PREFIX)?.split('-');
-    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
-}
-
-/// Returns the start time of a process, in clock ticks since boot. Returns `None` if there is no such process or no
-/// `/proc`.
-fn start_time(pid: u32) -> Option<u64> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    let (_, after_name) = stat.rsplit_once(')')?;
-    // The start time is field 22, and `after_name` begins with field 3.
-    after_name.split_whitespace().nth(19)?.parse().ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn temp_dirs_are_unique_within_a_process() {
-        let temp = tempfile::tempdir().expect("a temporary directory");
-        let first = create_temp_dir(temp.path()).expect("it can be created");
-        let second = create_temp_dir(temp.path()).expect("it can be created");
-        assert_ne!(first, second);
-    }
-
-    #[test]
-    fn cleanup_removes_only_abandoned_temp_dirs() {
-        let temp = tempfile::tempdir().expect("a temporary directory");
-        let own_dir = create_temp_dir(temp.path()).expect("it can be created");
-        let pid = process::id();
-        let Some(start_ticks) = start_time(pid) else {
-            return;
-        };
-        let abandoned_dirs = [
-            format!("{TEMP_DIR_PREFIX}{pid}-{}-0", start_ticks - 1),
-            format!("{TEMP_DIR_PREFIX}{}-{start_ticks}-0", u32::MAX),
-        ];
-        let abandoned_dirs = abandoned_dirs.map(|name| temp.path().join(name));
-        let unrelated_dir = temp.path().join("glomers-raft-notes");
-        for dir in abandoned_dirs.iter().chain([&unrelated_dir]) {
-            fs::create_dir(dir).expect("it can be created");
-        }
-        remove_abandoned_dirs(temp.path());
-        assert!(own_dir.exists() && unrelated_dir.exists());
-        assert!(abandoned_dirs.iter().all(|dir| !dir.exists()));
-    }
 
     #[test]
     fn node_id_cannot_escape_the_data_directory() {

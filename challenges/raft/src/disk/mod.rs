@@ -9,6 +9,7 @@
 mod file;
 mod memory;
 mod node_dir;
+mod temp_dir;
 
 use std::future::Future;
 use std::io;

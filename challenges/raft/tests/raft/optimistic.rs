@@ -1,6 +1,12 @@
 //! Scripted tests of [`StartMode::Optimistic`], the default without `--data-dir`. `admission.rs` explains the notation.
 
+use std::collections::VecDeque;
+
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::for_seeds;
 use raft::{Config, StartMode};
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
 
 use crate::admission::{FIVE_SERVERS, THREE_SERVERS};
 use crate::cluster::TimedCluster;
@@ -17,7 +23,7 @@ fn new_cluster(size: usize, start_mode: StartMode) -> TimedCluster {
 /// Returns a cluster of `size` servers, of which only the `connected` ones have met. They have applied command `a`.
 fn running_cluster(size: usize, connected: &[usize]) -> TimedCluster {
     let mut sim = new_cluster(size, StartMode::Optimistic);
-    sim.run(900, connected);
+    sim.run(1700, connected);
     sim.write("a");
     sim.run(200, connected);
     sim.assert_applied(connected, &["a"]);
@@ -113,4 +119,49 @@ fn member_that_restarts_with_its_disk_logs_nothing() {
     let mut sim = running_cluster(3, THREE_SERVERS);
     sim.restart(1, StartMode::Optimistic);
     assert_eq!(sim.take_log(1), "");
+}
+
+/// Runs for `ms` milliseconds, in which every message to or from `slow_server` takes `delay_ms` longer.
+fn run_with_slow_server(sim: &mut TimedCluster, ms: u64, slow_server: usize, delay_ms: u64) {
+    let mut delayed = VecDeque::from_iter((0..delay_ms / 10).map(|_| Vec::new()));
+    for _ in 0..ms / 10 {
+        let (slow, fast) = std::mem::take(&mut sim.cluster.network)
+            .into_iter()
+            .partition(|message| message.from == slow_server || message.to == slow_server);
+        delayed.push_back(slow);
+        sim.cluster.network.extend(fast);
+        sim.cluster
+            .network
+            .extend(delayed.pop_front().expect("one was just added"));
+        sim.run_with(10, |_| true);
+    }
+}
+
+/// All servers but one restart empty. The last server may have missed the founding, so that nobody remembers it.
+#[test]
+fn survivor_that_answers_within_800_ms_wins_over_empty_servers() {
+    for_seeds(150, |Seed(seed)| {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let servers = Vec::from_iter(0..rng.random_range(3..=5));
+        let founders = &servers[..servers.len() - rng.random_range(0..=1)];
+        let mut sim = running_cluster(servers.len(), founders);
+        let survivor = rng.random_range(0..founders.len());
+        for &i in servers.iter().filter(|&&i| i != survivor) {
+            sim.replace_disk(i);
+            sim.run(rng.random_range(10..1000), &[]);
+        }
+        run_with_slow_server(&mut sim, 4000, survivor, rng.random_range(0..390));
+        sim.run(4000, &servers);
+        sim.assert_applied(&servers, &["a"]);
+        assert!(servers.iter().all(|&i| sim.failure(i).is_none()));
+    });
+}
+
+#[test]
+fn silent_server_delays_the_first_election_by_800_ms() {
+    let mut sim = new_cluster(3, StartMode::Optimistic);
+    sim.run(1000, &[0, 1]);
+    assert_eq!(sim.leader(), None);
+    sim.run(50, &[0, 1]);
+    assert_eq!(sim.leader(), Some(0));
 }
