@@ -40,6 +40,9 @@ pub(crate) struct AntiEntropy {
     next_offer_at: Option<Instant>,
     /// The received offers that listed a missing item, oldest first.
     open_offers: VecDeque<OpenOffer>,
+    /// When the last request should have been answered. The next one waits until then. Otherwise a node that resumes after
+    /// a pause would be sent all missing items once for each offer that has queued up.
+    repair_due_at: Instant,
     /// The requests that this node has yet to answer.
     requests: Vec<(usize, Vector)>,
 }
@@ -60,6 +63,7 @@ impl AntiEntropy {
             last_peer: me + node_count / 2,
             next_offer_at: (node_count > 1).then(|| now + interval(node_count)),
             open_offers: VecDeque::new(),
+            repair_due_at: now,
             requests: Vec::new(),
         }
     }
@@ -96,13 +100,14 @@ impl AntiEntropy {
             self.next_offer_at = Some(now + interval(self.node_count));
             outgoing.push((self.next_peer(), Step::Offer(logs.vector()).into()));
         }
-        while let Some(offer) = self.open_offers.front()
-            && offer.request_at <= now
+        while self.next_request_at().is_some_and(|at| at <= now)
+            && let Some(offer) = self.open_offers.pop_front()
         {
             if !logs.holds(&offer.items) {
                 outgoing.push((offer.from, Step::Request(logs.vector()).into()));
+                self.open_offers.retain(|other| other.from != offer.from);
+                self.repair_due_at = now + TRANSIT;
             }
-            self.open_offers.pop_front();
         }
         for (peer, held) in self.requests.drain(..) {
             let starts = logs
@@ -121,8 +126,14 @@ impl AntiEntropy {
 
     /// Returns when to poll next if no message arrives.
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
-        let request_at = self.open_offers.front().map(|offer| offer.request_at);
-        self.next_offer_at.into_iter().chain(request_at).min()
+        self.next_offer_at
+            .into_iter()
+            .chain(self.next_request_at())
+            .min()
+    }
+
+    fn next_request_at(&self) -> Option<Instant> {
+        Some(self.open_offers.front()?.request_at.max(self.repair_due_at))
     }
 
     /// Returns the receiver of the next offer. All nodes start at the same distance, so those that have started together

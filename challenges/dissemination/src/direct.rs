@@ -67,9 +67,12 @@ impl<T: Item> Protocol<T> for Direct<T> {
         logs: &mut Logs<T>,
         now: Instant,
     ) -> Vec<(Origin, T)> {
-        // The sender has sent its own items to all other nodes as well.
+        // The sender has sent its own items to all other nodes as well. But if it uses this node as a stand-in, it cannot
+        // reach the hub.
+        let unreached_hub = gossip.head.is_some().then(|| self.star.hub());
         for run in gossip.news.iter().filter(|run| run.origin.node == from) {
-            self.star.assume_sent(run.origin, run.upto, |_| true);
+            self.star
+                .assume_sent(run.origin, run.upto, |peer| Some(peer) != unreached_hub);
         }
         if gossip.head.is_some() {
             return self.star.on_gossip(from, gossip, logs, now);

@@ -87,6 +87,14 @@ impl<T: Item> Gossip<T> {
         })
     }
 
+    /// Returns the highest item number that the sender holds of an origin, if this message reveals it.
+    pub(crate) fn log_end(&self, origin: Origin) -> Option<u64> {
+        match self.news.iter().find(|run| run.origin == origin) {
+            Some(run) => Some(run.log_end),
+            None => Some(self.head.as_ref()?.have.get(origin)).filter(|&end| end > 0),
+        }
+    }
+
     /// Returns messages without a header, which carry the items that the selected origins have added since `version`.
     pub(crate) fn bypassing(
         logs: &Logs<T>,

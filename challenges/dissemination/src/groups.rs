@@ -155,7 +155,7 @@ impl<T: Item> Grouped<T> {
         let Some(hub) = &mut self.hub else {
             return Vec::new();
         };
-        hub.record_exchanged(self.layout.group_of(from), &news);
+        hub.record_exchanged(self.layout.group_of(from), &news, None);
         logs.merge_runs(news)
     }
 

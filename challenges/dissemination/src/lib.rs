@@ -34,6 +34,7 @@
 //!     }
 //!
 //!     async fn background(&self, cx: &Context) {
+//!         cx.wait_for_cluster().await;
 //!         self.dissemination.run(cx).await;
 //!     }
 //! }
@@ -71,6 +72,7 @@ mod link;
 mod logs;
 mod message;
 mod protocol;
+mod reassembly;
 mod replica;
 mod restart;
 mod rounds;

@@ -258,6 +258,9 @@ impl Link {
                 self.owed_answer = Some(now);
                 if is_latest {
                     self.outgoing.rewind(head.seen);
+                    for (origin, upto) in head.waiting.entries() {
+                        self.outgoing.assume_sent(origin, upto);
+                    }
                 }
             }
         }
@@ -376,6 +379,12 @@ impl Link {
     /// Returns whether the peer has never reported what it holds, and no reply from it is expected.
     pub(crate) fn is_unexplored(&self) -> bool {
         !self.incoming.has_full_report() && self.unacked.is_none()
+    }
+
+    /// Returns whether no message has arrived for `duration`.
+    pub(crate) fn is_quiet_for(&self, duration: Duration, now: Instant) -> bool {
+        self.last_received
+            .is_none_or(|(_, arrival)| arrival + duration <= now)
     }
 
     /// Returns whether a probe is unanswered. That is always the case if the peer is suspected.

@@ -132,6 +132,7 @@ impl<T: Item> Logs<T> {
             after,
             upto,
             items,
+            log_end: log.upto,
         })
     }
 
@@ -143,6 +144,7 @@ impl<T: Item> Logs<T> {
             after,
             upto: after + 1,
             items: vec![(after + 1, item)],
+            log_end: after + 1,
         };
         self.append_run(run, &mut Vec::new());
     }

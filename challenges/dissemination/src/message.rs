@@ -24,6 +24,9 @@ pub(crate) struct Header {
     pub(crate) have: Vector,
     /// The sender holds everything that the receiver had at this version.
     pub(crate) seen: u64,
+    /// The items that the sender has received but [cannot use yet](crate::reassembly). An answer continues after them.
+    #[serde(default, skip_serializing_if = "Vector::is_empty")]
+    pub(crate) waiting: Vector,
 
     // Link
     /// The time since the sender started. It is unique on a link, so it also identifies the message.

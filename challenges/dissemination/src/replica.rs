@@ -8,6 +8,7 @@ use crate::gossip::Gossip;
 use crate::groups::{Grouped, MAX_STAR_SIZE};
 use crate::logs::{Item, Logs, Origin};
 use crate::protocol::Protocol;
+use crate::reassembly::Reassembly;
 use crate::star::Star;
 use crate::windows::Windows;
 
@@ -18,6 +19,7 @@ pub(crate) struct Replica<T: Item> {
     node_count: usize,
     protocol: Box<dyn Protocol<T>>,
     anti_entropy: AntiEntropy,
+    reassembly: Reassembly<T>,
 }
 
 impl<T: Item> Replica<T> {
@@ -41,6 +43,7 @@ impl<T: Item> Replica<T> {
             logs: Logs::new(),
             node_count,
             protocol,
+            reassembly: Reassembly::new(),
             anti_entropy: AntiEntropy::new(origin.node, node_count, windows.round, now),
         }
     }
@@ -58,6 +61,7 @@ impl<T: Item> Replica<T> {
         now: Instant,
     ) -> Vec<(Origin, T)> {
         gossip.news.retain(|run| run.origin.node < self.node_count);
+        self.reassembly.receive(from, &mut gossip, &self.logs);
         let Some(step) = gossip.anti_entropy.take() else {
             return self.protocol.on_gossip(from, gossip, &mut self.logs, now);
         };
@@ -74,6 +78,11 @@ impl<T: Item> Replica<T> {
     /// Does everything that is due, and returns the outgoing messages with their receivers.
     pub(crate) fn poll(&mut self, now: Instant) -> Vec<(usize, Gossip<T>)> {
         let mut outgoing = self.protocol.poll_gossip(&self.logs, now);
+        for (peer, gossip) in &mut outgoing {
+            if let Some(head) = &mut gossip.head {
+                head.waiting = self.reassembly.progress(*peer, &self.logs);
+            }
+        }
         outgoing.extend(self.anti_entropy.poll(&self.logs, now));
         // A malformed message can name a node that does not exist.
         outgoing.retain(|&(peer, _)| peer < self.node_count);

@@ -92,10 +92,14 @@ impl<T: Item> Star<T> {
 
         let receipt = self.receive_on_link(from, &mut head, held_by_sender, logs, now);
         self.record_rtt(from, &receipt);
+        let is_stranger = from != self.hub() && !self.failover.is_follower(from);
         if receipt.is_latest {
             self.failover.record_report(from, head.hub);
         }
         self.update_hub(logs, now);
+        if is_stranger {
+            self.probe_quiet_hub(logs, now);
+        }
         if let Some(suspect) = head.check {
             self.probe_for(from, suspect, logs, now);
         }
@@ -415,6 +419,15 @@ impl<T: Item> Star<T> {
     pub(crate) fn probe_hub(&mut self, logs: &Logs<T>, now: Instant) {
         if !self.is_root() {
             self.probe_once(self.hub(), logs, now);
+        }
+    }
+
+    /// Probes the hub unless it has just been heard. Only a fault makes a stranger write to this node, and the fault may
+    /// have cut this node off too. If nobody on this side noticed, it would have no root to retry the other side.
+    fn probe_quiet_hub(&mut self, logs: &Logs<T>, now: Instant) {
+        let hub_link = self.links.get(&self.hub());
+        if hub_link.is_some_and(|link| link.is_quiet_for(self.interval, now)) {
+            self.probe_hub(logs, now);
         }
     }
 

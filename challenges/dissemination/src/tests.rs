@@ -1,14 +1,18 @@
 //! Tests whole clusters on a minimal simulated network, without the runtime or a workload.
 
+mod backlog;
+mod bounds;
 mod groups;
 mod restarts;
 mod silence;
 mod star;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::for_seeds;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tokio::time::Instant;
@@ -17,8 +21,9 @@ use crate::Windows;
 use crate::gossip::{Gossip, Step};
 use crate::logs::{Item, Origin};
 use crate::replica::Replica;
+use crate::timing::to_ms;
 
-/// The one-way latency of a message.
+/// The default one-way latency of a message.
 const HOP: Duration = Duration::from_millis(100);
 /// The batching settings of most tests: the hub sends a round every 400 ms.
 const WINDOWS: Windows = Windows::every(Duration::from_millis(400));
@@ -27,8 +32,13 @@ const WINDOWS: Windows = Windows::every(Duration::from_millis(400));
 /// and a random number generator.
 type LossPredicate = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
 
+/// What clients could read from a node: for each origin, the latest item of each key, and all items without a key in the
+/// order of their delivery. A lost, repeated or reordered item thus makes two nodes differ.
+type Data<T> = BTreeMap<(Origin, Option<<T as Item>::Key>), Vec<T>>;
+
 struct Cluster<T: Item> {
     nodes: Vec<Replica<T>>,
+    data: Vec<Data<T>>,
     windows: Windows,
     /// The items that each node received from the network, in order of arrival.
     received: Vec<Vec<(Origin, T)>>,
@@ -40,6 +50,8 @@ struct Cluster<T: Item> {
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
     /// The total number of messages that all nodes have sent, apart from offers.
     total_sent: u64,
+    /// The total number of items in those messages.
+    sent_item_count: usize,
     /// The number of offers, which nodes send even in an idle cluster.
     offer_count: u64,
     /// If false, the network drops every offer, which leaves only the fast path.
@@ -47,17 +59,19 @@ struct Cluster<T: Item> {
     /// The number of messages that each node has sent or received.
     message_counts_by_node: Vec<u64>,
     named_hubs: BTreeMap<(usize, bool), usize>,
+    /// A node sends nothing before this time, unless it receives a message. See `Context::wait_for_cluster`.
+    waits_until: Vec<Instant>,
     start: Instant,
     now: Instant,
     is_lost: LossPredicate,
-    /// The maximum random delay that is added to `HOP`.
+    /// The maximum random delay that is added to `hop`.
     jitter: Duration,
-    /// A fixed delay that is added to `HOP`.
-    extra_delay: Duration,
+    /// The one-way latency of a message.
+    hop: Duration,
     rng: ChaCha8Rng,
 }
 
-impl<T: Item> Cluster<T> {
+impl<T: Item + PartialEq> Cluster<T> {
     fn new(node_count: usize, windows: Windows, seed: u64) -> Self {
         let now = Instant::now();
         let new_node = |node| {
@@ -73,27 +87,31 @@ impl<T: Item> Cluster<T> {
         };
         Self {
             nodes: (0..node_count).map(new_node).collect(),
+            data: vec![Data::<T>::new(); node_count],
             windows,
             received: (0..node_count).map(|_| Vec::new()).collect(),
             received_at: vec![Vec::new(); node_count],
             published_at: Vec::new(),
             in_flight: BTreeMap::new(),
             total_sent: 0,
+            sent_item_count: 0,
             offer_count: 0,
             has_anti_entropy: true,
             message_counts_by_node: vec![0; node_count],
             named_hubs: BTreeMap::new(),
+            waits_until: vec![now; node_count],
             start: now,
             now,
             is_lost: Box::new(|_, _, _, _| false),
             jitter: Duration::ZERO,
-            extra_delay: Duration::ZERO,
+            hop: HOP,
             rng: ChaCha8Rng::seed_from_u64(seed),
         }
     }
 
     fn publish(&mut self, node: usize, item: T) {
         self.published_at.push(self.now);
+        self.apply(node, self.nodes[node].origin, &item);
         self.nodes[node].publish(item, self.now);
     }
 
@@ -106,6 +124,7 @@ impl<T: Item> Cluster<T> {
             self.windows,
             self.now,
         );
+        self.data[node].clear();
         self.received[node].clear();
         self.received_at[node].clear();
     }
@@ -133,6 +152,9 @@ impl<T: Item> Cluster<T> {
             } else {
                 self.total_sent += 1;
             }
+            let item_count: usize = gossip.news.iter().map(|run| run.items.len()).sum();
+            assert!(item_count <= 1024, "a message carries {item_count} items");
+            self.sent_item_count += item_count;
             self.message_counts_by_node[node] += 1;
             if let Some(head) = &gossip.head {
                 self.named_hubs
@@ -144,7 +166,7 @@ impl<T: Item> Cluster<T> {
             }
             let jitter = self.jitter.mul_f64(self.rng.random());
             let number = self.total_sent + self.offer_count;
-            let key = (self.now + HOP + self.extra_delay + jitter, number);
+            let key = (self.now + self.hop + jitter, number);
             self.in_flight.insert(key, (node, peer, gossip));
         }
     }
@@ -156,7 +178,7 @@ impl<T: Item> Cluster<T> {
         let sent_before = self.total_sent;
         // As in the runtime, a node is polled only after an event or at its deadline. Polling all nodes after every
         // event would dominate the cost of a large cluster. The caller may have changed any node, so all start as due.
-        let mut deadlines = vec![Some(self.now); self.nodes.len()];
+        let mut deadlines = Vec::from_iter(self.waits_until.iter().copied().map(Some));
         loop {
             for (node, deadline) in deadlines.iter_mut().enumerate() {
                 if deadline.is_some_and(|deadline| deadline <= self.now) {
@@ -187,15 +209,55 @@ impl<T: Item> Cluster<T> {
                 self.message_counts_by_node[to] += 1;
                 let received = self.nodes[to].receive(from, gossip, self.now);
                 self.received_at[to].extend(received.iter().map(|_| self.now));
+                for (origin, item) in &received {
+                    self.apply(to, *origin, item);
+                }
                 self.received[to].extend(received);
+                self.waits_until[to] = self.now;
                 deadlines[to] = Some(self.now);
             }
         }
     }
 
+    /// Restarts `restarted_nodes`, and permanently disconnects `down_nodes`.
+    fn restart_and_disconnect(&mut self, restarted_nodes: &[usize], down_nodes: &[usize]) {
+        for &node in restarted_nodes {
+            self.restart(node);
+        }
+        let down_nodes = down_nodes.to_vec();
+        self.is_lost =
+            Box::new(move |_, from, to, _| down_nodes.contains(&from) || down_nodes.contains(&to));
+    }
+
+    fn run_for(&mut self, duration: Duration) {
+        self.run_until(self.now - self.start + duration);
+    }
+
     fn has_converged(&self) -> bool {
-        let first = self.nodes[0].logs.vector();
-        self.nodes.iter().all(|node| node.logs.vector() == first)
+        self.agrees_without(&[])
+    }
+
+    /// Returns whether clients would read the same data from all nodes that are not `down`.
+    fn agrees_without(&self, down: &[usize]) -> bool {
+        let mut data = (0..self.nodes.len())
+            .filter(|node| !down.contains(node))
+            .map(|node| &self.data[node]);
+        let first = data.next();
+        data.all(|other| Some(other) == first)
+    }
+
+    /// Adds a published or delivered item to a node's data, as a solution would.
+    fn apply(&mut self, node: usize, origin: Origin, item: &T) {
+        let keys = item.keys();
+        if keys.is_empty() {
+            self.data[node]
+                .entry((origin, None))
+                .or_default()
+                .push(item.clone());
+        }
+        for key in keys {
+            self.data[node].insert((origin, Some(key)), vec![item.clone()]);
+        }
     }
 }
 

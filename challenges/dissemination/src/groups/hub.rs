@@ -91,7 +91,9 @@ impl<T: Item> Hub<T> {
         // The beat replaces the star's own timetable.
         let schedule = message.head.schedule.take();
         if message.head.due_in.is_none() && message.head.hub != rank {
-            self.record_exchanged(self.layout.group_of_rank(rank), &message.news);
+            // A sender that uses this node as a stand-in cannot reach this node's own hub.
+            let unreached = Some(self.hubs.star.hub());
+            self.record_exchanged(self.layout.group_of_rank(rank), &message.news, unreached);
         }
         let arrival = self.hubs.receive(rank, message, logs, now);
         if rank == self.hubs.star.hub() {
@@ -101,15 +103,21 @@ impl<T: Item> Hub<T> {
         arrival
     }
 
-    /// Records that the hub of `group` has sent its group's items among `runs` to all other groups.
-    pub(super) fn record_exchanged(&mut self, group: usize, runs: &[Run<T>]) {
+    /// Records that the hub of `group` has sent its group's items among `runs` to all other groups, except to the hub
+    /// with the rank `unreached`.
+    pub(super) fn record_exchanged(
+        &mut self,
+        group: usize,
+        runs: &[Run<T>],
+        unreached: Option<usize>,
+    ) {
         let layout = self.layout;
         for run in runs
             .iter()
             .filter(|run| layout.group_of(run.origin.node) == group)
         {
             self.hubs.star.assume_sent(run.origin, run.upto, |rank| {
-                layout.group_of_rank(rank) != group
+                layout.group_of_rank(rank) != group && Some(rank) != unreached
             });
         }
     }

@@ -25,6 +25,24 @@ pub struct Run<T> {
     pub(crate) after: u64,
     pub(crate) upto: u64,
     pub(crate) items: Vec<(u64, T)>,
+    /// The highest sequence number in the sender's log. It exceeds `upto` if the run was cut to fit into a message.
+    pub(crate) log_end: u64,
+}
+
+impl<T> Run<T> {
+    fn has_gaps(&self) -> bool {
+        self.upto - self.after != self.items.len() as u64
+    }
+
+    /// Returns the sequence number by which every item that this run omits has been superseded. A log that includes the
+    /// run must not end before it.
+    pub(crate) fn valid_at(&self) -> u64 {
+        if self.has_gaps() {
+            self.log_end
+        } else {
+            self.upto
+        }
+    }
 }
 
 /// The JSON representation of a run.
@@ -37,17 +55,20 @@ struct WireRun<T> {
     /// has no gaps, because the numbers then simply count up from `after + 1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     numbers: Option<(Vec<u64>, u64)>,
+    /// The end of the sender's log, or `None` if the run reaches it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    log_end: Option<u64>,
 }
 
 impl<T: Serialize> Serialize for Run<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let has_gaps = self.upto - self.after != self.items.len() as u64;
         let numbers = || self.items.iter().map(|(number, _)| *number).collect();
         WireRun {
             origin: self.origin,
             after: self.after,
             items: self.items.iter().map(|(_, item)| item).collect(),
-            numbers: has_gaps.then(|| (numbers(), self.upto)),
+            numbers: self.has_gaps().then(|| (numbers(), self.upto)),
+            log_end: (self.log_end > self.upto).then_some(self.log_end),
         }
         .serialize(serializer)
     }
@@ -76,6 +97,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Run<T> {
             after: run.after,
             upto,
             items: numbers.into_iter().zip(run.items).collect(),
+            log_end: run.log_end.unwrap_or(upto).max(upto),
         })
     }
 }

@@ -105,7 +105,10 @@ fn version_identifies_an_earlier_state() {
 fn json_of_a_run_lists_item_numbers_only_if_there_are_gaps() {
     let contiguous = logs_with([5_i64, 6, 7]).read_run(ORIGIN, 0, 2).unwrap();
     let json = serde_json::to_string(&contiguous).unwrap();
-    assert_eq!(json, r#"{"origin":[1,9],"after":0,"items":[5,6]}"#);
+    assert_eq!(
+        json,
+        r#"{"origin":[1,9],"after":0,"items":[5,6],"log_end":3}"#
+    );
     assert_eq!(serde_json::from_str::<Run<i64>>(&json).unwrap(), contiguous);
     // Item 2 supersedes item 1, so this run skips number 1.
     let sparse = logs_with([KeyedItem(vec![1]), KeyedItem(vec![1])])

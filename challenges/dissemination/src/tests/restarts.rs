@@ -19,20 +19,10 @@ fn idle_cluster(node_count: usize, windows: Windows) -> Cluster<i64> {
 }
 
 impl Cluster<i64> {
-    /// Restarts `restarted_nodes`, and permanently disconnects `down_nodes`.
-    fn restart_and_disconnect(&mut self, restarted_nodes: &[usize], down_nodes: &[usize]) {
-        for &node in restarted_nodes {
-            self.restart(node);
-        }
-        let down_nodes = down_nodes.to_vec();
-        self.is_lost =
-            Box::new(move |_, from, to, _| down_nodes.contains(&from) || down_nodes.contains(&to));
-    }
-
     fn nodes_without_items(&self, down_nodes: &[usize]) -> Vec<usize> {
         let live_nodes = (0..self.nodes.len()).filter(|node| !down_nodes.contains(node));
         live_nodes
-            .filter(|&node| self.nodes[node].logs.item_count() == 0)
+            .filter(|&node| self.data[node].is_empty())
             .collect()
     }
 }

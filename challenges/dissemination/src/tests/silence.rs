@@ -54,15 +54,13 @@ impl Faults {
 }
 
 /// Returns the README's bound on the time in which an item crosses a working link.
-fn bound(node_count: usize, windows: Windows, hop: Duration) -> Duration {
-    anti_entropy::interval(node_count) * (node_count as u32 - 1) + windows.round + TRANSIT + 3 * hop
+pub(super) fn bound(node_count: usize, windows: Windows, hop: Duration) -> Duration {
+    (anti_entropy::interval(node_count) + TRANSIT) * (node_count as u32 - 1)
+        + windows.round
+        + 3 * hop
 }
 
 impl Cluster<i64> {
-    fn run_for(&mut self, duration: Duration) {
-        self.run_until(self.now - self.start + duration);
-    }
-
     /// Runs a schedule, and returns whether the surviving nodes hold the same items within the bound after its end.
     fn converges_after(&mut self, schedule: &Schedule) -> bool {
         let faults = Rc::new(RefCell::new(Faults::default()));
@@ -84,18 +82,11 @@ impl Cluster<i64> {
         // A message from a node that has died or restarted since may still bring an item.
         let hop = HOP + self.jitter;
         self.run_for(hop);
-        let survivors = Vec::from_iter(
-            (0..self.nodes.len()).filter(|node| !faults.borrow().dead.contains(node)),
-        );
         // Each message that is yet to be lost can spoil one turn.
         let turns = 1 + faults.borrow().doomed_messages.len() as u32;
         let deadline = self.now + bound(self.nodes.len(), self.windows, hop) * turns;
         loop {
-            let vector_of = |node: usize| self.nodes[node].logs.vector();
-            if survivors
-                .windows(2)
-                .all(|pair| vector_of(pair[0]) == vector_of(pair[1]))
-            {
+            if self.agrees_without(&faults.borrow().dead) {
                 return true;
             }
             if self.now == deadline {

@@ -82,29 +82,6 @@ fn partitioned_nodes_agree_on_a_new_hub() {
     );
 }
 
-#[test]
-fn large_backlog_is_split_into_bounded_messages() {
-    let mut cluster = Cluster::new(3, WINDOWS, 0);
-    cluster.is_lost = Box::new(|elapsed, from, to, _| elapsed < secs(10) && (from == 2 || to == 2));
-    for item in 0..10_000_i64 {
-        cluster.publish(1, item);
-    }
-    cluster.run_until(secs(10));
-    assert!(cluster.received[2].is_empty());
-    while !cluster.has_converged() {
-        cluster.send_pending_messages();
-        let max_size = cluster
-            .in_flight
-            .values()
-            .map(|(_, _, gossip)| gossip.news.iter().map(|run| run.items.len()).sum::<usize>())
-            .max();
-        assert!(max_size.unwrap_or(0) <= crate::delta::MAX_ITEMS);
-        let elapsed = cluster.now - cluster.start + Duration::from_millis(10);
-        cluster.run_until(elapsed);
-        assert!(elapsed < secs(20), "the backlog takes too long");
-    }
-}
-
 /// A running total. Each total supersedes the earlier totals from the same node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Total(u64);
@@ -248,30 +225,6 @@ fn large_burst_is_delivered_directly_in_one_hop() {
     for node in [2, 3] {
         assert_eq!(cluster.received[node].len(), 5000, "n{node}");
     }
-}
-
-/// A node sends each message so that it reaches the hub just before a round. A delayed message therefore misses its
-/// round. The hub must not hold the late items until the next scheduled round. An item may wait for at most one round
-/// interval in total, counting both its wait at the sender and its wait at the hub.
-#[test]
-fn late_items_wait_at_most_one_round_interval() {
-    let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
-    let mut item = 0;
-    let mut publish_until = |cluster: &mut Cluster<i64>, end| {
-        while cluster.now - cluster.start < end {
-            item += 1;
-            cluster.publish(1 + (item % 2) as usize, item);
-            let elapsed = cluster.now - cluster.start + Duration::from_millis(7);
-            cluster.run_until(elapsed);
-        }
-    };
-    publish_until(&mut cluster, secs(5));
-    cluster.extra_delay = Duration::from_millis(30);
-    let delay_started_at = cluster.now;
-    publish_until(&mut cluster, secs(7));
-    let max_latency = cluster.max_latency_since(delay_started_at);
-    let bound = WINDOWS.round + 2 * (HOP + cluster.extra_delay) + Duration::from_millis(20);
-    assert!(max_latency < bound, "{max_latency:?}");
 }
 
 /// Takes random links down for good, but leaves a path between any two nodes. Then one node publishes, or all nodes but

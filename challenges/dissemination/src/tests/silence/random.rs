@@ -52,9 +52,9 @@ fn assert_convergence(node_count: usize, windows: Windows, seed_count: u64) {
         let schedule = random_schedule(node_count, &mut cluster.rng);
         cluster.converges_after(&schedule)
     };
-    for seed in seeds(seed_count) {
-        assert!(converges(seed, true), "{node_count} nodes, seed {seed}");
-    }
+    for_seeds(seed_count, |Seed(seed)| {
+        assert!(converges(seed, true), "{node_count} nodes");
+    });
     assert!(
         (0..seed_count).any(|seed| !converges(seed, false)),
         "the schedules are too easy for {node_count} nodes"
