@@ -3,24 +3,22 @@
 //! A suspended future has no stack. So on request every task is woken, and is polled again while [`trace`] observes
 //! where the poll stops. Until then the node only keeps a waker for each task.
 //!
-//! Eddy parses the list. Each task is `WHO [WHAT]:`, followed by the node's own frames, innermost first:
+//! Eddy parses the list. An entry begins with `WHO [WHAT]:` and the number of such tasks. Whatever else is known
+//! follows: the line that called the runtime (after a tab), the line that started the task, and a backtrace.
 //!
 //! ```text
 //! Answer to "glomers: list your pending tasks":
 //!
-//! handler of send [call to lin-kv]:
+//! task spawned at src/main.rs:17 [call to lin-kv]:
+//! count 3
 //!     src/main.rs:42
-//!
-//! task spawned at src/main.rs:17 [Notify]:
-//!     src/main.rs:91 kafka::Node::flush
-//!     src/main.rs:17
+//! started at src/main.rs:17
+//!    0: glomers::pending::trace::note_wait
+//!    1: kafka::Node::flush::{{closure}}
 //!
 //! End of the pending tasks.
 //! ```
-//!
-//! A frame is indented by one tab.
 
-mod stack;
 mod trace;
 
 use std::cell::{Cell, OnceCell, RefCell};
@@ -32,7 +30,6 @@ use std::pin::Pin;
 use std::rc::{Rc, Weak};
 use std::task::{Context, Poll, Waker};
 
-use self::stack::{Frame, Stack};
 use self::trace::Trace;
 pub(crate) use self::trace::{Awaited, note_wait, sleep};
 use crate::NodeId;
@@ -52,6 +49,10 @@ const MAX_BACKTRACES: usize = 200;
 /// A line of the node's own code that called the runtime.
 pub(crate) type Caller = &'static Location<'static>;
 
+fn file_and_line(caller: Caller) -> String {
+    format!("{}:{}", caller.file(), caller.line())
+}
+
 /// The reason why a task exists.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Origin {
@@ -68,7 +69,7 @@ impl fmt::Display for Origin {
             Self::Handler(Some(kind)) => write!(f, "handler of {}", kind.escape_debug()),
             Self::Handler(None) => f.write_str("handler"),
             Self::Background => f.write_str("background task"),
-            Self::Spawned(caller) => write!(f, "task spawned at {}", Frame::from(*caller)),
+            Self::Spawned(caller) => write!(f, "task spawned at {}", file_and_line(caller)),
             Self::Delivery(_) => f.write_str("delivery"),
         }
     }
@@ -173,7 +174,7 @@ impl Request {
         let (poll, trace) = trace::poll(future, cx, self.wants_backtrace);
         if poll.is_pending() {
             let entry = self.list.entry(origin, &trace);
-            self.list.entries.borrow_mut().push_str(&entry);
+            *self.list.counts.borrow_mut().entry(entry).or_default() += 1;
         }
         poll
     }
@@ -183,7 +184,14 @@ impl Request {
 pub(crate) struct List {
     log: Rc<dyn Fn(&str)>,
     nodes: Vec<NodeId>,
-    entries: RefCell<String>,
+    /// Equal tasks share an entry, because a backtrace takes several kilobytes.
+    counts: RefCell<BTreeMap<Entry, usize>>,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Entry {
+    heading: String,
+    details: String,
 }
 
 impl List {
@@ -191,27 +199,30 @@ impl List {
         Self {
             log,
             nodes: nodes.to_vec(),
-            entries: RefCell::default(),
+            counts: RefCell::default(),
         }
     }
 
-    fn entry(&self, origin: &Origin, trace: &Trace) -> String {
-        let mut stack = match &trace.backtrace {
-            Some(backtrace) => Stack::parse(&backtrace.to_string()),
-            None => Stack::default(),
-        };
+    fn entry(&self, origin: &Origin, trace: &Trace) -> Entry {
+        let mut details = String::new();
         let what = match &trace.wait {
             Some((awaited, caller)) => {
-                stack.begin_with(Frame::from(*caller));
+                details += &format!("\t{}\n", file_and_line(caller));
                 self.describe(awaited)
             }
-            None if trace.wants_backtrace => stack.describe_wait(),
+            None if trace.wants_backtrace => "unknown".to_owned(),
             None => "not traced".to_owned(),
         };
         if let Origin::Spawned(caller) | Origin::Delivery(caller) = origin {
-            stack.end_with(Frame::from(*caller));
+            details += &format!("started at {}\n", file_and_line(caller));
         }
-        format!("{origin} [{what}]:\n{stack}\n")
+        if let Some(backtrace) = &trace.backtrace {
+            details += &format!("{}\n", backtrace.to_string().trim_end());
+        }
+        Entry {
+            heading: format!("{origin} [{what}]:"),
+            details,
+        }
     }
 
     fn describe(&self, awaited: &Awaited) -> String {
@@ -226,11 +237,14 @@ impl List {
 
 impl Drop for List {
     fn drop(&mut self) {
+        let mut entries = String::new();
+        for (Entry { heading, details }, count) in self.counts.get_mut() {
+            entries += &format!("{heading}\ncount {count}\n{details}\n");
+        }
         // Printing the constant keeps it in one piece in the executable. A comparison with it is compiled to
         // immediate operands.
         (self.log)(&format!(
-            "Answer to \"{LIST_TASKS}\":\n\n{}End of the pending tasks.",
-            self.entries.get_mut()
+            "Answer to \"{LIST_TASKS}\":\n\n{entries}End of the pending tasks."
         ));
     }
 }

@@ -95,9 +95,7 @@ pub(super) fn poll<T>(
     (poll, trace)
 }
 
-/// The name of the function whose frame separates a task's frames from those of the scheduler.
-pub(super) const MARKER_FRAME: &str = "poll_from_marker_frame";
-
+/// Eddy finds this function in a backtrace by its name. It separates a task's frames from those of the scheduler.
 #[inline(never)]
 fn poll_from_marker_frame<T>(future: Pin<&mut dyn Future<Output = T>>, waker: &Waker) -> Poll<T> {
     // `black_box` rules out a tail call, which would remove this frame.

@@ -1,9 +1,5 @@
 //! The list of pending tasks.
-//!
-//! The workspace builds without debug information. With `CARGO_PROFILE_DEV_DEBUG=line-tables-only`, these tests also
-//! check the lines that come from backtraces.
 
-use std::backtrace::Backtrace;
 use std::rc::Rc;
 
 use expect_test::expect;
@@ -102,11 +98,10 @@ async fn list(rig: &Rig) -> String {
     list
 }
 
-/// Returns a line for each task: its heading, and the source code at each of its frames.
+/// Returns a line for each task: its heading, and the source code that called the runtime.
 fn with_source(list: &str) -> String {
     let source = |frame: &str| {
-        let location = frame.strip_prefix('\t').unwrap().split(' ').next().unwrap();
-        let (file, line) = location.rsplit_once(':').unwrap();
+        let (file, line) = frame.rsplit_once(':').unwrap();
         assert_eq!(file, file!(), "{list}");
         let index = line.parse::<usize>().unwrap() - 1;
         include_str!("pending.rs")
@@ -120,15 +115,13 @@ fn with_source(list: &str) -> String {
     for task in &tasks[1..tasks.len() - 1] {
         let mut lines = task.lines();
         let heading = lines.next().unwrap();
-        text += &heading.replace(|c: char| c.is_ascii_digit(), "");
-        text.extend(lines.map(|frame| format!(" {}", source(frame))));
-        text.push('\n');
+        let count = lines.next().unwrap().strip_prefix("count ").unwrap();
+        let mut line = heading.replace(|c: char| c.is_ascii_digit(), "");
+        let frames = lines.filter_map(|line| line.strip_prefix('\t'));
+        line.extend(frames.map(|frame| format!(" {}", source(frame))));
+        text += &format!("{line}\n").repeat(count.parse().unwrap());
     }
     text
-}
-
-fn has_debug_information() -> bool {
-    Backtrace::force_capture().to_string().contains(file!())
 }
 
 #[test]
@@ -149,20 +142,20 @@ fn waits_of_the_runtime_are_listed_with_the_nodes_line() {
                      retried_call deliver spawn";
         let rig = waiting_in(&Vec::from_iter(kinds.split(' '))).await;
         expect![[r#"
+            delivery [call to a node]: "deliver" => cx.deliver("n2", question),
             handler of call [call to a node]: "call" => cx.call("n2", &question).await?,
             handler of call_within [call to a node]: "call_within" => cx.call_within(HOUR, "n3", &question).await?,
-            handler of sleep [sleep]: "sleep" => cx.sleep(HOUR).await,
-            handler of read [call to lin-kv]: "read" => _ = kv.read::<u8>("k").await?,
-            handler of write [call to seq-kv]: "write" => cx.seq_kv().write("k", 1).await?,
             handler of cas [call to lin-kv]: "cas" => kv.compare_and_set("k", 1, 2).await?,
             handler of cas_or_create [call to lin-kv]: "cas_or_create" => kv.compare_and_set_or_create("k", 1, 2).await?,
             handler of create [call to lin-kv]: "create" => kv.create_if_absent("k", 1).await?,
-            handler of update [call to lin-kv]: "update" => _ = kv.update("k", |_| 1).await?,
-            handler of ts [call to lin-tso]: "ts" => _ = cx.lin_tso().next().await?,
-            handler of retry [backoff]: "retry" => cx.retry(slow, async || busy()).await?,
             handler of patient [backoff]: "patient" => cx.retry_patiently(slow, async |_| busy()).await?,
+            handler of read [call to lin-kv]: "read" => _ = kv.read::<u8>("k").await?,
             handler of retried_call [call to a node]: "retried_call" => cx.retry(slow.within(HOUR), async || cx.call("n2", &question).await).await?,
-            delivery [call to a node]: "deliver" => cx.deliver("n2", question),
+            handler of retry [backoff]: "retry" => cx.retry(slow, async || busy()).await?,
+            handler of sleep [sleep]: "sleep" => cx.sleep(HOUR).await,
+            handler of ts [call to lin-tso]: "ts" => _ = cx.lin_tso().next().await?,
+            handler of update [call to lin-kv]: "update" => _ = kv.update("k", |_| 1).await?,
+            handler of write [call to seq-kv]: "write" => cx.seq_kv().write("k", 1).await?,
             task spawned at tests/runtime/pending.rs: [sleep]: "spawn" => cx.spawn_with(async |cx| cx.sleep(HOUR).await),
         "#]].assert_eq(&with_source(&list(&rig).await));
     });
@@ -184,28 +177,24 @@ fn background_task_is_listed() {
 }
 
 #[test]
-fn waits_on_tokio_are_listed_with_their_primitive() {
+fn waits_on_tokio_are_listed_with_a_backtrace_of_their_poll() {
     in_virtual_time(async || {
         let kinds = "lock lock notified spawn_notified oneshot mpsc semaphore rwlock tokio_sleep";
         let rig = waiting_in(&Vec::from_iter(kinds.split(' '))).await;
         let list = list(&rig).await;
-        if has_debug_information() {
-            expect![[r#"
-                handler of lock [call to a node]: cx.call("n2", &json!({"type": "question"})).await "lock" => self.call_with_lock(cx).await?,
-                handler of lock [Mutex::lock]: let _guard = self.lock.lock().await; "lock" => self.call_with_lock(cx).await?,
-                handler of notified [Notify]: "notified" => notify.notified().await,
-                task spawned at tests/runtime/pending.rs: [Notify]: "spawn_notified" => cx.spawn(async move { notify.notified().await }),
-                handler of oneshot [oneshot channel]: "oneshot" => { let (_sender, receiver) = oneshot::channel::<()>(); _ = receiver.await }
-                handler of mpsc [mpsc channel]: "mpsc" => { let (_sender, mut receiver) = mpsc::channel::<()>(1); _ = receiver.recv().await }
-                handler of semaphore [Semaphore]: "semaphore" => _ = Semaphore::new(0).acquire().await,
-                handler of rwlock [RwLock]: "rwlock" => { let lock = RwLock::new(()); let _read = lock.read().await; _ = lock.write().await }
-                handler of tokio_sleep [sleep]: "tokio_sleep" => tokio::time::sleep(HOUR).await,
-            "#]].assert_eq(&with_source(&list));
-        } else {
-            // The details depend on what the compiler has inlined.
-            assert_eq!(with_source(&list).lines().count(), 9, "{list}");
-            assert!(list.contains("handler of notified [Notify"), "{list}");
-            assert!(list.contains("handler of tokio_sleep [sleep"), "{list}");
+        assert_eq!(list.matches("poll_from_marker_frame").count(), 9, "{list}");
+        assert_eq!(
+            list.matches("\nstarted at tests/runtime/").count(),
+            1,
+            "{list}"
+        );
+        // The other frames depend on what the compiler has inlined.
+        for (kind, module) in [("notified", "notify"), ("tokio_sleep", "sleep")] {
+            let (_, rest) = list
+                .split_once(&format!("handler of {kind} [unknown]"))
+                .unwrap();
+            let (frames, _) = rest.split_once("poll_from_marker_frame").unwrap();
+            assert!(frames.contains(module), "{frames}");
         }
     });
 }
@@ -216,7 +205,7 @@ fn task_that_stores_no_waker_is_listed_without_frames() {
         let rig = waiting_in(&["hang", "two\nlines"]).await;
         assert_eq!(
             with_source(&list(&rig).await),
-            "handler of hang [unknown]:\nhandler [unknown]:\n"
+            "handler [unknown]:\nhandler of hang [unknown]:\n"
         );
     });
 }
@@ -252,10 +241,12 @@ fn thousands_of_tasks_are_all_listed() {
     in_virtual_time(async || {
         let mut kinds = vec!["sleep"; 3000];
         kinds.extend(["notified"; 201]);
-        let list = with_source(&list(&waiting_in(&kinds).await).await);
+        let list = list(&waiting_in(&kinds).await).await;
+        assert_eq!(list.matches("poll_from_marker_frame").count(), 2);
+        let list = with_source(&list);
         assert_eq!(list.matches("cx.sleep(HOUR)").count(), 3000);
-        assert_eq!(list.matches("handler of notified [Notify").count(), 200);
-        assert!(list.ends_with("handler of notified [not traced]:\n"));
+        assert_eq!(list.matches("handler of notified [unknown").count(), 200);
+        assert!(list.contains("handler of notified [not traced]:\n"));
     });
 }
 

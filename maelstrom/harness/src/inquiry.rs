@@ -5,6 +5,7 @@ use crate::ending::{has_anomaly, has_only_missing_values};
 use crate::host::{Hang, Host, TooManyMessages};
 use crate::phases::{Outcome, Storm};
 use crate::stacks::{Focus, Stacks};
+use crate::trace::Symptom;
 use crate::warning::WarningKind;
 
 /// The maximum number of nodes that are asked. It covers the largest cluster of Fly.io's challenges.
@@ -38,7 +39,23 @@ impl Outcome {
         nodes.truncate(NODES_MAX);
         let dumps = host.dump_stacks(&nodes).into_iter();
         let dumps = dumps.map(|(node, dump)| (node_names[node].clone(), dump));
-        Stacks::summarize(dumps.collect(), focus)
+        let stacks = Stacks::summarize(dumps.collect(), focus);
+        if self.has_stuck_node() {
+            stacks
+        } else {
+            stacks.without_note()
+        }
+    }
+
+    /// Returns whether a node hangs, has stopped serving its clients, or has left requests unanswered.
+    fn has_stuck_node(&self) -> bool {
+        let stall = self.recovery_record.stall.as_ref();
+        self.failure.as_ref().is_some_and(|it| it.is::<Hang>())
+            || stall.is_some_and(|stall| stall.symptom == Symptom::FailedRequests)
+            || self
+                .warnings
+                .iter()
+                .any(|it| it.kind == WarningKind::UnansweredRequest)
     }
 
     /// Returns what the stacks could explain, or `None` if there is no reason to ask for them.

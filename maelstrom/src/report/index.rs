@@ -179,7 +179,7 @@ fn render_failure_reason(
 /// Renders where the nodes waited at the end of the run.
 fn render_stacks(directory: &RunDirectory) -> Markup {
     let lines = match directory.stacks() {
-        Ok(stacks) => stacks.lines(),
+        Ok(stacks) => stacks.lines().into_iter().chain(stacks.note()).collect(),
         Err(error) => vec![format!("The stacks cannot be read: {error:#}")],
     };
     html! {

@@ -56,7 +56,7 @@ pub struct Crashed {
 impl fmt::Display for Crashed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "the run aborted. {}", self.cause)?;
-        for line in self.stacks.lines() {
+        for line in self.stacks.lines().into_iter().chain(self.stacks.note()) {
             write!(f, "\n{line}")?;
         }
         if let Some(command) = &self.replay {

@@ -113,6 +113,7 @@ pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> 
         has_hung: crash.is_some_and(|crash| crash.has_hung),
         directory: crash.map(|crash| crash.directory.clone()),
         stacks: crash.map(|crash| crash.stacks.lines()).unwrap_or_default(),
+        evidence: Vec::from_iter(crash.and_then(|crash| crash.stacks.note())),
         ..RunResult::aborted(cause)
     }
 }
@@ -213,7 +214,10 @@ fn result_from_checkers(
         has_known_cause: results
             .diagnosis()
             .is_some_and(|it| it.cause_name.is_some()),
-        evidence: diagnosis_lines.chain(results.log_lines()).collect(),
+        evidence: diagnosis_lines
+            .chain(results.log_lines())
+            .chain(stacks.note())
+            .collect(),
         stacks: stacks.lines(),
         anomalies: results.failures(),
         warnings: warnings.to_vec(),

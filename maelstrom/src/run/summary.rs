@@ -227,6 +227,7 @@ impl ConsoleSummary<'_> {
         let diagnosis = self.results.diagnosis();
         let mut lines = Vec::from_iter(diagnosis.map(|diagnosis| diagnosis.headline()));
         lines.extend(self.stacks.lines());
+        lines.extend(self.stacks.note());
         lines.extend(
             diagnosis
                 .into_iter()

@@ -19,6 +19,7 @@ async function background(cx) {}
 // no lock.
 const { NodeError } = (() => {
   const { console, process } = globalThis; // The code above may use these names.
+  const runtime = new Error('The runtime'); // Its stack has the first and the last line of this function.
   const self = { id: '', nodes: [], state: '' };
   const calls = new Map();
   let lastId = 0;
@@ -214,6 +215,23 @@ const { NodeError } = (() => {
       reply = { type: 'error', code, text: error?.message ?? `${error}` };
     }
     if (id !== undefined) write(src, { ...reply, in_reply_to: id });
+  }
+
+  // After a failed run, Eddy sends SIGUSR2 to ask where the handlers wait. A promise has no stack, so record one for each.
+  if (process.env.EDDY_DATA_DIR) {
+    /** @type {Map<Promise<unknown>, { name: string, stack?: string }>} */
+    const pending = new Map();
+    require('v8').promiseHooks?.createHook({
+      init: function record(promise, awaited) {
+        pending.set(promise, { name: awaited ? 'Await' : 'Promise' });
+        Error.captureStackTrace(pending.get(promise), record);
+      },
+      settled: (promise) => pending.delete(promise),
+    });
+    process.on('SIGUSR2', () => {
+      const stacks = [runtime, ...pending.values()].map(({ stack }) => stack);
+      console.error(['Pending promises:', ...stacks, 'End of the pending promises.'].join('\n\n'));
+    });
   }
 
   require('readline').createInterface({ input: process.stdin }).on('line', (line) => {

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::CannotSimulate;
 use eddy_harness::host::node_command;
-use eddy_harness::host::{Command, scratch_directory};
+use eddy_harness::host::{Command, scratch_directory, use_python_hook, write_python_hook};
 
 /// The path at which nodes see the run's data directories. The path is the same in every run, because a program that
 /// hashes a path could otherwise behave differently in a replay.
@@ -20,6 +20,9 @@ const DATA_MOUNT_POINT: &str = "/eddy-data";
 
 /// The path at which nodes see the run's temporary directory. Like `DATA_MOUNT_POINT`, it is the same in every run.
 const TEMP_MOUNT_POINT: &str = "/eddy-tmp";
+
+/// The path at which Python nodes find the module that lists their tasks.
+const PYTHON_MOUNT_POINT: &str = "/eddy-python";
 
 /// An environment variable is a *session variable* if its name starts with one of these prefixes. Session variables
 /// describe the user's shell, the terminal, or the way Eddy was started. They can differ between a run and its replay,
@@ -45,6 +48,7 @@ const DOTNET_SPIN_LIMIT: &str = "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit";
 pub(super) struct Sandbox {
     pub(super) supervisor: Supervisor,
     _scratch: TempDir,
+    _python_hook: TempDir,
 }
 
 impl Sandbox {
@@ -62,9 +66,12 @@ impl Sandbox {
         supervisor.mount(&data_root, Path::new(DATA_MOUNT_POINT))?;
         supervisor.mount(&temp_dir, Path::new(TEMP_MOUNT_POINT))?;
         supervisor.divert_temporary_files(&temp_dir);
+        let python_hook = write_python_hook()?;
+        supervisor.mount(python_hook.path(), Path::new(PYTHON_MOUNT_POINT))?;
         Ok(Sandbox {
             supervisor,
             _scratch: scratch,
+            _python_hook: python_hook,
         })
     }
 }
@@ -85,6 +92,7 @@ pub(super) fn command_with_caching(
     node_cmd
         .args(&command.arguments)
         .env("TMPDIR", TEMP_MOUNT_POINT);
+    use_python_hook(&mut node_cmd, Path::new(PYTHON_MOUNT_POINT));
     if std::env::var_os(DOTNET_SPIN_LIMIT).is_none() {
         node_cmd.env(DOTNET_SPIN_LIMIT, "0");
     }

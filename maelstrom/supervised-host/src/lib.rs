@@ -21,13 +21,13 @@ use anyhow::{Context, Result, bail};
 use eddy_supervisor::{Error, Guest};
 
 use eddy_harness::host::{
-    Command, Event, Hang, Host, Interrupted, Interrupts, Outputs, RecentOutput, SHELL_HINT,
-    StderrLine, TooManyMessages, file_names, raise_file_limit,
+    Command, Debuggers, Event, Hang, Host, Interrupted, Interrupts, Outputs, RecentOutput,
+    SHELL_HINT, StderrLine, TooManyMessages, file_names, raise_file_limit,
 };
 use eddy_harness::limits::BACKLOG_BYTES;
 use eddy_harness::net::parse_line;
 use eddy_harness::seed::Seed;
-use eddy_harness::stacks::Dump;
+use eddy_harness::stacks::{Dump, Obstacle};
 use eddy_harness::text::cut_off;
 use environment::{Sandbox, replayable_command};
 use process::{Process, start_time};
@@ -391,11 +391,25 @@ impl Host for SupervisedHost {
     }
 
     fn dump_stacks(&mut self, nodes: &[usize]) -> Vec<(usize, Dump)> {
-        let dump_node = |&node: &usize| {
-            let mut process = self.nodes[node].process.take()?;
-            Some((node, process.dump_stacks(&self.command.program, self.now)?))
-        };
-        let nodes = nodes.iter().take_while(|_| !self.interrupts.arrived());
-        nodes.filter_map(dump_node).collect()
+        let mut dumps = Vec::new();
+        let mut debuggers = Debuggers::default();
+        for &node in nodes.iter().take_while(|_| !self.interrupts.arrived()) {
+            let Some(process) = &mut self.nodes[node].process else {
+                continue;
+            };
+            let Some(target) = process.target() else {
+                dumps.push((node, Dump::prevented_by(Obstacle::UnknownRuntime)));
+                continue;
+            };
+            let dump = process.dump_stacks(&target, &self.command.program, self.now);
+            if target.needs_debugger(&dump) {
+                debuggers.attach(node, &target, |pid| {
+                    process.guest.release(pid.as_raw_nonzero().get())
+                });
+            }
+            dumps.push((node, dump));
+        }
+        debuggers.finish(&mut dumps);
+        dumps
     }
 }

@@ -92,18 +92,27 @@ impl Process {
         wake_times.min().map(|wake| wake.max(self.start_time))
     }
 
-    /// Asks the process for its stacks, and runs it until it has answered. Returns `None` if its runtime is unknown, or
-    /// cannot answer. `program` is the file that started the node.
-    pub(super) fn dump_stacks(&mut self, program: &Path, now: Duration) -> Option<Dump> {
+    /// Returns the process of this node that can be asked for its stacks.
+    pub(super) fn target(&self) -> Option<Target> {
+        let ids = self
+            .guest
+            .process_ids()
+            .into_iter()
+            .filter_map(Pid::from_raw);
+        Target::find(&Vec::from_iter(ids))
+    }
+
+    /// Asks the target's runtime for its stacks, and runs the node until it has answered. The dump is empty if the
+    /// runtime cannot answer. `program` is the file that started the node.
+    pub(super) fn dump_stacks(&mut self, target: &Target, program: &Path, now: Duration) -> Dump {
         let guest = &mut self.guest;
-        let ids = guest.process_ids().into_iter().filter_map(Pid::from_raw);
-        let (request, mut dump) = Target::find(&Vec::from_iter(ids))?.prepare(program);
-        match request {
-            StackRequest::Signal(pid, signal) => {
+        let (request, mut dump) = target.prepare(program);
+        match request.filter(|_| !self.is_spinning || target.answers_while_spinning()) {
+            Some(StackRequest::Signal(pid, signal)) => {
                 guest.signal(pid.as_raw_nonzero().get(), signal.as_raw());
             }
-            StackRequest::Line(_) if self.is_spinning => return None,
-            StackRequest::Line(line) => guest.write_stdin(format!("{line}\n").as_bytes()),
+            Some(StackRequest::Line(line)) => guest.write_stdin(format!("{line}\n").as_bytes()),
+            None => return dump,
         }
         while let Some(wake) = guest.next_wake().filter(|wake| *wake <= now + DUMP_TIMEOUT)
             && !dump.is_over()
@@ -112,10 +121,10 @@ impl Process {
             let _ = guest.run(wake.max(now));
             dump.push(&guest.take_stdout(), &guest.take_stderr());
         }
-        if guest.exit_status().is_some() {
+        if guest.process_ids().is_empty() {
             dump.end();
         }
-        Some(dump)
+        dump
     }
 
     /// Runs the process until all its threads are blocked.

@@ -244,6 +244,13 @@ impl Guest {
         self.0.signal(process_id, signal);
     }
 
+    /// Stops tracing one of the guest's [processes](Guest::process_ids), so that a debugger can attach to it. The process
+    /// stays stopped until the guest is dropped, which kills it. The guest must not run again.
+    #[doc(hidden)]
+    pub fn release(&mut self, process_id: i32) {
+        self.0.release(process_id);
+    }
+
     /// Returns the number of ptrace stops so far. These stops account for most of a guest's running time.
     pub fn stops(&self) -> u64 {
         self.0.stops()

@@ -94,6 +94,10 @@ impl Guest {
         match *self {}
     }
 
+    pub fn release(&mut self, _: i32) {
+        match *self {}
+    }
+
     pub fn signal(&mut self, _: i32, _: i32) {
         match *self {}
     }

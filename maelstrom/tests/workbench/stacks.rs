@@ -14,6 +14,7 @@ use tempfile::TempDir;
 const GO: (&str, &str) = ("main.go", include_str!("stacks/main.go"));
 const PYTHON: (&str, &str) = ("node.py", include_str!("stacks/node.py"));
 const JAVA: (&str, &str) = ("Node.java", include_str!("stacks/Node.java"));
+const RUST: (&str, &str) = ("threads.rs", include_str!("stacks/threads.rs"));
 
 /// With `--preempt`, Eddy does not check the failure again in real time.
 const SIMULATED: &str = "--simulate --preempt";
@@ -21,7 +22,7 @@ const SIMULATED: &str = "--simulate --preempt";
 /// A directory with a program, and with the wrapper script `node` that starts it.
 struct Project {
     directory: TempDir,
-    source: &'static str,
+    source: String,
 }
 
 /// What a failed test printed and stored.
@@ -33,7 +34,7 @@ struct Failure {
 
 impl Project {
     /// Returns `None`, and reports the test as skipped, if `tool` is missing or programs cannot be simulated.
-    fn build(tool: &str, file: (&str, &'static str), build: &str, start: &str) -> Option<Project> {
+    fn build(tool: &str, file: (&str, &str), build: &str, start: &str) -> Option<Project> {
         let directory = tempfile::tempdir().unwrap();
         let succeeds = |command: &str| {
             let mut shell = Command::new("sh");
@@ -51,7 +52,10 @@ impl Project {
         let wrapper = directory.path().join("node");
         fs::write(&wrapper, format!("#!/bin/sh\n{start} \"$@\"\nexit\n")).unwrap();
         fs::set_permissions(wrapper, fs::Permissions::from_mode(0o755)).unwrap();
-        Some(Project { directory, source })
+        Some(Project {
+            directory,
+            source: source.to_owned(),
+        })
     }
 
     fn go(flags: &str) -> Option<Project> {
@@ -59,6 +63,7 @@ impl Project {
         Project::build("go", GO, &build, "./program")
     }
 
+    /// With `-S`, Python does not load our module, so only `faulthandler` answers.
     fn python() -> Option<Project> {
         Project::build("python3", PYTHON, "true", "python3 -S node.py")
     }
@@ -116,6 +121,12 @@ impl Failure {
         groups.into_iter().flatten().map(summary).collect()
     }
 
+    fn assert_says_why(&self, reason: &str) {
+        assert_eq!(self.groups(), json!([]));
+        let line = format!("No stacks for n0: {reason}");
+        assert!(self.output.contains(&line), "{}", self.output);
+    }
+
     fn first_source_line(&self) -> &Json {
         &self.stacks["nodes"][0]["groups"][0]["frames"][0]["source"]
     }
@@ -157,7 +168,7 @@ fn program_that_handles_the_signal_gets_the_same_run_without_stacks() {
         return;
     };
     let failure = project.test(&format!("{SIMULATED} -- deaf"));
-    assert_eq!(failure.stacks, Json::Null);
+    failure.assert_says_why("it printed none on SIGQUIT");
     let results: Json = serde_json::from_str(&project.read("results.json")).unwrap();
     assert_eq!(results["verdict"], "invalid");
 }
@@ -171,7 +182,9 @@ fn program_of_an_unknown_runtime_gets_no_signal() {
     let Some(project) = Project::build("sh", ("node.sh", script), "true", "sh node.sh") else {
         return;
     };
-    assert_eq!(project.test(SIMULATED).stacks, Json::Null);
+    project
+        .test(SIMULATED)
+        .assert_says_why("Eddy cannot ask this runtime");
     assert!(project.read("results.json").contains("unanswered-request"));
     assert!(!project.path().join("signaled").exists());
 }
@@ -184,6 +197,82 @@ fn python_threads_are_listed() {
     let failure = project.test(SIMULATED);
     project.assert_finds_the_lock(&failure, ["lock", "threading.wait"]);
     assert_eq!(failure.first_source_line(), "with lock:  # waits");
+}
+
+#[test]
+fn oldest_of_more_than_100_python_threads_is_listed() {
+    let source = PYTHON
+        .1
+        .replace("threading.Thread(", "for _ in range(10): threading.Thread(");
+    let Some(project) = Project::build("python3", (PYTHON.0, &source), "true", "python3 node.py")
+    else {
+        return;
+    };
+    let failure = project.test(SIMULATED);
+    project.assert_finds_the_lock(&failure, ["lock", "threading.wait"]);
+    assert!(failure.stacks["nodes"][0]["groups"][0]["count"].as_u64() > Some(100));
+}
+
+#[test]
+fn python_starter_shows_its_pending_handlers_and_a_task_that_died() {
+    let handlers = "
+async def background():
+    global lock, gossip
+    lock, gossip = asyncio.Lock(), asyncio.create_task(fail())
+async def fail():
+    raise KeyError  # dies
+async def handle(src, request):
+    async with lock:  # waits
+        await asyncio.Future()  # holds
+asyncio.run(";
+    let source = include_str!("../../starters/python/node.py").replace("asyncio.run(", handlers);
+    let Some(project) = Project::build("python3", ("node.py", &source), "true", "python3 node.py")
+    else {
+        return;
+    };
+    let expected = json!([
+        [false, "crashed", "died of KeyError", project.line("dies")],
+        [true, "waits-for-lock", "lock", project.line("waits")],
+        [false, "waits", "await", project.line("holds")],
+    ]);
+    assert_eq!(project.test(SIMULATED).groups(), expected);
+}
+
+#[test]
+fn javascript_starter_shows_its_pending_handlers() {
+    let handler = "
+  if (globalThis.first) await globalThis.first; // follower
+  await (globalThis.first = cx.sleep(1e9)); // leader
+  switch (";
+    let source = include_str!("../../starters/javascript/node.js").replace("switch (", handler);
+    let Some(project) = Project::build("node", ("node.js", &source), "true", "node node.js") else {
+        return;
+    };
+    let expected = json!([
+        [true, "waits", "await", project.line("follower")],
+        [false, "waits", "Context.sleep", project.line("leader")],
+    ]);
+    assert_eq!(project.test(SIMULATED).groups(), expected);
+}
+
+#[test]
+fn rust_threads_are_listed_in_simulation() {
+    let Some(project) = Project::build("gdb", RUST, "rustc -g threads.rs", "./threads") else {
+        return;
+    };
+    project.assert_finds_the_lock(&project.test(SIMULATED), ["mutex", "channel recv"]);
+}
+
+#[test]
+fn running_rust_thread_comes_first_in_real_time() {
+    let Some(project) = Project::build("gdb", RUST, "rustc -g threads.rs", "exec ./threads") else {
+        return;
+    };
+    let expected = json!([
+        [false, "running", "running", project.line("spins")],
+        [true, "waits-for-lock", "mutex", project.line("waits")],
+    ]);
+    assert_eq!(project.test("-- spin").groups(), expected);
 }
 
 #[test]
@@ -204,7 +293,10 @@ fn endless_loop_is_shown_with_its_line_its_message_and_a_replay() {
         return;
     };
     let failure = project.test(&format!("{SIMULATED} -- spin"));
-    assert_eq!(failure.groups()[0][3], project.line("spins"));
+    assert_eq!(
+        failure.groups()[0],
+        json!([false, "running", "running", project.line("spins")])
+    );
     assert!(project.read("failure.txt").contains(r#""type":"generate""#));
     assert!(failure.output.contains("\nreplay: "), "{}", failure.output);
 }

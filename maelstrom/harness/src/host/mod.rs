@@ -38,7 +38,7 @@ pub use process::{
 };
 #[cfg(unix)]
 #[doc(hidden)]
-pub use process::{StackRequest, Target};
+pub use process::{Debuggers, StackRequest, Target, use_python_hook, write_python_hook};
 #[cfg(unix)]
 pub use scratch::scratch_directory;
 pub use simulated::{NodeFactory, SimulatedHost};
@@ -209,7 +209,7 @@ pub trait Host {
     fn suspend(&mut self) {}
 
     /// Asks the runtimes of the nodes for their stacks, which may end the nodes. Returns the dumps in the order of
-    /// `nodes`, without the nodes that are down or whose runtime is unknown. The dumps are not logged.
+    /// `nodes`, without the nodes that are down. The dumps are not logged.
     #[doc(hidden)]
     fn dump_stacks(&mut self, _nodes: &[usize]) -> Vec<(usize, Dump)> {
         Vec::new()

@@ -10,7 +10,7 @@
 //!     /home/me/kafka/main.go:40 +0x85
 //! ```
 
-use super::{Format, Sources, Stack, State};
+use super::{Dump, Format, Sources, Stack, State};
 
 pub(super) const FORMAT: Format = Format {
     unit: "goroutine",
@@ -33,8 +33,9 @@ struct Call<'a> {
     line: usize,
 }
 
-fn parse(dump: &str, sources: &mut Sources) -> Vec<Stack> {
-    dump.split("\ngoroutine ")
+fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
+    dump.text()
+        .split("\ngoroutine ")
         .skip(1)
         .filter_map(|goroutine| parse_goroutine(goroutine, sources))
         .collect()
@@ -78,7 +79,7 @@ fn parse_goroutine(text: &str, sources: &mut Sources) -> Option<Stack> {
         state,
         call,
         frames: frames.collect(),
-        role: None,
+        ..Stack::default()
     })
 }
 

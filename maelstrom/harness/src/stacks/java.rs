@@ -8,7 +8,7 @@
 //!     at java.lang.Thread.run(java.base@17.0.15/Thread.java:840)
 //! ```
 
-use super::{Format, Sources, Stack, State};
+use super::{Dump, Format, Sources, Stack, State};
 
 const END: &str = "JNI global ref";
 
@@ -32,17 +32,22 @@ struct Call<'a> {
     location: &'a str,
 }
 
-fn parse(dump: &str, sources: &mut Sources) -> Vec<Stack> {
+fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
+    let text = dump.text();
     // A report of deadlocks may follow, which repeats some of the threads.
-    let threads = dump.split(END).next().unwrap_or(dump);
+    let threads = text.split(END).next().unwrap_or_default();
     threads
-        .split("java.lang.Thread.State: ")
+        .split("\n\"")
         .skip(1)
         .filter_map(|thread| parse_thread(thread, sources))
         .collect()
 }
 
 fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
+    // A carrier thread has no state. Its own frames come first, and then those of the virtual thread that it runs.
+    let (_, text) = text
+        .split_once("java.lang.Thread.State: ")
+        .or(text.split_once("Mounted virtual thread "))?;
     let calls: Vec<Call<'_>> = text.lines().filter_map(parse_call).collect();
     let (library, rest) = calls.split_at(calls.iter().position(Call::is_users)?);
     // The main loop, which waits for the next message.
@@ -52,8 +57,13 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
     {
         return None;
     }
+    // A virtual thread that waits normally leaves its carrier. One that is pinned to it parks there.
+    let is_parked = library
+        .first()
+        .is_some_and(|call| matches!(call.method, "park" | "wait0"));
+    let is_running = text.starts_with("RUNNABLE") || text.starts_with('#') && !is_parked;
     let (state, call) = match library.last() {
-        _ if text.starts_with("RUNNABLE") => (State::Running, "running".to_owned()),
+        _ if is_running => (State::Running, "running".to_owned()),
         _ if text.starts_with("BLOCKED") => (State::WaitsForLock, "synchronized".to_owned()),
         Some(call) if call.method.starts_with("lock") => (State::WaitsForLock, call.short_name()),
         Some(call) => (State::Waits, call.short_name()),
@@ -70,7 +80,7 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
         state,
         call,
         frames: frames.collect(),
-        role: None,
+        ..Stack::default()
     })
 }
 

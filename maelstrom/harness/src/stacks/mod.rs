@@ -5,20 +5,28 @@
 
 mod go;
 mod java;
+mod javascript;
+mod native;
+mod notes;
 mod python;
 mod sources;
 mod summary;
+mod symbol;
 mod table;
 mod tasks;
 
 #[cfg(test)]
+mod parser_tests;
+#[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::path::PathBuf;
 
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
 
+pub use notes::Obstacle;
 use sources::Sources;
 pub(crate) use summary::Focus;
 pub use summary::Stacks;
@@ -31,12 +39,16 @@ const DUMP_BYTES_MAX: usize = 2 << 20;
 pub enum Runtime {
     /// Go, which prints its goroutines on `SIGQUIT`.
     Go,
-    /// Python, whose `faulthandler` prints its threads on `SIGABRT`.
+    /// Python, which prints its threads and tasks on `SIGABRT`.
     Python,
     /// The JVM, which prints its threads to stdout on `SIGQUIT`.
     Java,
     /// This project's runtime, which lists its tasks when it reads [`glomers::LIST_TASKS`].
     Glomers,
+    /// Node.js, on which our starter lists its promises on `SIGUSR2`.
+    JavaScript,
+    /// Rust or C++, whose threads a debugger lists.
+    Native,
 }
 
 /// How to read the dumps of one runtime.
@@ -47,7 +59,7 @@ struct Format {
     start: &'static str,
     /// The text that follows the last stack, or `None` if the program exits after its dump.
     end: Option<&'static str>,
-    parse: fn(&str, &mut Sources) -> Vec<Stack>,
+    parse: fn(&Dump, &mut Sources) -> Vec<Stack>,
 }
 
 impl Runtime {
@@ -57,6 +69,8 @@ impl Runtime {
             Runtime::Python => &python::FORMAT,
             Runtime::Java => &java::FORMAT,
             Runtime::Glomers => &tasks::FORMAT,
+            Runtime::JavaScript => &javascript::FORMAT,
+            Runtime::Native => &native::FORMAT,
         }
     }
 }
@@ -71,6 +85,18 @@ pub struct Dump {
     bytes: Vec<u8>,
     has_begun: bool,
     has_ended: bool,
+    obstacle: Option<Obstacle>,
+    /// The threads that were running when the node was stopped, if the operating system reports them.
+    pub(crate) running_threads: Vec<RunningThread>,
+}
+
+/// A thread that was not waiting for anything.
+#[derive(Clone, Copy, Debug)]
+pub struct RunningThread {
+    /// The kernel's ID of the thread.
+    pub id: i32,
+    /// An address in its stack.
+    pub stack_pointer: u64,
 }
 
 impl Dump {
@@ -82,6 +108,17 @@ impl Dump {
             bytes: Vec::new(),
             has_begun: false,
             has_ended: false,
+            obstacle: None,
+            running_threads: Vec::new(),
+        }
+    }
+
+    /// Creates the dump of a node that cannot be asked.
+    pub fn prevented_by(obstacle: Obstacle) -> Dump {
+        Dump {
+            obstacle: Some(obstacle),
+            has_ended: true,
+            ..Dump::new(Runtime::Native, PathBuf::new())
         }
     }
 
@@ -90,8 +127,8 @@ impl Dump {
         let format = self.runtime.format();
         let mut searched = self.bytes.len();
         self.bytes.extend(match self.runtime {
-            Runtime::Java => stdout,
-            Runtime::Go | Runtime::Python | Runtime::Glomers => stderr,
+            Runtime::Java | Runtime::Native => stdout,
+            Runtime::Go | Runtime::Python | Runtime::Glomers | Runtime::JavaScript => stderr,
         });
         if !self.has_begun {
             let start = memmem::find(&self.bytes, format.start.as_bytes());
@@ -116,10 +153,13 @@ impl Dump {
         self.has_ended || self.bytes.len() > DUMP_BYTES_MAX
     }
 
-    /// Returns the dump, or `None` if the node did not print one.
-    fn text(&self) -> Option<String> {
+    /// Returns whether the node has printed at least the start of a dump.
+    pub fn has_begun(&self) -> bool {
         self.has_begun
-            .then(|| String::from_utf8_lossy(&self.bytes).into_owned())
+    }
+
+    fn text(&self) -> Cow<'_, str> {
+        String::from_utf8_lossy(&self.bytes)
     }
 }
 
@@ -133,12 +173,17 @@ struct Stack {
     frames: Vec<Frame>,
     /// Its purpose, such as `handler of send`, if the runtime knows that.
     role: Option<String>,
+    /// What it is called, if that differs from the runtime's usual unit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unit: Option<String>,
 }
 
 /// What a thread is doing. The variants are ordered from the most to the least unusual.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum State {
+    /// It has died of an exception that nothing reported.
+    Crashed,
     Running,
     WaitsForLock,
     #[default]
@@ -146,9 +191,9 @@ enum State {
 }
 
 /// A line in the user's code.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Frame {
-    /// The path that the runtime gave.
+    /// The path that the runtime gave. Empty if only the function is known.
     file: String,
     line: usize,
     /// The function's name. Empty if unknown.

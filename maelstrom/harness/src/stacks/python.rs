@@ -6,17 +6,22 @@
 //!   File "/home/me/node.py", line 41 in rpc
 //! ```
 //!
-//! The dump has no states, and no frames for functions in C, such as `Lock.acquire` and `time.sleep`. For those, the
-//! source line is the only evidence.
+//! If Python has loaded Eddy's `sitecustomize.py`, a complete list in the same format follows. It also has the tasks of
+//! asyncio, under the headings `Task` and `Task raised KeyError`.
+//!
+//! The dump has no states, and no frames for functions in C, such as `Lock.acquire` and `time.sleep`. The operating
+//! system knows which threads run. For the kind of a wait in C, the source line is the only evidence.
 
-use super::{Format, Sources, Stack, State};
+use super::{Dump, Format, Sources, Stack, State};
 
 pub(super) const FORMAT: Format = Format {
     unit: "thread",
     start: "Fatal Python error: Aborted",
-    end: None,
+    end: Some("End of the tasks."),
     parse,
 };
+
+const COMPLETE_LIST: &str = "All threads and tasks:";
 
 /// Parts of the paths of the standard library and of installed packages.
 const LIBRARY_PATHS: [&str; 5] = [
@@ -36,14 +41,60 @@ struct Call<'a> {
     function: &'a str,
 }
 
-fn parse(dump: &str, sources: &mut Sources) -> Vec<Stack> {
-    dump.split("(most recent call first):")
-        .skip(1)
-        .filter_map(|thread| parse_thread(thread, sources))
+fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
+    let text = dump.text();
+    let list = text.rsplit(COMPLETE_LIST).next().unwrap_or_default();
+    let entries: Vec<(&str, &str)> = list
+        .split("\n\n")
+        .filter_map(|entry| entry.trim_start().split_once(" (most recent call first):"))
+        .collect();
+    let headings = Vec::from_iter(entries.iter().map(|(heading, _)| *heading));
+    let running: Vec<&str> = dump
+        .running_threads
+        .iter()
+        .filter_map(|thread| owner_of_stack(thread.stack_pointer, &headings))
+        .collect();
+    entries
+        .iter()
+        .filter_map(|(heading, text)| {
+            parse_entry(heading, text, running.contains(heading), sources)
+        })
         .collect()
 }
 
-fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
+/// Returns whether only `faulthandler` answered, and has left out threads or tasks.
+pub(super) fn is_partial(dump: &str) -> bool {
+    !dump.contains(COMPLETE_LIST) && (lacks_threads(dump) || dump.contains("/asyncio/"))
+}
+
+/// Returns whether the dump has only the newest 100 threads.
+pub(super) fn lacks_threads(dump: &str) -> bool {
+    !dump.contains(COMPLETE_LIST) && dump.contains("\n...\n")
+}
+
+/// Returns the heading of the thread whose stack contains an address.
+///
+/// Python identifies a thread by its `pthread_t`, which on Linux points to the top of the thread's stack. The exception
+/// is the main thread, which got the signal, and whose stack lies above all others.
+fn owner_of_stack<'a>(address: u64, headings: &[&'a str]) -> Option<&'a str> {
+    let top = |heading: &str| match heading.strip_prefix("Thread 0x") {
+        Some(digits) => u64::from_str_radix(digits.split(' ').next()?, 16).ok(),
+        None => heading.starts_with("Current thread").then_some(u64::MAX),
+    };
+    headings
+        .iter()
+        .copied()
+        .filter(|heading| top(heading) > Some(address))
+        .min_by_key(|heading| top(heading))
+}
+
+fn parse_entry(
+    heading: &str,
+    text: &str,
+    is_running: bool,
+    sources: &mut Sources,
+) -> Option<Stack> {
+    let is_task = heading.starts_with("Task");
     let calls: Vec<Call<'_>> = text.lines().filter_map(parse_call).collect();
     let (library, rest) = calls.split_at(calls.iter().position(Call::is_users)?);
     let frames: Vec<_> = rest
@@ -54,17 +105,23 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
     let source = frames[0].source.as_deref().unwrap_or_default();
     // The main loop waits for the next message, and so does the event loop of asyncio.
     let is_idle = STDIN_READS.iter().any(|read| source.contains(read))
-        || library
-            .first()
-            .is_some_and(|call| call.module() == "selectors");
-    if is_idle {
-        return None;
-    }
+        || library.first().is_some_and(|call| {
+            call.module() == "selectors" || call.file.ends_with("/asyncio/streams.py")
+        });
     let (state, call) = match library.last() {
-        Some(call) if matches!(call.function, "__enter__" | "enter_context") => {
+        _ if heading.starts_with("Task raised ") => {
+            (State::Crashed, heading.replace("Task raised", "died of"))
+        }
+        _ if is_idle => return None,
+        _ if is_running => (State::Running, "running".to_owned()),
+        Some(call) if matches!(call.function, "__enter__" | "__aenter__" | "enter_context") => {
+            (State::WaitsForLock, "lock".to_owned())
+        }
+        Some(call) if is_task && call.function == "acquire" => {
             (State::WaitsForLock, "lock".to_owned())
         }
         Some(call) => (State::Waits, format!("{}.{}", call.module(), call.function)),
+        None if is_task => (State::Waits, "await".to_owned()),
         None if source.starts_with("with ") || source.contains(".acquire(") => {
             (State::WaitsForLock, "lock".to_owned())
         }
@@ -75,7 +132,8 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
         state,
         call,
         frames,
-        role: None,
+        unit: is_task.then(|| "task".to_owned()),
+        ..Stack::default()
     })
 }
 
@@ -96,6 +154,10 @@ impl Call<'_> {
 
     /// Returns the name of the module, or that of its package if the module is private, as `futures/_base.py` is.
     fn module(&self) -> &str {
+        // The package exports the functions of all its modules.
+        if self.file.contains("/asyncio/") {
+            return "asyncio";
+        }
         let mut names = self.file.trim_end_matches(".py").rsplit('/');
         names
             .find(|name| !name.starts_with('_'))

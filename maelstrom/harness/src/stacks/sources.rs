@@ -24,7 +24,7 @@ impl Sources {
     pub fn of(runtime: Runtime, program: &Path) -> Sources {
         let program = fs::canonicalize(program).unwrap_or_else(|_| program.to_owned());
         let directories = program.ancestors().skip(1).map(Path::to_owned);
-        let is_compiled = matches!(runtime, Runtime::Go | Runtime::Glomers);
+        let is_compiled = matches!(runtime, Runtime::Go | Runtime::Glomers | Runtime::Native);
         Sources {
             roots: directories.chain(std::env::current_dir()).collect(),
             compiled_at: modified_at(&program).filter(|_| is_compiled),

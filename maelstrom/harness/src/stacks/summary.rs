@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Dump, Sources, Stack, State};
+use super::{Dump, Sources, Stack, State, python};
 
 /// The maximum numbers of nodes and of groups per node in a summary. They keep it to a third of a screen.
 const NODES_MAX: usize = 2;
@@ -30,6 +30,9 @@ pub struct Stacks {
     /// The name and the whole dump of each node that answered.
     #[serde(skip)]
     dumps: Vec<(String, String)>,
+    /// Why the node that is most likely stuck has no table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) note: Option<String>,
 }
 
 /// The stacks of one node.
@@ -45,6 +48,9 @@ pub(super) struct NodeStacks {
     pub is_truncated: bool,
     /// The groups, the most unusual first.
     pub groups: Vec<Group>,
+    /// What the dump is known to lack, with advice.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub omission: Option<String>,
 }
 
 /// Equal stacks.
@@ -59,6 +65,7 @@ pub(super) struct Group {
 /// Why a group deserves attention, from the best reason to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
+    Crashed,
     Running,
     WaitsForLock,
     Pile,
@@ -71,10 +78,10 @@ impl Stacks {
     pub(crate) fn summarize(dumps: Vec<(String, Dump)>, focus: Focus) -> Stacks {
         let mut stacks = Stacks::default();
         let mut nodes = Vec::new();
-        for (name, dump) in dumps {
-            if let Some(text) = dump.text() {
-                nodes.push(NodeStacks::parse(&name, &dump, &text));
-                stacks.dumps.push((name, text));
+        for (name, dump) in &dumps {
+            if dump.has_begun {
+                nodes.push(NodeStacks::parse(name, dump));
+                stacks.dumps.push((name.clone(), dump.text().into_owned()));
             }
         }
         let mut ranked: Vec<(Rank, NodeStacks)> = nodes
@@ -89,7 +96,17 @@ impl Stacks {
         for node in &mut stacks.nodes {
             node.groups.truncate(GROUPS_MAX);
         }
+        if let Some((name, dump)) = dumps.first()
+            && (stacks.nodes.is_empty() || !dump.has_begun)
+        {
+            stacks.note = Some(dump.why_no_table(name));
+        }
         stacks
+    }
+
+    /// Drops the reason for a missing table, which matters only if a node is stuck.
+    pub(crate) fn without_note(self) -> Stacks {
+        Stacks { note: None, ..self }
     }
 
     /// Adds a node, unless it would repeat the more unusual nodes.
@@ -113,22 +130,23 @@ impl Stacks {
 }
 
 impl NodeStacks {
-    fn parse(name: &str, dump: &Dump, text: &str) -> NodeStacks {
+    fn parse(name: &str, dump: &Dump) -> NodeStacks {
         let format = dump.runtime.format();
         let mut counts: BTreeMap<Stack, usize> = BTreeMap::new();
-        for stack in (format.parse)(text, &mut Sources::of(dump.runtime, &dump.program)) {
+        for stack in (format.parse)(dump, &mut Sources::of(dump.runtime, &dump.program)) {
             *counts.entry(stack).or_default() += 1;
         }
-        let groups = counts
+        let groups: Vec<Group> = counts
             .into_iter()
-            .map(|(stack, count)| Group { count, stack });
+            .map(|(stack, count)| Group { count, stack })
+            .collect();
         NodeStacks {
             node: name.to_owned(),
             similar_nodes: Vec::new(),
             unit: format.unit.to_owned(),
-            // Python prints at most 100 threads, and then this line.
-            is_truncated: !dump.has_ended || text.contains("\n...\n"),
-            groups: groups.collect(),
+            is_truncated: !dump.has_ended || python::lacks_threads(&dump.text()),
+            omission: dump.omission(&groups).map(str::to_owned),
+            groups,
         }
     }
 
@@ -136,9 +154,10 @@ impl NodeStacks {
     fn ranked_among(&self, cluster: &[NodeStacks]) -> Option<(Rank, NodeStacks)> {
         let peers: Vec<&NodeStacks> = cluster
             .iter()
-            .filter(|peer| peer.node != self.node)
+            .filter(|peer| peer.node != self.node && peer.unit == self.unit)
             .collect();
         let rank = |group: &Group| match group.stack.state {
+            State::Crashed => Rank::Crashed,
             State::Running => Rank::Running,
             State::WaitsForLock => Rank::WaitsForLock,
             State::Waits if group.count > NORMAL_GROUP_MAX.max(cluster.len()) => Rank::Pile,

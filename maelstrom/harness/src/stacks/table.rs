@@ -21,6 +21,11 @@ impl Stacks {
     pub fn lines(&self) -> Vec<String> {
         self.nodes.iter().flat_map(NodeStacks::lines).collect()
     }
+
+    /// Returns the line that says why a stuck node has no table, and what to do instead.
+    pub fn note(&self) -> Option<String> {
+        self.note.clone()
+    }
 }
 
 impl NodeStacks {
@@ -37,7 +42,12 @@ impl NodeStacks {
             }
             format!("{line}  {}", row[3]).trim_end().to_owned()
         });
-        [self.heading()].into_iter().chain(lines).collect()
+        let omission = self.omission.iter().map(|text| format!("  note: {text}"));
+        [self.heading()]
+            .into_iter()
+            .chain(lines)
+            .chain(omission)
+            .collect()
     }
 
     fn heading(&self) -> String {
@@ -84,7 +94,7 @@ impl NodeStacks {
             details.push("(most other nodes have one)".to_owned());
         }
         [
-            indent + &counted(group.count, &self.unit),
+            indent + &counted(group.count, stack.unit.as_ref().unwrap_or(&self.unit)),
             stack.call.clone(),
             frame.map(Frame::location).unwrap_or_default(),
             details.join("   "),
@@ -105,8 +115,11 @@ impl NodeStacks {
 }
 
 impl Frame {
-    /// Returns the line number and a short name of the file.
-    fn location(&self) -> String {
+    /// Returns the line number and a short name of the file, or else the function.
+    pub(super) fn location(&self) -> String {
+        if self.file.is_empty() {
+            return self.function.clone();
+        }
         let path = Path::new(&self.file);
         let name = path.file_name().filter(|_| path.is_absolute());
         let name = name.and_then(|name| name.to_str()).unwrap_or(&self.file);

@@ -28,7 +28,7 @@ struct Versioned<T> {
 }
 
 impl RunDirectory {
-    /// Stores the stacks, if any node dumped them.
+    /// Stores the stacks, if any node dumped them, or the reason why none did.
     ///
     /// # Errors
     ///
@@ -38,12 +38,12 @@ impl RunDirectory {
         let (nodes, dumps): (Vec<String>, Vec<&String>) = (stacks.dumps().iter())
             .map(|(node, dump)| (node.clone(), dump))
             .unzip();
-        if dumps.is_empty() {
+        if dumps.is_empty() && stacks.note().is_none() {
             return Ok(());
         }
         let directory = self.file(STACKS_DIRECTORY);
-        fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
         for (name, dump) in file_names(&nodes).into_iter().zip(dumps) {
+            fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
             let path = directory.join(name + ".txt");
             fs::write(&path, dump).with_context(|| path.display().to_string())?;
         }

@@ -59,6 +59,10 @@ impl Guest {
             )?
             .map_err(system_error("map its clock into the program"))?;
         injector.call(Sysno::close, &[fd])??;
+        // Let a debugger that this process starts attach after `release`. The call fails on a kernel without Yama, which
+        // needs no such permission.
+        let permission = [libc::PR_SET_PTRACER as u64, std::process::id().into()];
+        let _ = injector.call(Sysno::prctl, &permission)?;
         injector.finish()?;
 
         // Walk the auxiliary vector. Replace the kernel's random bytes with seeded ones, hide the CPU features that

@@ -253,6 +253,16 @@ impl Guest {
         }
     }
 
+    pub fn release(&mut self, process_id: i32) {
+        for thread in self.threads.values() {
+            if self.processes[&thread.process].leader.0 == process_id {
+                // This fails only for a thread that has been killed.
+                let _ = thread.tracee.detach_stopped();
+            }
+        }
+        (self.pending_wake, self.next_timeout) = (None, None);
+    }
+
     pub fn stops(&self) -> u64 {
         self.stops
     }

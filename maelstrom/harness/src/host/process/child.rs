@@ -51,11 +51,20 @@ impl Process {
         data_dir: &Path,
         reports_state: bool,
         reaper: Option<&Reaper>,
+        python_hook: Option<&Path>,
     ) -> Result<Process> {
         let spawn_program = |program: &Path, script: Option<&Path>| {
+            let mut node = node_command(program, data_dir, reports_state);
+            if let Some(directory) = python_hook {
+                super::use_python_hook(&mut node, directory);
+            }
+            // With the permission, the C library would pass a script that lacks `#!` to a shell without reporting that.
+            #[cfg(target_os = "linux")]
+            if script.is_some() || !command.lacks_shebang() {
+                super::debugger::permit_debugger(&mut node);
+            }
             super::spawn(
-                node_command(program, data_dir, reports_state)
-                    .envs(reaper.map(|reaper| (RUN_ID_VAR, reaper.run_id())))
+                node.envs(reaper.map(|reaper| (RUN_ID_VAR, reaper.run_id())))
                     .args(script)
                     .args(&command.arguments)
                     .stdin(Stdio::piped())

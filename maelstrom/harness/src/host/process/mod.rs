@@ -6,13 +6,17 @@
 
 mod child;
 mod command;
+mod debugger;
 mod dumps;
 mod executable;
 mod memory;
+mod python;
 mod reaper;
 mod signals;
 mod spawn;
 mod target;
+#[cfg(target_os = "linux")]
+mod threads;
 mod tree;
 mod waker;
 
@@ -25,6 +29,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::process::{Resource, Signal};
+use tempfile::TempDir;
 
 use super::output::Outputs;
 use super::{Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
@@ -36,7 +41,9 @@ use reaper::Reaper;
 use waker::WakeReceiver;
 
 pub use command::{Command, SHELL_HINT, is_executable, node_command, on_path};
+pub use debugger::Debuggers;
 pub use executable::go_arch;
+pub use python::{use_python_hook, write_python_hook};
 pub use signals::Interrupts;
 pub use spawn::spawn;
 pub use target::{StackRequest, Target};
@@ -93,6 +100,8 @@ pub struct ProcessHost {
     wake_receiver: Option<WakeReceiver>,
     /// The script that kills leftover node processes after the run, or `None` if it could not be started.
     cleanup_script: Option<Reaper>,
+    /// The directory with the module that lists the tasks of Python nodes, or `None` if it could not be written.
+    python_hook: Option<TempDir>,
     /// Whether the host asks the nodes to report their internal state.
     wants_state_reports: bool,
     /// When this flag is set, the run ends as if it were interrupted.
@@ -145,6 +154,7 @@ impl ProcessHost {
             interrupts: Interrupts::watch()?,
             wake_receiver: None,
             cleanup_script: Reaper::start(),
+            python_hook: write_python_hook().ok(),
             wants_state_reports: false,
             is_canceled: Arc::default(),
         })
@@ -388,6 +398,7 @@ impl Host for ProcessHost {
             &node.data_dir,
             self.wants_state_reports,
             self.cleanup_script.as_ref(),
+            self.python_hook.as_ref().map(TempDir::path),
         )?;
         if let Some(script) = &mut self.cleanup_script {
             script.add(process.process_group());
@@ -491,20 +502,17 @@ impl Host for ProcessHost {
             // What the node has written so far belongs in its log. Its limits no longer matter.
             let _ = self.drain(node, Pipe::Stderr);
             self.outputs.end_stderr(node, self.now());
-            if let Some(mut process) = self.nodes[node].process.take() {
-                let dump = dumps::request(&mut process, &self.command.program);
-                asked.push((node, process, dump));
-            }
+            asked.extend(
+                self.nodes[node]
+                    .process
+                    .take()
+                    .map(|process| (node, process)),
+            );
         }
-        let pending = asked
-            .iter_mut()
-            .filter_map(|(_, process, dump)| Some((process, dump.as_mut()?)));
-        dumps::collect(pending.collect());
-        let mut dumps = Vec::new();
-        for (node, mut process, dump) in asked {
+        let dumps = dumps::ask(&mut asked, &self.command.program);
+        for (_, mut process) in asked {
             process.kill();
             self.killed_processes.push(process);
-            dumps.extend(dump.map(|dump| (node, dump)));
         }
         dumps
     }

@@ -12,6 +12,15 @@ use crate::stacks::{Dump, Runtime};
 /// The Go linker puts these bytes into every program, even a stripped one.
 const GO_MARKER: &[u8] = b"\xff Go buildinf:";
 
+/// The symbol of `node::Start`. The name of the executable is no evidence, because many users call theirs `node`.
+const NODE_JS_MARKER: &[u8] = b"_ZN4node5StartEiPPc";
+
+/// Rust's standard library puts the first of these into a program, and those of C++ the others.
+const NATIVE_MARKERS: [&str; 4] = ["RUST_BACKTRACE", "libstdc++.so", "libc++.", "St9exception"];
+
+/// The programs here are interpreters or the tools of a wrapper script, even if they are written in Rust or C++.
+const SYSTEM_DIRECTORIES: [&str; 3] = ["/bin", "/usr/bin", "/usr/lib"];
+
 /// A process with a known runtime.
 pub struct Target {
     pid: Pid,
@@ -41,8 +50,41 @@ impl Target {
         })
     }
 
-    /// Returns the request to send, and an empty dump for the answer. `program` is the file that started the node.
-    pub fn prepare(self, program: &Path) -> (StackRequest, Dump) {
+    pub(super) fn pid(&self) -> Pid {
+        self.pid
+    }
+
+    /// Returns whether the runtime can answer while the user's code is in an endless loop.
+    pub fn answers_while_spinning(&self) -> bool {
+        matches!(self.runtime, Runtime::Go | Runtime::Python | Runtime::Java)
+    }
+
+    /// Returns whether a debugger can list the threads, given that the runtime itself has answered with `dump`.
+    pub fn needs_debugger(&self, dump: &Dump) -> bool {
+        matches!(self.runtime, Runtime::Native | Runtime::Glomers)
+            && !dump.has_begun()
+            && !dump.is_over()
+    }
+
+    /// Returns an empty dump for the answer of a debugger. The process must be stopped.
+    pub(super) fn native_dump(&self) -> Dump {
+        self.with_running_threads(Dump::new(Runtime::Native, self.executable.clone()))
+    }
+
+    #[cfg(target_os = "linux")]
+    fn with_running_threads(&self, mut dump: Dump) -> Dump {
+        dump.running_threads = super::threads::running_threads(self.pid);
+        dump
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn with_running_threads(&self, dump: Dump) -> Dump {
+        dump
+    }
+
+    /// Returns the request to send, if the runtime takes one, and an empty dump for the answer. The process must be
+    /// stopped. `program` is the file that started the node.
+    pub fn prepare(&self, program: &Path) -> (Option<StackRequest>, Dump) {
         // Python aborts after its dump, which should not leave a core file in the user's directory.
         #[cfg(target_os = "linux")]
         {
@@ -53,14 +95,22 @@ impl Target {
             };
             let _ = prlimit(Some(self.pid), Resource::Core, nothing);
         }
-        let signal = |signal| StackRequest::Signal(self.pid, signal);
-        let (request, program) = match self.runtime {
-            Runtime::Go => (signal(Signal::QUIT), self.executable),
-            Runtime::Python => (signal(Signal::ABORT), program.to_owned()),
-            Runtime::Java => (signal(Signal::QUIT), program.to_owned()),
-            Runtime::Glomers => (StackRequest::Line(glomers::LIST_TASKS), self.executable),
-        };
-        (request, Dump::new(self.runtime, program))
+        let signal = |signal| Some(StackRequest::Signal(self.pid, signal));
+        let dump = |program: &Path| Dump::new(self.runtime, program.to_owned());
+        match self.runtime {
+            Runtime::Go => (signal(Signal::QUIT), dump(&self.executable)),
+            Runtime::Python => (
+                signal(Signal::ABORT),
+                self.with_running_threads(dump(program)),
+            ),
+            Runtime::Java => (signal(Signal::QUIT), dump(program)),
+            Runtime::JavaScript => (signal(Signal::USR2), dump(program)),
+            Runtime::Glomers => (
+                Some(StackRequest::Line(glomers::LIST_TASKS)),
+                dump(&self.executable),
+            ),
+            Runtime::Native => (None, dump(&self.executable)),
+        }
     }
 }
 
@@ -70,14 +120,24 @@ fn recognize(executable: &Path) -> Option<Runtime> {
     match name.split(|c: char| c.is_ascii_digit()).next()? {
         "python" | "pypy" => return Some(Runtime::Python),
         "java" => return Some(Runtime::Java),
+        // A debugger would show the code of the interpreter.
+        "beam.smp" | "bun" | "deno" | "dotnet" | "php" | "ruby" => return None,
         _ => {}
     }
     let bytes = fs::read(executable).ok()?;
-    // A program that links this crate has both markers, so the order matters.
-    [
-        (Runtime::Glomers, glomers::LIST_TASKS.as_bytes()),
-        (Runtime::Go, GO_MARKER),
-    ]
-    .into_iter()
-    .find_map(|(runtime, marker)| memmem::find(&bytes, marker).map(|_| runtime))
+    let has = |marker: &[u8]| memmem::find(&bytes, marker).is_some();
+    let is_system_tool = SYSTEM_DIRECTORIES
+        .iter()
+        .any(|it| executable.starts_with(it));
+    // A program that links this crate has all markers, so the order matters.
+    if has(glomers::LIST_TASKS.as_bytes()) {
+        Some(Runtime::Glomers)
+    } else if has(GO_MARKER) {
+        Some(Runtime::Go)
+    } else if has(NODE_JS_MARKER) {
+        Some(Runtime::JavaScript)
+    } else {
+        let is_native = NATIVE_MARKERS.iter().any(|marker| has(marker.as_bytes()));
+        (is_native && !is_system_tool).then_some(Runtime::Native)
+    }
 }

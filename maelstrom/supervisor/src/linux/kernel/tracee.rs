@@ -79,6 +79,15 @@ impl Tracee {
         unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
     }
 
+    /// Stops tracing the thread, which executes no further instruction. Its stack stays intact, but it cannot continue.
+    pub fn detach_stopped(self) -> io::Result<()> {
+        // The kernel must not perform a system call that the supervisor would have emulated.
+        self.set_registers(self.registers()?.with_return(-i64::from(libc::EINTR)))?;
+        self.signal(libc::SIGSTOP)?;
+        // SAFETY: `data` is an integer, not a pointer.
+        unsafe { self.request(libc::PTRACE_DETACH as _, 0) }
+    }
+
     /// Copies a group of registers into `value`, or sets the registers from `value`. `request` selects the direction,
     /// and `set` identifies the group, such as `NT_PRSTATUS`.
     ///
