@@ -15,7 +15,7 @@ use anyhow::Result;
 use crate::check::{self, Results, Verdict};
 use crate::edn::Value;
 use crate::ending::Ending;
-use crate::explanation::{Replay, paths};
+use crate::explanation::{EXPLAINED_WARNINGS, Replay, WholeRun, paths};
 use crate::net::Journal;
 use crate::phases::Outcome;
 use crate::store::{MESSAGES_FILE, RunDirectory, RunRecord, RunSummary};
@@ -49,16 +49,13 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
     results
 }
 
-/// The warnings about state reports that contradict each other.
-const CONFLICTS: [WarningKind; 2] = [WarningKind::TwoLeaders, WarningKind::CommittedEntryChanged];
-
 /// Returns whether [`RunTrace::explain`] may have something to say about a run.
 #[doc(hidden)]
 pub fn needs_explanation(outcome: &Outcome, results: &Results) -> bool {
     let mut kinds = outcome.warnings.iter().map(|warning| warning.kind);
     results.verdict() != Verdict::Valid
         || outcome.recovery_record.stall.is_some()
-        || kinds.any(|kind| kind == WarningKind::UnansweredRequest || CONFLICTS.contains(&kind))
+        || kinds.any(|kind| EXPLAINED_WARNINGS.contains(&kind))
 }
 
 /// What a run recorded besides its history.
@@ -109,54 +106,52 @@ impl RunTrace {
         self.messages.as_ref().filter(|table| !table.is_truncated())
     }
 
-    /// Explains the first anomaly of a deterministic run, and tests the suspected causes by replaying the run.
-    /// [`explain`](RunTrace::explain) keeps that explanation. Does nothing if the messages are incomplete.
+    /// Like [`explain`](RunTrace::explain), but replays a deterministic run to confirm a cause that blames a fault. Does
+    /// nothing if the messages are incomplete.
     pub fn test_causes(&self, run: &RunSummary<'_>, results: &mut Results, replay: Replay<'_>) {
-        if let Some(messages) = self.complete_messages() {
-            results.explain_by_replay(run.workload, run.history, messages, replay);
+        if self.complete_messages().is_some() {
+            self.diagnose(run, results, Some(replay));
         }
     }
 
-    /// Adds an explanation to `results`, with the states and the last log lines of the nodes involved. It explains the
-    /// first anomaly, or else a stall, a conflict between state reports or a request that hung.
+    /// Adds an explanation to `results`, with the states and the log lines of the nodes involved. It explains the first
+    /// anomaly, or else a stall, a conflict between state reports, a lost commit or a request that hung. Does nothing if
+    /// the run has been explained already.
     pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
-        let messages = self.complete_messages();
-        results.explain(run.workload, run.history, messages);
-        let has_warning =
-            |kinds: &[WarningKind]| run.warnings.iter().any(|it| kinds.contains(&it.kind));
-        let stall = self
-            .recovery
-            .stall
-            .as_ref()
-            .filter(|_| results.has_only_missing_values());
-        // A table that was built from a journal links no operations. It may end early, which would look like silence.
-        if let Some(messages) =
-            messages.filter(|table| table.rows.iter().any(|row| row.operation.is_some()))
-            && stall.is_none()
-            && !results.is_interrupted()
-        {
-            if !results.has_workload_anomaly() && has_warning(&CONFLICTS) {
-                let all_messages = self.all_messages();
-                results.explain_conflict(
-                    run.workload,
-                    run.history,
-                    all_messages.as_ref().unwrap_or(messages),
-                    &self.states,
-                );
-            } else if results.verdict() != Verdict::Valid
-                || has_warning(&[WarningKind::UnansweredRequest])
-            {
-                results.explain_lack_of_progress(run.workload, run.history, messages);
-            }
+        if !results.is_explained {
+            self.diagnose(run, results, None);
         }
-        let log = self.log_without_startup();
-        results.quote_log(run.history, &log);
-        if let Some(stall) = stall {
-            let history = self.recovery.continue_history(run.history);
-            let messages = self.all_messages().filter(|_| !self.recovery.is_truncated);
-            results.explain_stall(run.workload, stall, &history, messages.as_ref(), &log);
+    }
+
+    fn diagnose(&self, run: &RunSummary<'_>, results: &mut Results, replay: Option<Replay<'_>>) {
+        results.explain_anomaly(run.workload, run.history, self.complete_messages(), replay);
+        let stall = self.recovery.stall.as_ref();
+        let has_problem = results.verdict() != Verdict::Valid
+            || stall.is_some()
+            || run
+                .warnings
+                .iter()
+                .any(|it| EXPLAINED_WARNINGS.contains(&it.kind));
+        if has_problem && results.has_only_missing_values() && !results.is_interrupted() {
+            // A reply or a retry may come after the history.
+            let history =
+                (!self.recovery.is_empty()).then(|| self.recovery.continue_history(run.history));
+            let all_messages = self.all_messages().filter(|_| !self.recovery.is_truncated);
+            let whole = WholeRun {
+                history: history.as_ref().unwrap_or(run.history),
+                messages: if self.recovery.is_empty() {
+                    self.complete_messages()
+                } else {
+                    all_messages.as_ref()
+                },
+                states: &self.states,
+                stall,
+            };
+            results.explain_other_failure(run, &whole);
         }
+        results.quote_log(run.history, &self.log_without_startup());
         results.show_states(&self.states);
+        results.is_explained = true;
     }
 
     /// Returns the log from the first operation on. The earlier lines only say that the nodes started.

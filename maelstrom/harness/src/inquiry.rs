@@ -72,13 +72,19 @@ impl Outcome {
             results.verdict() != Verdict::Valid || kinds.iter().any(|kind| kind.proves_bug());
         let failures = results.failures();
         let is_waiting = kinds.iter().any(|kind| WAITING_WARNINGS.contains(kind))
-            || has_only_missing_values(&failures)
             || results.verdict() != Verdict::Valid && !has_anomaly(&failures);
-        if self.recovery_record.stall.is_some()
+        let symptom = self
+            .recovery_record
+            .stall
+            .as_ref()
+            .map(|stall| stall.symptom);
+        if symptom == Some(Symptom::FailedRequests)
             || kinds.contains(&WarningKind::UnansweredRequest)
             || has_failed && is_waiting
         {
             Some(Focus::AnyWait)
+        } else if symptom.is_some() || has_only_missing_values(&failures) {
+            Some(Focus::MissingValues)
         } else {
             has_failed.then_some(Focus::Blockage)
         }
@@ -94,5 +100,18 @@ impl Outcome {
         hang.is_some_and(|hang| hang.node == node)
             || stall.is_some_and(|stall| stall.nodes.contains(name))
             || (self.warnings.iter()).any(|warning| warning.node.as_ref() == Some(name))
+    }
+}
+
+impl Results {
+    /// Returns the stacks for the console. If the nodes answer their clients and all wait at the same lines, they look like
+    /// a healthy cluster. Those lines matter only if the messages show that a node has stopped sending.
+    #[doc(hidden)]
+    pub fn stack_lines(&self, stacks: &Stacks) -> Vec<String> {
+        if stacks.looks_idle && !self.has_silent_sender {
+            Vec::new()
+        } else {
+            stacks.lines()
+        }
     }
 }

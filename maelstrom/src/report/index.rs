@@ -191,7 +191,7 @@ fn render_stacks(directory: &RunDirectory) -> Markup {
 fn render_log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
     html! {
         @if !results.log_excerpt().is_empty() {
-            h2 { "Last log lines of the nodes involved" }
+            h2 { "Log lines near the failure" }
             pre.why {
                 @for line in results.log_excerpt() {
                     (format!("{:>8.3} s  {}: {}\n", line.at_us as f64 / 1e6, line.node, line.text))

@@ -23,6 +23,10 @@ use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
 use crate::table::wrap_text;
 
+/// If the stacks, the events and the log lines are longer than this, only the report has the log lines. The headline and
+/// the warnings take the rest of a screen of 25 lines.
+const DETAIL_LINES_MAX: usize = 17;
+
 /// Performs a run and writes it to the store.
 ///
 /// # Errors
@@ -194,16 +198,35 @@ fn result_from_checkers(
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
     let edn = results.to_edn();
     let stall = results.stall_diagnosis();
+    // If the diagnosis explains a warning, its headline is that warning's text with the cause.
+    let mut warnings = warnings.to_vec();
+    let explained_warning = results.diagnosis().and_then(|diagnosis| {
+        let position = warnings
+            .iter()
+            .position(|it| it.kind.name() == diagnosis.anomaly)?;
+        Some((position, diagnosis.cause.as_ref()?))
+    });
+    if let Some((position, cause)) = explained_warning {
+        warnings[position].first += &format!(": {cause}");
+    }
     let diagnosis_lines = results.diagnosis().into_iter().flat_map(|diagnosis| {
         // A request that hung in a valid run is not a reason for the outcome, so no other line states its cause.
         let is_aside = results.verdict() == Verdict::Valid
             && stall.is_none()
+            && explained_warning.is_none()
             && diagnosis.cause_name.is_some();
         let headline = is_aside.then(|| wrap_text(&diagnosis.headline(), ""));
         headline
             .into_iter()
             .chain(evidence_lines(diagnosis, stacks))
     });
+    let (mut evidence, stack_lines) =
+        (Vec::from_iter(diagnosis_lines), results.stack_lines(stacks));
+    let log_lines = results.log_lines();
+    if stack_lines.len() + evidence.len() + log_lines.len() <= DETAIL_LINES_MAX {
+        evidence.extend(log_lines);
+    }
+    evidence.extend(stacks.note());
     RunResult {
         is_valid_in_eddy: is_valid_in_eddy(&edn),
         recovery_observation: results.recovery_observation(),
@@ -214,13 +237,10 @@ fn result_from_checkers(
         has_known_cause: results
             .diagnosis()
             .is_some_and(|it| it.cause_name.is_some()),
-        evidence: diagnosis_lines
-            .chain(results.log_lines())
-            .chain(stacks.note())
-            .collect(),
-        stacks: stacks.lines(),
+        evidence,
+        stacks: stack_lines,
         anomalies: results.failures(),
-        warnings: warnings.to_vec(),
+        warnings,
         denied_warnings: fails_due_to_warnings.then(|| {
             let first_lines = warning_lines.iter().filter_map(|text| text.lines().next());
             Vec::from_iter(first_lines).join("\n")

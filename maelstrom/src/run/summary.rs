@@ -23,6 +23,9 @@ use serde_json::Value as Json;
 /// The maximum number of lines in a summary.
 const LINES_MAX: usize = 25;
 
+/// The cause gets this many lines even if long warnings fill the screen.
+const CAUSE_LINES_MIN: usize = 10;
+
 /// The maximum length of an explanation line, in characters. The HTML report has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
@@ -150,7 +153,12 @@ impl ConsoleSummary<'_> {
             _ => Line::colored(verdict_color(verdict), name),
         });
         let tail = self.closing_lines(verdict);
-        let lines_left = LINES_MAX - lines.len() - tail.len();
+        let used: usize = lines
+            .iter()
+            .chain(&tail)
+            .map(|line| line.text.lines().count())
+            .sum();
+        let lines_left = LINES_MAX.saturating_sub(used).max(CAUSE_LINES_MIN);
         lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));
         lines.extend(tail);
         lines
@@ -159,7 +167,7 @@ impl ConsoleSummary<'_> {
     /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
     /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
-        let has_stacks = !self.stacks.lines().is_empty();
+        let has_stacks = !self.results.stack_lines(self.stacks).is_empty();
         let run_warnings = self.run.warnings.iter();
         let run_warnings = run_warnings.map(|warning| shown_warning(warning, has_stacks));
         let warnings = [
@@ -226,7 +234,7 @@ impl ConsoleSummary<'_> {
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
         let diagnosis = self.results.diagnosis();
         let mut lines = Vec::from_iter(diagnosis.map(|diagnosis| diagnosis.headline()));
-        lines.extend(self.stacks.lines());
+        lines.extend(self.results.stack_lines(self.stacks));
         lines.extend(self.stacks.note());
         lines.extend(
             diagnosis

@@ -44,9 +44,10 @@ pub struct Results {
     /// The *diagnosis*, which explains the run's anomaly in terms of the recorded messages and faults. `None` if there
     /// is no diagnosis.
     pub(crate) diagnosis: Option<Explanation>,
-    /// Whether `diagnosis` was tested by replaying the run. If so, callers should reuse it, because a diagnosis that is
-    /// recomputed without replays contains less information.
-    pub(crate) is_explanation_tested: bool,
+    /// Whether the run has been explained, which happens only once.
+    pub(crate) is_explained: bool,
+    /// Whether the messages show that some node stopped sending while values were missing.
+    pub(crate) has_silent_sender: bool,
     /// Whether `diagnosis` explains why the cluster made no progress, rather than an anomaly.
     pub(crate) is_stall_diagnosis: bool,
     /// The last log lines of the nodes that were involved in the failure. Empty if the run did not fail.
@@ -98,7 +99,8 @@ pub fn check(
         evidence: evidence::check(history, workload),
         extra_sentences: Vec::new(),
         diagnosis: None,
-        is_explanation_tested: false,
+        is_explained: false,
+        has_silent_sender: false,
         is_stall_diagnosis: false,
         log_excerpt: Vec::new(),
         clients: ClientNames::new(),

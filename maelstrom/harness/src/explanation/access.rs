@@ -24,6 +24,8 @@ pub(super) struct Access {
     pub request: usize,
     /// The index of the reply's row in the message table.
     pub reply: usize,
+    /// The key, as text.
+    pub key: String,
     /// The value that was read or written.
     pub value: Json,
     pub is_read: bool,
@@ -36,12 +38,24 @@ impl Access {
             return false;
         };
         let request = &records.table.rows[self.request];
-        let is_during_operation =
-            (invocation.time..=completion.time).contains(&to_history_time(request.sent_us));
+        let is_during_operation = (invocation.time.as_micros()..=completion.time.as_micros())
+            .contains(&to_history_time(request.sent_us).as_micros());
         // `ends` returns the names of the message's sender and receiver.
         let [sender, _] = records.table.ends(request);
-        is_during_operation && sender == records.node(operation)
+        // In a simulation, consecutive operations can share one instant, so the order of the messages counts too.
+        let is_in_order = records.request_row(operation).is_none_or(|start| {
+            start < self.request
+                && records.table.rows[start]
+                    .answer
+                    .is_none_or(|end| self.request < end)
+        });
+        is_during_operation && is_in_order && sender == records.node(operation)
     }
+}
+
+/// Returns a key as text. A node may turn a numeric key into a string.
+pub(super) fn key_text(key: &Json) -> String {
+    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
 /// Returns one list of accesses for each combination of service and key. Each list is in the order in which the service
@@ -55,6 +69,10 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
         let Some(reply) = row.answer.filter(|_| is_sent_to_service) else {
             continue;
         };
+        // With a gap in a key's accesses, a correct read could look stale.
+        if table.is_body_truncated(row) || table.is_body_truncated(&table.rows[reply]) {
+            return Vec::new();
+        }
         let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
         let (mut request_body, mut reply_body) = (body(row), body(&table.rows[reply]));
         let is_read = table.kinds[row.kind] == "read";
@@ -70,6 +88,7 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
         let key = (row.dest, request_body["key"].to_string());
         accesses_by_key.entry(key).or_default().push(Access {
             node: row.src,
+            key: key_text(&request_body["key"]),
             request,
             reply,
             value,
@@ -78,7 +97,7 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
     }
     let mut accesses: Vec<Vec<Access>> = accesses_by_key.into_values().collect();
     for key_accesses in &mut accesses {
-        key_accesses.sort_by_key(|access| table.rows[access.request].received_us);
+        key_accesses.sort_by_key(|access| (table.rows[access.request].received_us, access.reply));
         mark_write_backs(table, key_accesses);
     }
     accesses

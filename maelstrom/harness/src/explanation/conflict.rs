@@ -3,13 +3,10 @@
 
 use super::draft::Draft;
 use super::records::{Records, to_history_time};
-use super::{Shape, Tone};
+use super::{Explanation, Shape, Tone};
 use crate::audits::{Report, find_conflict};
-use crate::check::Results;
-use crate::history::History;
 use crate::text::shortened;
-use crate::trace::{MessageRow, MessageTable, StateLog};
-use crate::workload::Decoder;
+use crate::trace::{MessageRow, StateLog};
 
 /// The number of messages that are shown before each report. Two votes make a quorum of five nodes.
 const MESSAGES_PER_REPORT: usize = 2;
@@ -18,40 +15,28 @@ const KILLS_MAX: usize = 3;
 
 const BODY_CHARS_MAX: usize = 120;
 
-impl Results {
-    /// Makes the first conflict between state reports the diagnosis, if there is one and the messages show what led to it.
-    pub(crate) fn explain_conflict(
-        &mut self,
-        workload: Decoder<'_>,
-        history: &History,
-        messages: &MessageTable,
-        states: &StateLog,
-    ) {
-        let Some(conflict) = find_conflict(states, &self.settings().nodes) else {
-            return;
-        };
-        let records = Records::new(workload, self, history, Some(messages));
-        let mut draft = Draft::new(&records);
-        let events = conflict
-            .reports
-            .each_ref()
-            .map(|report| add_report(&mut draft, report));
-        match events {
-            [Some(first), Some(second)] => draft.set_contradiction(first, second),
-            [None, None] => return,
-            _ => {}
-        }
-        let [first, second] = &conflict.reports;
-        let kills = records
-            .faults
-            .iter()
-            .filter(|fault| fault.name == "kill" && fault.overlaps(first.at, second.at));
-        for kill in kills.rev().take(KILLS_MAX) {
-            draft.add_fault(kill, None);
-        }
-        let explanation = draft.finish(conflict.warning.kind.name(), &conflict.warning.first, None);
-        self.diagnosis = Some(explanation);
+/// Explains the first conflict between state reports, if there is one and the messages show what led to it.
+pub(super) fn explain(records: &Records<'_>, states: &StateLog) -> Option<Explanation> {
+    let conflict = find_conflict(states, &records.results.settings().nodes)?;
+    let mut draft = Draft::new(records);
+    let events = conflict
+        .reports
+        .each_ref()
+        .map(|report| add_report(&mut draft, report));
+    match events {
+        [Some(first), Some(second)] => draft.set_contradiction(first, second),
+        [None, None] => return None,
+        _ => {}
     }
+    let [first, second] = &conflict.reports;
+    let kills = records
+        .faults
+        .iter()
+        .filter(|fault| fault.name == "kill" && fault.overlaps(first.at, second.at));
+    for kill in kills.rev().take(KILLS_MAX) {
+        draft.add_fault(kill, None);
+    }
+    Some(draft.finish(conflict.warning.kind.name(), &conflict.warning.first, None))
 }
 
 /// Adds the last messages that the node received from other servers before its report. Returns the event of the last one.

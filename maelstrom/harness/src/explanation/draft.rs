@@ -40,17 +40,6 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Reopens a finished explanation, so that more events can be added.
-    pub fn resume(records: &'a Records<'_>, explanation: &Explanation) -> Draft<'a> {
-        let mut draft = Draft::new(records);
-        draft.events.clone_from(&explanation.events);
-        match explanation.picture.clone() {
-            Picture::Timeline(timeline) => draft.timeline = timeline,
-            picture => draft.picture = Some(picture),
-        }
-        draft
-    }
-
     /// Adds an event, and returns its index for use in marks. `place` names the node at which the event happened.
     pub fn add_event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
         self.events.push(Event {
@@ -168,6 +157,54 @@ impl<'a> Draft<'a> {
         self.add_message(message, tone, label, text)
     }
 
+    /// Adds a client's request with its reply, unless the operation that consists of them is already shown.
+    pub fn add_client_request(&mut self, request: &MessageRow, tone: Tone) {
+        let records = self.records;
+        if self
+            .events
+            .iter()
+            .filter_map(|event| records.message_row(event.record))
+            .any(|row| records.table.rows[row].id == request.id)
+        {
+            return;
+        }
+        let (node, quote) = (records.table.ends(request)[1], records.quote(request));
+        let (row, text) = match records.answer(request) {
+            Some(reply) => (
+                reply,
+                format!(
+                    "{node} answered a client's {quote} with {}.",
+                    records.quote(reply)
+                ),
+            ),
+            None => (request, format!("a client sent {node} {quote}.")),
+        };
+        let event = self.add_event(
+            to_history_time(row.sent_us),
+            node,
+            text,
+            Record::Message(row.id),
+        );
+        self.add_mark_at_event(event, Shape::Operation, tone, records.kind(request), node);
+    }
+
+    /// Adds a message between servers with its body, and the fault that dropped it, if any.
+    pub fn add_quoted_message(&mut self, message: &MessageRow, tone: Tone) {
+        let records = self.records;
+        self.add_message_with_default_text(
+            message,
+            tone,
+            records.kind(message),
+            &records.quote(message),
+        );
+        self.add_fault_that_dropped(message);
+    }
+
+    /// Returns whether `count` more events fit.
+    pub fn has_room_for(&self, count: usize) -> bool {
+        self.events.len() + count <= EVENTS_MAX
+    }
+
     /// Returns the history index of every operation that has been added.
     pub fn operation_indices(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
@@ -223,6 +260,13 @@ impl<'a> Draft<'a> {
     /// Adds an event and a mark for a fault. If the explanation involves a message that a partition or a kill blocked,
     /// `blocked_link` holds that message's sender and receiver.
     pub fn add_fault(&mut self, fault: &FaultInterval, blocked_link: Option<[&str; 2]>) {
+        if self
+            .events
+            .iter()
+            .any(|event| event.record == Record::Fault(fault.index))
+        {
+            return;
+        }
         let (text, nodes) = match (&*fault.name, blocked_link) {
             ("partition", Some([a, b])) => {
                 (format!("A partition separated {a} from {b}."), blocked_link)
@@ -383,7 +427,7 @@ impl<'a> Draft<'a> {
 
     /// Returns the events and their picture. Events are sorted by time, except that a cycle of transactions keeps its own
     /// order.
-    pub fn into_events_and_picture(self) -> (Vec<Event>, Picture) {
+    fn into_events_and_picture(self) -> (Vec<Event>, Picture) {
         let records = self.records;
         let mut picture = self.picture.unwrap_or(Picture::Timeline(self.timeline));
         let mut order: Vec<usize> = (0..self.events.len()).collect();

@@ -1,5 +1,6 @@
 //! Tests the suspected cause of an anomaly by replaying the run with an *intervention*. An intervention removes one
-//! fault, or delivers one message that was dropped. The run must be deterministic.
+//! fault, or delivers one message that was dropped. The run must be deterministic. Nothing is replayed unless the
+//! records already show a cause that blames that fault or message.
 //!
 //! A cause is confirmed if the replay passes. But if a run has several independent anomalies, one intervention cannot
 //! make the run pass. A cause is therefore also confirmed if the anomaly in question is gone from the replay, provided
@@ -12,7 +13,6 @@ use std::time::Duration;
 
 use super::Evidence;
 use super::anomaly::{Anomaly, Symptom};
-use super::cause::Cause;
 use super::records::Records;
 use crate::check::counter::CounterAnalysis;
 use crate::check::{Results, Verdict};
@@ -45,46 +45,34 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the evidence for a cause. If the cause involves a fault or a dropped message, this method replays the
-    /// run. Otherwise the only evidence is what the original run recorded. Returns `None` if the replay refutes the
-    /// cause or aborts, or if `REPLAYS_MAX` replays have already run.
-    pub fn test_cause(&mut self, anomaly: &Anomaly<'_>, cause: &dyn Cause) -> Option<Evidence> {
+    /// Returns the evidence that `intervention` prevents the anomaly. Returns `None` if the replay refutes that or aborts,
+    /// or if `REPLAYS_MAX` replays have already run.
+    pub fn confirm(
+        &mut self,
+        anomaly: &Anomaly<'_>,
+        intervention: Intervention,
+    ) -> Option<Evidence> {
         let records = self.records;
-        let Some(intervention) = cause.intervention(records) else {
-            return (!cause.needs_replay()).then_some(Evidence::Records);
-        };
         let (results, history) = self.replay_cached(intervention)?;
         if is_valid(results) {
             return Some(Evidence::ReplayPasses(intervention));
         }
-        // The replay did not pass. Some causes (`needs_replay`) can be confirmed only by a passing replay. For any
-        // other cause, it is enough that the anomaly is gone and that the run passes without faults.
-        let is_anomaly_gone = !cause.needs_replay()
-            && !anomaly_recurs(
-                &Records::new(records.workload, results, history, None),
-                records,
-                anomaly,
-            );
-        (is_anomaly_gone && self.test_without_faults() == Some(Evidence::NeedsFaults))
-            .then_some(Evidence::ReplayCures(intervention))
-    }
-
-    /// Replays the run without faults. Returns `NeedsFaults` if that replay passes, and `NeedsNoFaults` if it fails
-    /// too. Returns `None` if the original run had no faults or the replay is inconclusive.
-    pub fn test_without_faults(&mut self) -> Option<Evidence> {
-        if self.records.faults.is_empty() {
+        let replay = Records::new(records.workload, results, history, None);
+        if anomaly_recurs(&replay, records, anomaly) {
             return None;
         }
-        match self.replay_cached(NO_FAULTS)?.0.workload().verdict() {
-            Verdict::Valid => Some(Evidence::NeedsFaults),
-            Verdict::Invalid => Some(Evidence::NeedsNoFaults),
-            Verdict::Unknown => None,
-        }
+        is_valid(&self.replay_cached(NO_FAULTS)?.0).then_some(Evidence::ReplayCures(intervention))
     }
 
     /// Returns the outcome of the replay with `intervention`, and runs that replay unless it is cached. Returns `None`
     /// if the replay aborted, or if running it would exceed `REPLAYS_MAX`.
     fn replay_cached(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
+        // Once the run is known to fail without any fault, no fault can be its cause.
+        if self.outcomes.iter().any(|(past, outcome)| {
+            *past == NO_FAULTS && outcome.as_ref().is_none_or(|it| !is_valid(&it.0))
+        }) {
+            return None;
+        }
         let is_new = self
             .outcomes
             .iter()

@@ -1,50 +1,53 @@
-//! Quotes the last log lines of the nodes that are involved in a failure.
-//!
-//! The quoted lines accompany the failure's *explanation* (`Results::diagnosis`). An explanation consists of a headline
-//! and a list of the events that led to the failure.
+//! Quotes the log lines that the nodes wrote near the events of a failure.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Record;
-use crate::check::references::{Part, parts};
 use crate::check::stats::NEVER_OK;
 use crate::check::{Results, Verdict};
-use crate::history::{History, Kind, Operation, Process};
+use crate::history::{History, Kind, Process};
 use crate::text::{cut_off, is_message_echo};
 use crate::trace::{Log, LogLine};
 
-/// The maximum number of nodes whose logs are quoted. This limit and [`LINES_PER_NODE`] are low enough that the quoted
-/// lines and the explanation of the failure fit on one screen.
-const NODES_MAX: usize = 3;
+/// These limits keep the quoted lines and the explanation on one screen.
+const LINES_MAX: usize = 4;
+const LINES_PER_EVENT: usize = 2;
 
-const LINES_PER_NODE: usize = 3;
+/// A line that is older than this when an event happens is unlikely to concern that event.
+const LINE_AGE_MAX: Duration = Duration::from_millis(500);
 
 /// The maximum number of characters per line that the console shows.
 const LINE_CHARS_MAX: usize = 160;
 
 impl Results {
-    /// Sets `self.log_excerpt`. The excerpt holds a few lines from each node that is involved in the failure. These
-    /// lines immediately precede the node's last event in the explanation. Call `explain` first, because the
-    /// explanation determines which nodes are involved.
+    /// Sets `self.log_excerpt` to the lines that each event's node logged just before it. The last events have priority,
+    /// because they show the failure. Call `explain` first.
     #[doc(hidden)]
     pub fn quote_log(&mut self, history: &History, log: &Log) {
-        let mut positions: Vec<usize> = Vec::new();
-        for (node, last_event_time) in self.involved_nodes(history) {
-            let end = log
-                .lines
-                .partition_point(|line| line.at_us <= last_event_time.as_micros() as i64);
+        let end_of = |at: Duration| {
+            log.lines
+                .partition_point(|line| i128::from(line.at_us) <= at.as_micros() as i128)
+        };
+        let mut positions = BTreeSet::new();
+        for (node, [from, to]) in self.periods(history).into_iter().rev() {
+            // A node may report a stall long after its last message, for example when a timeout expires.
+            let end = if self.is_stall_diagnosis {
+                log.lines.len()
+            } else {
+                end_of(to)
+            };
             // If the log was truncated before the event, the relevant lines are missing.
             if end == log.lines.len() && log.is_truncated {
                 continue;
             }
-            // Skip blank lines, and lines that merely print a sent or received message.
-            let node_lines = (0..end).rev().filter(|&position| {
+            let start = from.checked_sub(LINE_AGE_MAX).map_or(0, end_of);
+            let lines = (start..end).rev().filter(|&position| {
                 let line = &log.lines[position];
                 line.node == node && !line.text.trim().is_empty() && !is_message_echo(&line.text)
             });
-            positions.extend(node_lines.take(LINES_PER_NODE));
+            positions.extend(lines.take(LINES_PER_EVENT.min(LINES_MAX - positions.len())));
         }
-        positions.sort();
         self.log_excerpt = positions
             .into_iter()
             .map(|position| log.lines[position].clone())
@@ -58,7 +61,7 @@ impl Results {
         let heading = self
             .log_excerpt
             .first()
-            .map(|_| "Last log lines of the nodes involved:".to_owned());
+            .map(|_| "Log lines near the failure:".to_owned());
         let lines = self.log_excerpt.iter().map(
             |LogLine {
                  at_us, node, text, ..
@@ -73,71 +76,34 @@ impl Results {
         heading.into_iter().chain(lines).collect()
     }
 
-    /// Returns the nodes that are involved in the failure, each with the time of its last event. The explanation's
-    /// events are visited in reverse, so the node that gave the final, wrong reply comes first.
-    fn involved_nodes(&self, history: &History) -> Vec<(String, Duration)> {
-        let nodes = &self.settings().nodes;
-        let completion_time =
-            |operation: &Operation| history.completion(operation).unwrap_or(operation).time;
-        let node_and_completion_time = |operation: &Operation| match operation.process {
-            Process::Client(process) => Some((
-                self.settings().node_of(process)?,
-                completion_time(operation),
-            )),
-            Process::Nemesis => None,
-        };
-        let node_events: Vec<(&str, Duration)> = if let Some(explanation) = &self.diagnosis {
-            // The headline names the nodes that matter. Other nodes appear in the events only for comparison.
-            let headline = explanation.headline();
-            let named_nodes: Vec<&String> = nodes
-                .iter()
-                .filter(|node| parts(&headline).contains(&Part::Word(node)))
-                .collect();
-            // An event's `place` is the name of a node, a client or a fault.
-            let is_relevant = |place: &String| {
-                if named_nodes.is_empty() {
-                    nodes.contains(place)
-                } else {
-                    named_nodes.contains(&place)
-                }
-            };
-            let events = explanation
+    /// Returns the node, the start and the end of each event. A run that failed without an explanation has one event: its
+    /// first unsuccessful operation.
+    fn periods(&self, history: &History) -> Vec<(&str, [Duration; 2])> {
+        if let Some(explanation) = &self.diagnosis {
+            return explanation
                 .events
                 .iter()
-                .filter(|event| is_relevant(&event.place));
-            events
-                .filter_map(|event| match event.record {
-                    Record::Operation(index) => {
-                        Some((&*event.place, completion_time(history.get(index)?)))
-                    }
-                    Record::Message(_) => Some((&*event.place, event.at)),
-                    Record::Fault(_) => None,
+                .filter_map(|event| {
+                    let end = match event.record {
+                        Record::Operation(index) => history.get(index)?.time,
+                        Record::Message(_) => event.at,
+                        Record::Fault(_) => return None,
+                    };
+                    Some((&*event.place, [event.at, end]))
                 })
-                .collect()
-        } else if self.verdict() == Verdict::Valid || self.is_interrupted() {
-            Vec::new()
-        } else {
-            // The run is not valid, but there is no explanation. Use the node that received the first unsuccessful
-            // operation. Skip the operation types in `NEVER_OK`, which are not meant to succeed.
-            let first_failure = history.clients().find(|op| {
-                matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
-            });
-            first_failure
-                .and_then(node_and_completion_time)
-                .into_iter()
-                .collect()
-        };
-        let mut involved_nodes: Vec<(String, Duration)> = Vec::new();
-        for (node, at) in node_events.into_iter().rev() {
-            if involved_nodes.len() < NODES_MAX
-                && involved_nodes
-                    .iter()
-                    .all(|(listed_node, _)| listed_node != node)
-            {
-                involved_nodes.push((node.to_owned(), at));
-            }
+                .collect();
         }
-        involved_nodes
+        let has_failed = self.verdict() != Verdict::Valid && !self.is_interrupted();
+        let failure = history.clients().find(|op| {
+            has_failed && matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
+        });
+        Vec::from_iter(failure.and_then(|op| match op.process {
+            Process::Client(process) => Some((
+                self.settings().node_of(process)?,
+                [history.invocation(op)?.time, op.time],
+            )),
+            Process::Nemesis => None,
+        }))
     }
 }
 
@@ -189,10 +155,20 @@ mod tests {
         assert_eq!(
             excerpt(LOST_VALUE_HISTORY, &lines, false),
             [
-                "Last log lines of the nodes involved:",
+                "Log lines near the failure:",
                 "   0.005 s  n0: stored 7",
                 "   0.025 s  n1: nothing to show",
             ]
+        );
+    }
+
+    #[test]
+    fn line_long_before_an_event_is_not_quoted() {
+        let history = "2 invoke read nil\n2 ok read []\n".repeat(50) + LOST_VALUE_HISTORY;
+        let lines = [(100, "n1", "old"), (1006, "n1", "recent")];
+        assert_eq!(
+            excerpt(&history, &lines, false)[1..],
+            ["   1.006 s  n1: recent"]
         );
     }
 

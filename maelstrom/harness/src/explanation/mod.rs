@@ -7,7 +7,10 @@
 //!
 //! The `anomaly` module finds the operations that contradict each other. `cause` searches the run's history, messages
 //! and faults for possible causes. If the run was simulated, `experiment` replays it to test each cause that involves a
-//! fault. The first confirmed cause then describes itself.
+//! fault. A run without an anomaly may still have a `stall`, a `conflict` or a lost `commit` to explain.
+//!
+//! An explanation is a selection of recorded events. Every count, and every "never" or "every", is computed from the
+//! records, and `tests/audit/` checks those sentences independently. If the events show no cause, they appear alone.
 //!
 //! The same [`Explanation`] appears on the console, in the HTML pages, in `results.json` and in the report of a shrunk
 //! (minimized) run. Its [`Picture`] describes how to draw it.
@@ -15,16 +18,20 @@
 mod access;
 mod anomaly;
 mod cause;
+mod commit;
 mod conflict;
 mod draft;
 mod experiment;
+mod finding;
 mod logs;
+mod loss;
 mod phrases;
 mod records;
 mod results;
 mod spread;
 mod stall;
 mod states;
+mod story;
 
 #[cfg(test)]
 mod tests;
@@ -38,12 +45,12 @@ pub use crate::check::explanation::{Event, Evidence, Explanation, Record};
 pub use crate::values::{ValueFields, ValueKind, element, entry};
 pub use experiment::Replay;
 pub use phrases::value_in_words;
+pub(crate) use results::{EXPLAINED_WARNINGS, WholeRun};
 pub use spread::{Receipt, Spread};
 pub use stall::MISSING_VALUE_ANOMALIES;
 
-use self::anomaly::Anomaly;
-use self::cause::Cause;
 use self::experiment::Experiments;
+use self::finding::{Cause, Finding};
 use self::records::Records;
 use crate::check::Results;
 use crate::edn::Value;
@@ -59,19 +66,17 @@ impl Explanation {
     /// Explains the first anomaly that the workload's checker found, or returns `None` if it found none. If `messages`
     /// is `None`, the explanation contains only operations and faults.
     ///
-    /// If `results` already holds an explanation that was tested by replaying the run, returns that explanation.
+    /// If `results` already holds the explanation of the anomaly, returns that explanation.
     pub fn of(
         workload: Decoder<'_>,
         results: &Results,
         history: &History,
         messages: Option<&MessageTable>,
     ) -> Option<Explanation> {
-        let tested_explanation = results
-            .diagnosis
-            .clone()
-            .filter(|_| results.is_explanation_tested && !results.is_stall_diagnosis);
-        tested_explanation
-            .or_else(|| Explanation::explain(workload, results, history, messages, None))
+        let known = results.diagnosis.clone().filter(|_| {
+            results.is_explained && results.has_workload_anomaly() && !results.is_stall_diagnosis
+        });
+        known.or_else(|| Explanation::explain(workload, results, history, messages, None))
     }
 
     /// Explains the first anomaly of a deterministic run, and tests the possible causes by replaying the run.
@@ -99,46 +104,44 @@ impl Explanation {
         let examples = anomaly::examples(&records);
         let clearest_example = examples.first()?;
         let mut experiments = replay.map(|replay| Experiments::new(&records, replay));
-        for (cause, example_index) in cause::find(&records, &examples) {
-            let example = &examples[example_index];
-            let evidence = match &mut experiments {
-                Some(experiments) => experiments.test_cause(example, &*cause),
-                // Without replays, accept only a cause that the recorded data proves on its own.
-                None => (!cause.needs_replay()).then_some(Evidence::Records),
-            };
-            if evidence.is_some() {
-                return Some(Explanation::render(
-                    example.clone(),
-                    Some(&*cause),
-                    evidence,
-                ));
+        let mut is_refuted = false;
+        let (finding, example) = cause::find(&records, &examples)
+            .into_iter()
+            .find_map(|(mut finding, example)| {
+                if let Some((experiments, intervention)) =
+                    experiments.as_mut().zip(finding.intervention)
+                {
+                    let evidence = experiments.confirm(example, intervention);
+                    is_refuted |= evidence.is_none();
+                    finding.evidence = Some(evidence?);
+                }
+                Some((finding, example))
+            })
+            .unwrap_or_else(|| {
+                (
+                    clearest_example.draft.clone().without_cause(),
+                    clearest_example,
+                )
+            });
+        let stoppage =
+            || stall::detect_stopped_replication(&finding.draft, example.lagging_node()?);
+        let finding = match finding.cause {
+            // A silent link would blame the same dropped message again.
+            None if is_refuted => Finding {
+                evidence: Some(Evidence::NoCause),
+                ..finding
+            },
+            None => stoppage().unwrap_or(finding),
+            // These say that values did not spread, and the events may show why.
+            Some(Cause::NotForwarded | Cause::NeverSent | Cause::OwnAdditionsOnly) => {
+                match stoppage() {
+                    Some(Finding { draft, .. }) => Finding { draft, ..finding },
+                    None => finding,
+                }
             }
-        }
-        let evidence = experiments
-            .as_mut()
-            .and_then(Experiments::test_without_faults);
-        Some(Explanation::render(
-            clearest_example.clone(),
-            None,
-            evidence,
-        ))
-    }
-
-    /// Builds the explanation of an anomaly. If no cause was found, the explanation shows only the operations that
-    /// contradict each other.
-    fn render(
-        mut anomaly: Anomaly<'_>,
-        cause: Option<&dyn Cause>,
-        evidence: Option<Evidence>,
-    ) -> Explanation {
-        let text = cause
-            .map(|cause| cause.render(&mut anomaly))
-            .or(anomaly.detail);
-        Explanation {
-            cause_name: cause.map(Cause::name),
-            evidence,
-            ..anomaly.draft.finish(&anomaly.name, &anomaly.claim, text)
-        }
+            Some(_) => finding,
+        };
+        Some(example.explain(finding))
     }
 
     /// Returns additional explanations: one for each transaction cycle, and one for each anomaly of a Kafka-style log.
@@ -153,7 +156,7 @@ impl Explanation {
         let other_anomalies = anomaly::cycle_and_log_examples(&records)
             .filter(|anomaly| Some(&*anomaly.name) != main_anomaly);
         other_anomalies
-            .map(|anomaly| Explanation::render(anomaly, None, None))
+            .map(|anomaly| anomaly.explain(anomaly.draft.clone().without_cause()))
             .collect()
     }
 

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use serde_json::Value as Json;
+
 use super::Record;
 use super::access::{self, Access};
 use super::phrases::list;
@@ -16,8 +18,18 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::net::Fate;
 use crate::service::NAMES as SERVICE_NAMES;
+use crate::text::shortened;
 use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
+use crate::values::{ValueFields, ValueKind};
 use crate::workload::Decoder;
+
+/// The index of a message in the message table.
+pub(super) type Row = usize;
+
+const BODY_CHARS_MAX: usize = 200;
+
+/// A long list or map is cut to this length, so that the fields after it stay visible.
+const COLLECTION_CHARS_MAX: usize = 48;
 
 /// The empty message table, for runs that recorded no messages.
 static NO_MESSAGES: LazyLock<MessageTable> = LazyLock::new(MessageTable::default);
@@ -80,38 +92,70 @@ impl<'a> Records<'a> {
             .position(|endpoint| endpoint == name)
     }
 
-    /// Finds the last kill of `node` between the times `from` and `to`. Returns the index of that kill in `faults`.
-    pub fn last_kill(&self, node: &str, from: Duration, to: Duration) -> Option<usize> {
-        let mut faults = self.faults.iter();
-        faults.rposition(|fault| {
+    /// Finds the last kill of `node` between the times `from` and `to`.
+    pub fn last_kill(&self, node: &str, from: Duration, to: Duration) -> Option<&FaultInterval> {
+        self.faults.iter().rfind(|fault| {
             fault.name == "kill" && (from..=to).contains(&fault.from) && fault.affects(node)
         })
     }
 
-    /// Looks for a node that acknowledged a counter's `add` operation and was later killed. Returns a sentence that
-    /// describes the last such kill.
-    pub fn describe_kill_after_add(&self) -> Option<String> {
-        let has_acknowledged_add = |node: &String, until: Duration| {
-            let mut earlier_operations = self.history.clients().take_while(|op| op.time <= until);
-            earlier_operations.any(|op| {
-                op.kind == Kind::Ok && op.f == "add" && amount(op) != 0 && self.node(op) == *node
-            })
+    /// Learns which message fields carry the clients' values, and traces `values` through them.
+    pub fn trace(&self, kind: ValueKind, values: &[String]) -> Option<ValueFields<'a>> {
+        ValueFields::learn(self.workload, self.history, self.table, kind, values)
+    }
+
+    /// Returns whether the messages are linked to operations. Those of a journal are not. A journal may also end early,
+    /// which would look like silence.
+    pub fn has_linked_messages(&self) -> bool {
+        self.table.rows.iter().any(|row| row.operation.is_some())
+    }
+
+    pub fn answer(&self, request: &MessageRow) -> Option<&'a MessageRow> {
+        self.table.rows.get(request.answer?)
+    }
+
+    /// Returns whether a request was answered with an error.
+    pub fn is_refused(&self, request: &MessageRow) -> bool {
+        self.answer(request)
+            .is_some_and(|reply| self.kind(reply) == "error")
+    }
+
+    /// Returns a message's type, for use in a sentence.
+    pub fn kind(&self, row: &MessageRow) -> &'a str {
+        match &*self.table.kinds[row.kind] {
+            "" => "message",
+            kind => kind,
+        }
+    }
+
+    /// Returns a message's body without its IDs.
+    pub fn quote(&self, row: &MessageRow) -> String {
+        let body = self.table.body(row);
+        if self.table.is_body_truncated(row) {
+            return format!(
+                "{} of more than {} KiB",
+                self.kind(row),
+                (body.len() - 1) / 1024
+            );
+        }
+        let Ok(Json::Object(fields)) = body.parse() else {
+            return shortened(body, BODY_CHARS_MAX);
         };
-        let mut kills = self
-            .faults
-            .iter()
-            .rev()
-            .filter(|fault| fault.name == "kill");
-        kills.find_map(|kill| {
-            let node = kill
-                .nodes
-                .iter()
-                .find(|node| has_acknowledged_add(node, kill.from))?;
-            let kill_secs = kill.from.as_secs_f64();
-            Some(format!(
-                "{node} was killed at {kill_secs:.3} s, after it had acknowledged an addition"
-            ))
-        })
+        let mut fields = Vec::from_iter(fields);
+        fields.retain(|(name, _)| name != "msg_id" && name != "in_reply_to");
+        fields.sort_by_key(|(name, _)| name != "type");
+        let fields = fields.into_iter().map(|(name, value)| {
+            let max_chars = if value.is_string() {
+                BODY_CHARS_MAX
+            } else {
+                COLLECTION_CHARS_MAX
+            };
+            format!("{name:?}:{}", shortened(&value.to_string(), max_chars))
+        });
+        shortened(
+            &format!("{{{}}}", Vec::from_iter(fields).join(",")),
+            BODY_CHARS_MAX,
+        )
     }
 
     /// Returns the most recent successful reads in a set workload, latest first. Each `SetRead` says whether the read

@@ -1,10 +1,30 @@
 //! Explains why a run failed, and stores the `Explanation` in the `diagnosis` field of the run's results.
 
-use super::{Explanation, Replay};
-use crate::check::Results;
+use super::records::Records;
+use super::{Evidence, Explanation, MISSING_VALUE_ANOMALIES, Replay, commit, conflict, stall};
+use crate::check::{Results, Verdict};
 use crate::history::History;
-use crate::trace::{MessageTable, StateLog};
+use crate::store::RunSummary;
+use crate::trace::{MessageTable, Stall, StateLog, Symptom};
+use crate::warning::WarningKind;
 use crate::workload::Decoder;
+
+/// The warnings that can have an explanation, even in a valid run without a stall.
+pub(crate) const EXPLAINED_WARNINGS: [WarningKind; 4] = [
+    WarningKind::TwoLeaders,
+    WarningKind::CommittedEntryChanged,
+    WarningKind::CommittedOffsetLost,
+    WarningKind::UnansweredRequest,
+];
+
+/// The record of a run through all its phases.
+pub(crate) struct WholeRun<'a> {
+    pub history: &'a History,
+    /// `None` if some messages were not recorded.
+    pub messages: Option<&'a MessageTable>,
+    pub states: &'a StateLog,
+    pub stall: Option<&'a Stall>,
+}
 
 impl Results {
     /// Derives an explanation of the failure from the history and the messages. An interrupted run gets an explanation
@@ -18,8 +38,20 @@ impl Results {
         history: &History,
         messages: Option<&MessageTable>,
     ) {
+        self.explain_anomaly(workload, history, messages, None);
+    }
+
+    /// Like [`explain`](Results::explain), but confirms a cause that blames a fault with `replay`.
+    pub(crate) fn explain_anomaly(
+        &mut self,
+        workload: Decoder<'_>,
+        history: &History,
+        messages: Option<&MessageTable>,
+        replay: Option<Replay<'_>>,
+    ) {
+        let replay = replay.filter(|_| !self.is_interrupted());
         // `uses_workload_findings` is false if the run was interrupted and the checker proved no anomaly.
-        let explain = || Explanation::of(workload, self, history, messages);
+        let explain = || Explanation::explain(workload, self, history, messages, replay);
         self.diagnosis = self.uses_workload_findings().then(explain).flatten();
         self.is_stall_diagnosis = false;
         let clients = messages
@@ -30,23 +62,54 @@ impl Results {
         self.set_client_names(clients.collect());
     }
 
-    /// Derives an explanation for a deterministic run, and replays the run to test each suspected cause of the failure.
-    /// Does nothing if the run was interrupted.
-    ///
-    /// A later call to [`explain`](Results::explain) keeps this explanation, because `Explanation::of` reuses an
-    /// explanation that was tested by replay.
-    #[doc(hidden)]
-    pub fn explain_by_replay(
-        &mut self,
-        workload: Decoder<'_>,
-        history: &History,
-        messages: &MessageTable,
-        replay: Replay<'_>,
-    ) {
-        if !self.is_interrupted() {
-            self.diagnosis = Explanation::from_replays(workload, self, history, messages, replay);
-            self.is_explanation_tested = true;
+    /// Returns whether the checker found nothing worse than missing values, which a lack of progress can explain.
+    pub(crate) fn has_only_missing_values(&self) -> bool {
+        self.workload_failures()
+            .iter()
+            .all(|name| MISSING_VALUE_ANOMALIES.contains(&name.as_str()))
+    }
+
+    /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a lost commit or a
+    /// request that hung. It replaces the explanation of missing values only if it alone has a cause.
+    pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
+        let records = Records::new(run.workload, self, whole.history, whole.messages);
+        let has_silent_sender = stall::has_silent_sender(&records);
+        let has_cause = |explanation: &Explanation| explanation.cause_name.is_some();
+        let is_refuted = self
+            .diagnosis
+            .as_ref()
+            .is_some_and(|it| it.evidence == Some(Evidence::NoCause));
+        let has_anomaly = self.has_workload_anomaly();
+        let has_warning = |kind| run.warnings.iter().any(|it| it.kind == kind);
+        let explanation = match whole.stall {
+            _ if self.diagnosis.as_ref().is_some_and(has_cause) => None,
+            Some(stall) if is_refuted && stall.symptom == Symptom::MissingValues => None,
+            Some(stall) => Some(stall::explain_stall(&records, stall, run.warnings))
+                .filter(|it| !has_anomaly || has_cause(it)),
+            None if has_anomaly || !records.has_linked_messages() => None,
+            None => {
+                let has_conflict = has_warning(WarningKind::TwoLeaders)
+                    || has_warning(WarningKind::CommittedEntryChanged);
+                let may_hang =
+                    self.verdict() != Verdict::Valid || has_warning(WarningKind::UnansweredRequest);
+                has_conflict
+                    .then(|| conflict::explain(&records, whole.states))
+                    .flatten()
+                    .or_else(|| commit::explain_lost(&records, run.warnings))
+                    .or_else(|| may_hang.then(|| stall::explain_hang(&records, run.warnings))?)
+            }
+        };
+        self.has_silent_sender = has_silent_sender;
+        if explanation.is_some() {
+            self.diagnosis = explanation;
+            self.is_stall_diagnosis = whole.stall.is_some();
         }
+    }
+
+    /// Returns the diagnosis if it explains why the cluster made no progress.
+    #[doc(hidden)]
+    pub fn stall_diagnosis(&self) -> Option<&Explanation> {
+        self.diagnosis.as_ref().filter(|_| self.is_stall_diagnosis)
     }
 
     /// Annotates the explanation's diagram with the states that the nodes reported. `states` must be sorted by time.

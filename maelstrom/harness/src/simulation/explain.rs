@@ -3,7 +3,7 @@
 use super::shrink::Replay;
 use super::{Reduction, Run, closure};
 use crate::explanation::Explanation;
-use crate::workload::Decoder;
+use crate::store::RunSummary;
 
 pub use crate::explanation::EVENTS_MAX;
 
@@ -21,9 +21,9 @@ pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
     // A `Reduction` selects which operations and faults to keep. The default keeps all of them. `closure::replay` calls
     // `simulate` and intercepts the resulting run, so the return value of `simulate` is not needed.
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
-    replay_and_explain(Reduction::default(), &replay)?
-        .results
-        .diagnosis
+    let run = replay_and_explain(Reduction::default(), &replay)?;
+    (run.failure().is_some() || run.results.has_workload_anomaly())
+        .then_some(run.results.diagnosis)?
 }
 
 /// Replays a run, keeping only the operations and faults that `reduction` selects. If the replayed run shows an
@@ -35,22 +35,24 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
     let mut run = replay(&reduction).ok()?;
     if run.failure().is_some() {
         run.results.diagnosis = Some(explanation_of(&run));
+        let log = run.trace().log_without_startup();
+        run.results.quote_log(&run.outcome.history, &log);
+        run.results.is_explained = true;
         return Some(run);
     }
-    let table = run.message_table();
+    let (trace, record) = (run.trace(), run.metadata(None));
+    let summary = RunSummary {
+        warnings: &run.outcome.warnings,
+        ..RunSummary::of(&*run.workload, &record, &run.outcome.history)
+    };
     // An intervention suppresses some faults in a replay, to test whether those faults cause the anomaly.
-    run.results.explain_by_replay(
-        Decoder::of(&*run.workload),
-        &run.outcome.history,
-        &table,
-        &|intervention| {
-            let modified_reduction = Reduction {
-                intervention: Some(intervention),
-                ..reduction.clone()
-            };
-            replay(&modified_reduction).ok()?.into_checked_history()
-        },
-    );
+    trace.test_causes(&summary, &mut run.results, &|intervention| {
+        let modified_reduction = Reduction {
+            intervention: Some(intervention),
+            ..reduction.clone()
+        };
+        replay(&modified_reduction).ok()?.into_checked_history()
+    });
     Some(run)
 }
 

@@ -60,14 +60,7 @@ pub(super) fn shrink_and_report(
     let Shrunk { reduction, trials } =
         shrink_replays(budget, Reduction::of_run(run_index), &replay)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay_command}");
-    let mut smallest_run = replay_and_explain(reduction, &replay)?;
-    if smallest_run.failure().is_none() {
-        smallest_run.results = smallest_run.explained_results();
-    } else {
-        let log = smallest_run.trace().log_without_startup();
-        let history = &smallest_run.outcome.history;
-        smallest_run.results.quote_log(history, &log);
-    }
+    let smallest_run = replay_and_explain(reduction, &replay)?;
     let diagnosis = smallest_run.results.diagnosis().cloned();
     let explanation = diagnosis.unwrap_or_else(|| explanation_of(&smallest_run));
     let mut lines = vec![

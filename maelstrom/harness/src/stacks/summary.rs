@@ -19,6 +19,8 @@ const NORMAL_GROUP_MAX: usize = 4;
 pub(crate) enum Focus {
     /// Something never happened, so any wait may be the reason.
     AnyWait,
+    /// The nodes answer, but lack values. A wait may be the reason, or the nodes may be idle.
+    MissingValues,
     /// Something else went wrong, so a node is shown only if it computes, waits for a lock or has a pile.
     Blockage,
 }
@@ -27,6 +29,9 @@ pub(crate) enum Focus {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Stacks {
     pub(super) nodes: Vec<NodeStacks>,
+    /// Whether the nodes answer their clients, and all have the same waiting threads.
+    #[serde(skip)]
+    pub(crate) looks_idle: bool,
     /// The name and the whole dump of each node that answered.
     #[serde(skip)]
     dumps: Vec<(String, String)>,
@@ -84,10 +89,22 @@ impl Stacks {
                 stacks.dumps.push((name.clone(), dump.text().into_owned()));
             }
         }
+        let is_everywhere = |group: &Group| {
+            nodes.iter().all(|node| {
+                node.groups
+                    .iter()
+                    .any(|it| (it.count, &it.stack) == (group.count, &group.stack))
+            })
+        };
+        stacks.looks_idle = focus != Focus::AnyWait
+            && nodes
+                .iter()
+                .flat_map(|node| &node.groups)
+                .all(|group| group.stack.state == State::Waits && is_everywhere(group));
         let mut ranked: Vec<(Rank, NodeStacks)> = nodes
             .iter()
             .filter_map(|node| node.ranked_among(&nodes))
-            .filter(|(rank, _)| focus == Focus::AnyWait || *rank <= Rank::Pile)
+            .filter(|(rank, _)| focus != Focus::Blockage || *rank <= Rank::Pile)
             .collect();
         ranked.sort_by_key(|(rank, _)| *rank);
         for (rank, node) in ranked {

@@ -85,6 +85,8 @@ impl ValueFields<'_> {
 fn visit_key_value_pairs(json: &Json, path: &str, visit: Visitor<'_>) {
     let children: Vec<(String, &Json)> = match json {
         Json::Object(entries) => entries.keys().cloned().zip(entries.values()).collect(),
+        // The result of a read, as in the reply to a forwarded transaction, replicates nothing.
+        Json::Array(_) if json[0] == "r" => return,
         Json::Array(items) if items.len() <= MAX_TUPLE_LEN => {
             (0..).map(|index| index.to_string()).zip(items).collect()
         }

@@ -123,6 +123,7 @@ fn load(workload: impl Workload + 'static) -> Load {
 }
 
 fn explain(run: &Run) -> Explanation {
+    crate::audit::assert_truthful(run);
     let results = run.explained_results();
     results
         .diagnosis()
@@ -163,16 +164,12 @@ fn wrong_sum_is_blamed_on_the_fetch_that_was_never_retried() {
 }
 
 #[test]
-fn missing_value_shows_the_old_batch_that_repeats() {
+fn value_missing_from_every_batch_was_not_forwarded() {
     let run = cluster(Flaw::RepeatsOldBatch).run(load(GSet));
     let explanation = explain(&run);
     assert_eq!(
         explanation.cause_name,
         Some("not-forwarded"),
-        "{explanation:#?}"
-    );
-    assert!(
-        message_types(&run, &explanation).contains("gossip_ok"),
         "{explanation:#?}"
     );
 }

@@ -1,6 +1,8 @@
 //! Integration tests of the harness, through its public API.
 
 mod adversary;
+#[path = "../audit/mod.rs"]
+mod audit;
 mod endings;
 mod evidence;
 mod explore;
@@ -9,6 +11,7 @@ mod panics;
 mod real_time;
 mod recovery;
 mod restarts;
+mod sentences;
 mod side_channels;
 mod simulation;
 mod stalls;

@@ -127,6 +127,7 @@ fn simulate(flaw: Flaw) -> Run {
 }
 
 fn explain(run: &Run) -> Explanation {
+    crate::audit::assert_truthful(run);
     let results = run.explained_results();
     results.stall_diagnosis().expect("the run stalls").clone()
 }
@@ -147,7 +148,7 @@ fn each_flaw_gets_its_cause() {
         (
             Flaw::GivesUp,
             Some("silent-link"),
-            "n1 never repeated a fetch to n0",
+            "n1 sent n0 no request after a fetch that failed",
         ),
         (Flaw::Invisible, None, "n1 refused every read"),
         (Flaw::InvisibleWithFalseFlag, None, "n1 refused every read"),

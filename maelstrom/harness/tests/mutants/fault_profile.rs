@@ -1,11 +1,17 @@
 //! Defines the network conditions and faults under which the mutants run. A *mutant* is a deliberately broken node.
 //! Each fault profile exposes different bugs.
 
+use std::cell::Cell;
 use std::fmt;
 
 use eddy_harness::nemesis::{ClockSkew, Delays, Fault, Kill, Loss, Partition, Schedule, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Simulation, ms, secs};
+
+thread_local! {
+    /// Whether the current test needs every message of its runs. The other tests save that time.
+    pub static RECORDS_MESSAGES: Cell<bool> = const { Cell::new(false) };
+}
 
 /// A combination of network latency and injected faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,7 +43,10 @@ pub enum FaultProfile {
 impl FaultProfile {
     /// Adds the latency and the faults of this profile to a simulation.
     pub fn apply_to(self, simulation: Simulation) -> Simulation {
-        let simulation = simulation.latency(self.latency());
+        let mut simulation = simulation.latency(self.latency());
+        if RECORDS_MESSAGES.get() {
+            simulation = simulation.record_all_messages();
+        }
         self.faults()
             .into_iter()
             .fold(simulation, Simulation::nemesis)

@@ -45,7 +45,7 @@ pub struct Mutant {
 /// The mutants of one workload, and their correct version.
 pub struct MutantSuite {
     pub workload: &'static dyn Workload,
-    run_correct_version: Scenario,
+    pub run_correct_version: Scenario,
     pub mutants: &'static [Mutant],
     seeds_needed: OnceLock<Vec<Result<u64, String>>>,
 }

@@ -22,8 +22,7 @@ pub struct Explanation {
     pub cause: Option<String>,
     /// The kind of cause, such as `never-resent`, or `None` if no cause is known.
     pub cause_name: Option<&'static str>,
-    /// The evidence for the cause. If no cause is known, this field instead records whether the run also fails without
-    /// faults. The field is `None` if there is nothing to report.
+    /// The evidence for the cause. The field is `None` if there is nothing to report.
     pub evidence: Option<Evidence>,
     /// The relevant events, in chronological order.
     pub events: Vec<Event>,
@@ -79,12 +78,12 @@ pub enum Evidence {
     /// The given intervention removes this anomaly, but is not enough to make the run pass. The run does pass when it
     /// is replayed without any faults.
     ReplayCures(Intervention),
-    /// No cause is known, and the run passes when it is replayed without faults.
+    /// No cause is known, and the run passes when it is replayed without faults. Eddy no longer tests this.
     NeedsFaults,
     /// No cause is known, and the failure does not depend on faults: the run also fails when it is replayed without
-    /// them.
+    /// them. Eddy no longer tests this.
     NeedsNoFaults,
-    /// No cause is known, and the run was not replayed.
+    /// No cause is known: a stall shows none, or replays did not confirm the suspected one.
     NoCause,
 }
 

@@ -217,7 +217,7 @@ impl<'a> Cycle<'a> {
         draft.picture = Some(Picture::Cycle(transactions));
         Anomaly {
             detail: Some(detail),
-            symptoms: self.missed_writes(),
+            symptoms: self.missed_writes(records),
             ..Anomaly::new(anomaly_name, claim, draft)
         }
     }
@@ -227,7 +227,7 @@ impl<'a> Cycle<'a> {
     ///
     /// Returns an empty list for other cycles. A transaction in those cycles may also miss a write, but that alone is
     /// not an error, so investigating it would not explain the anomaly.
-    fn missed_writes(&self) -> Vec<Symptom<'a>> {
+    fn missed_writes(&self, records: &Records<'_>) -> Vec<Symptom<'a>> {
         let ([first, second], [a, b]) = (self.dependencies, &self.operations[..]) else {
             return Vec::new();
         };
@@ -237,15 +237,30 @@ impl<'a> Cycle<'a> {
                 dependency.relation == "rw"
                     && ["realtime", "process", "rw"].contains(&reverse_dependency.relation)
             })
-            .filter_map(|(dependency, _, reader, writer)| {
-                Some(Symptom::MissedWrite(MissedWrite {
-                    write: writer,
+            .filter_map(|(dependency, reverse_dependency, reader, write)| {
+                let (key, value) = (dependency.key.as_ref()?, dependency.next.as_ref()?);
+                let miss = MissedWrite {
+                    write,
                     missed_by: reader,
-                    key: dependency.key.as_ref()?,
+                    key,
                     seen_value: None,
-                    expected_value: dependency.next.as_ref()?,
-                }))
+                    expected_value: value,
+                };
+                // In write skew, the read may precede the write, so nothing was lost.
+                let read = records
+                    .request_row(reader)
+                    .filter(|_| reverse_dependency.relation != "rw");
+                Some([
+                    Symptom::MissedWrite(miss),
+                    Symptom::LostWrite {
+                        write,
+                        read,
+                        key,
+                        value,
+                    },
+                ])
             })
+            .flatten()
             .collect()
     }
 

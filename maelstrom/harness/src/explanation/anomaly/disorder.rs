@@ -120,6 +120,14 @@ fn describe_order_conflict<'a>(
             expected_value: diverging_elements[0],
         })
     });
+    let lost_write = appends[0]
+        .filter(|_| is_lost)
+        .map(|write| Symptom::LostWrite {
+            write,
+            read: records.request_row(second),
+            key,
+            value: diverging_elements[0],
+        });
     let order_symptom = (!is_lost).then_some(Symptom::ConflictingOrder {
         key,
         reads: [first, second],
@@ -167,7 +175,10 @@ fn describe_order_conflict<'a>(
         }
     };
     Some(Anomaly {
-        symptoms: missed_write.into_iter().chain(order_symptom).collect(),
+        symptoms: [missed_write, lost_write, order_symptom]
+            .into_iter()
+            .flatten()
+            .collect(),
         ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }
@@ -211,7 +222,6 @@ fn describe_overwrites<'a>(
     draft.set_contradiction(events[0], events[1]);
     let claim = double_overwrite_claim(records, key, version, &operations);
     Some(Anomaly {
-        detail: Some("neither transaction saw what the other wrote".to_owned()),
         symptoms: vec![Symptom::MissedWrite(missed_write)],
         ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })

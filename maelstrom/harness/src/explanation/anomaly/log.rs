@@ -18,6 +18,7 @@ use crate::explanation::phrases::{describe_operation, list};
 use crate::explanation::records::Records;
 use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
+use crate::trace::MessageRow;
 
 /// The maximum number of offsets (columns) in a grid.
 const OFFSETS_MAX: usize = 9;
@@ -211,6 +212,7 @@ fn describe_in_grid<'a>(
             }))
         });
         symptoms.extend(missed_send);
+        symptoms.extend(affected.lost_message(key, &views));
     }
     let (claim, detail) = affected.headline_parts(&shown_views);
     Some(Anomaly {
@@ -269,6 +271,44 @@ impl<'a> AffectedMessages<'a> {
         shown_views
     }
 
+    /// If the anomaly is a message that polls never returned, returns its send and the last poll that asked for it.
+    fn lost_message(&self, key: &'a Value, views: &[LogView<'a>]) -> Option<Symptom<'a>> {
+        let (records, table) = (self.records, self.records.table);
+        if !["lost-write", "unreached", "unseen"].contains(&&*self.contradiction.anomaly) {
+            return None;
+        }
+        let (name, value) = (key.as_str()?, self.contradiction.values.first()?);
+        let send = views
+            .iter()
+            .find(|view| view.is_send && view.messages[0].1 == value)?;
+        let offset = send.messages[0].0;
+        let misses_it = |poll: &MessageRow| {
+            let requested = table.data(poll).get("offsets")?.get(name)?.as_i64()?;
+            let reply = table.data(&table.rows[poll.answer?]);
+            let pairs = reply.get("msgs")?[name]
+                .as_array()
+                .map_or(&[][..], Vec::as_slice);
+            // A reply may end early, so it misses a message only if it is empty or passes the offset.
+            let is_due = pairs
+                .last()
+                .is_none_or(|last| last[0].as_i64() >= Some(offset));
+            Some(
+                requested <= offset
+                    && is_due
+                    && pairs.iter().all(|pair| pair[1] != value.to_plain_json()),
+            )
+        };
+        let read = table.rows.iter().rposition(|row| {
+            row.operation.is_some() && records.kind(row) == "poll" && misses_it(row) == Some(true)
+        });
+        Some(Symptom::LostWrite {
+            write: send.operation,
+            read,
+            key,
+            value,
+        })
+    }
+
     /// Finds a send that failed but whose message was polled anyway. Returns the send and its message.
     fn find_failed_send(&self, key: &Value) -> Option<(&'a Operation, &'a Value)> {
         let mut failed_operations = self
@@ -324,7 +364,17 @@ impl<'a> AffectedMessages<'a> {
             } else {
                 &text
             };
-            (tone != Tone::Plain).then(|| format!("{content} at offset {offset}"))
+            let copies = view
+                .messages
+                .iter()
+                .filter(|(at, message)| at == offset && message.to_prose() == text)
+                .count();
+            let times = if copies > 1 {
+                format!(" ({copies} times)")
+            } else {
+                String::new()
+            };
+            (tone != Tone::Plain).then(|| format!("{content} at offset {offset}{times}"))
         });
         let key = self.contradiction.key.as_ref().map(Value::to_prose);
         let key = key.unwrap_or_default();
@@ -432,6 +482,22 @@ impl<'a> AffectedMessages<'a> {
                 let skip_phrase = phrase_for_last_poll(["skipped", "missed"]);
                 let claim = format!("{skip_phrase} messages of key {key} in a poll");
                 (claim, format!("the gap is next to messages {messages}"))
+            }
+            name @ ("nonmonotonic-poll" | "int-nonmonotonic-poll") if matches!(&contradiction.values[..], [a, b] if a == b) =>
+            {
+                let (subject, value) = (
+                    phrase_for_last_poll(["repeated", "was sent a repeat of"]),
+                    contradiction.values[0].to_prose(),
+                );
+                let place = if name == "nonmonotonic-poll" {
+                    "in consecutive polls of one client"
+                } else {
+                    "in one poll"
+                };
+                (
+                    format!("{subject} message {value} of key {key}"),
+                    format!("it appears more than once {place}"),
+                )
             }
             "nonmonotonic-poll" | "int-nonmonotonic-poll" => {
                 let detail = format!("a client polled messages {messages} in this order");

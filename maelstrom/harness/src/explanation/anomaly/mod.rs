@@ -13,8 +13,11 @@ mod sum;
 pub(super) use generic::{draft_from_first_operations, draft_from_last_operations};
 pub(super) use log::view::{LogView, sent_keys};
 
+use super::Explanation;
 use super::draft::Draft;
-use super::records::Records;
+use super::finding::Finding;
+use super::records::{Records, Row, amount};
+use crate::check::counter::CounterAnalysis;
 use crate::edn::Value;
 use crate::history::Operation;
 
@@ -42,6 +45,13 @@ pub(super) enum Symptom<'a> {
     WrongSum { read: &'a Operation },
     /// An operation did not see the effect of an earlier operation.
     MissedWrite(MissedWrite<'a>),
+    /// The reply to the request `read` lacks a value that `write` had added to a key.
+    LostWrite {
+        write: &'a Operation,
+        read: Option<Row>,
+        key: &'a Value,
+        value: &'a Value,
+    },
     /// A compare-and-set succeeded on a key whose history is not linearizable.
     CompareAndSet {
         operation: &'a Operation,
@@ -95,6 +105,25 @@ pub(super) struct MissedWrite<'a> {
 }
 
 impl<'a> Anomaly<'a> {
+    /// Builds the explanation from a finding about this example.
+    pub fn explain(&self, mut finding: Finding<'_>) -> Explanation {
+        finding.clause = finding.clause.or_else(|| self.detail.clone());
+        finding.explain(&self.name, &self.claim)
+    }
+
+    /// Returns the node whose read lacks values, if that is all that is wrong with it.
+    pub fn lagging_node(&self) -> Option<String> {
+        let records = self.draft.records;
+        match *self.symptoms.first()? {
+            Symptom::MissingElement(missing) => Some(records.node(missing.read)),
+            Symptom::WrongSum { read } => {
+                let sum = records.results.workload_as::<CounterAnalysis>()?.certain;
+                (amount(read) < sum).then(|| records.node(read))
+            }
+            _ => None,
+        }
+    }
+
     fn new(name: &str, claim: String, draft: Draft<'a>) -> Anomaly<'a> {
         Anomaly {
             name: name.to_owned(),

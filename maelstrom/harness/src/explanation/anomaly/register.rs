@@ -199,7 +199,7 @@ impl<'a> Register<'a> {
             claim: self.describe_observation("had", "found"),
             witness: failed_write,
             detail: Some(match failed_write {
-                Some(_) => "the only operation that wrote it had failed",
+                Some(_) => "every operation that wrote it had failed",
                 None => "no client had written it",
             }),
             ..Pattern::default()

@@ -74,7 +74,7 @@ fn describe_wrong_read<'a>(
     };
     let subject_phrase = records.subject_and_verb(&[wrong_read], ["returned", "read"]);
     Anomaly {
-        detail: detail.or_else(|| records.describe_kill_after_add()),
+        detail,
         symptoms: vec![Symptom::WrongSum { read: wrong_read }],
         ..Anomaly::new(
             "wrong-sum",
@@ -115,19 +115,6 @@ fn first_impossible_read<'a>(
 mod tests {
     use crate::explanation::tests::explain_run;
     use crate::workload::GCounter;
-
-    #[test]
-    fn headline_mentions_a_kill_if_no_other_cause_is_known() {
-        let history = "
-            0 invoke add 5
-            0 ok add 5
-            nemesis info kill :one
-            nemesis info kill {\"n0\" :killed}
-            1 invoke read nil :final? true
-            1 ok read 0 :final? true";
-        let headline = explain_run(&GCounter, history, &[]).headline();
-        assert!(headline.contains("n0 was killed at"), "{headline}");
-    }
 
     #[test]
     fn headline_mentions_the_first_impossible_read() {

@@ -11,20 +11,19 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::faults::{deliver_message, suspend_fault};
-use super::service::{self, AccessSummary, Overwrite, add_access};
-use super::{AnyCause, Cause, Row};
+use super::{Cause, Draft, Finding, Row, service};
 use crate::check::counter::CounterAnalysis;
 use crate::explanation::Tone;
 use crate::explanation::access::Access;
-use crate::explanation::anomaly::Anomaly;
 use crate::explanation::records::{Records, amount, to_history_time};
+use crate::explanation::story::{Story, add_access};
 use crate::history::{Kind, Operation};
-use crate::net::Intervention;
 use crate::trace::{EndpointRole, MessageRow, role, scalars};
+use crate::values::is_reply;
 
 /// A wrong read, and the additions of the run.
 struct WrongRead<'a> {
+    draft: Draft<'a>,
     records: &'a Records<'a>,
     read: &'a Operation,
     /// The name of the reading node.
@@ -36,7 +35,8 @@ struct WrongRead<'a> {
 }
 
 /// Runs each detector on a wrong read. A detector that finds no cause contributes `None`.
-pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<AnyCause>> {
+pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Finding<'a>>> {
+    let records = draft.records;
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
     };
@@ -46,8 +46,9 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<AnyC
             && completion.is_none_or(|completion| completion.kind != Kind::Fail)
     });
     let wrong_read = WrongRead {
+        draft: draft.clone(),
         records,
-        read,
+        read: records.operation(read.index),
         node: records.node(read),
         error: amount(read) - analysis.certain,
         adds: adds.map(|(add, _)| add).collect(),
@@ -59,16 +60,16 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<AnyC
         .iter()
         .any(|add| loss_matches_error_sign(&add));
     vec![
-        service::detect_lost_update(records, |overwrite| wrong_read.undoes_add(overwrite)),
+        service::detect_lost_update(draft, |story, write| wrong_read.undoes_add(story, write)),
         wrong_read
             .adds
             .iter()
             .filter(loss_matches_error_sign)
-            .find_map(|add| service::detect_ignored_service_error(records, add)),
+            .find_map(|add| service::detect_ignored_refusal(draft, add)),
         any_loss_matches_error_sign
-            .then(|| service::detect_stale_read(records, read, None))
+            .then(|| service::detect_stale_read(draft, read))
             .flatten(),
-        wrong_read.detect_overwrite_after_restart(),
+        wrong_read.detect_lowered_count(),
         wrong_read.detect_double_write(),
         wrong_read.deltas_by_field().values().find_map(|deltas| {
             wrong_read
@@ -76,6 +77,7 @@ pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<AnyC
                 .or_else(|| wrong_read.detect_dropped_additions(deltas))
         }),
         wrong_read.detect_own_additions_only(),
+        Some(wrong_read.last_events()),
     ]
 }
 
@@ -96,7 +98,7 @@ struct Delta {
     amount: i128,
 }
 
-impl WrongRead<'_> {
+impl<'a> WrongRead<'a> {
     /// Returns whether losing an addition of `amount` would cause an error with the observed sign. To ask the same
     /// about counting an addition twice, negate `amount`.
     fn loss_matches_error_sign(&self, amount: i128) -> bool {
@@ -116,7 +118,8 @@ impl WrongRead<'_> {
     ///
     /// A node may legitimately overwrite its own sum. If both writes come from the same node, this method therefore
     /// requires more evidence: each written value must equal the node's preceding read plus a single addition.
-    fn undoes_add(&self, overwrite: &Overwrite<'_>) -> bool {
+    fn undoes_add(&self, story: &Story<'_>, write: &Access) -> bool {
+        let base = |write| story.read_before(self.records, write);
         let change = |read: Option<&Access>, write: &Access| {
             Some(numeric_value(write)? - numeric_value(read?)?)
         };
@@ -125,7 +128,7 @@ impl WrongRead<'_> {
                 change(read, write) == Some(amount(add)) && write.belongs_to(self.records, add)
             })
         };
-        let matches_error_sign = match change(overwrite.base_read, overwrite.lost_write) {
+        let matches_error_sign = match change(base(story.stored), story.stored) {
             Some(lost_amount) => self.loss_matches_error_sign(lost_amount),
             None => self
                 .adds
@@ -133,11 +136,11 @@ impl WrongRead<'_> {
                 .any(|add| self.loss_matches_error_sign(amount(add))),
         };
         matches_error_sign
-            && self.may_hold_count(overwrite.lost_write)
-            && self.may_hold_count(overwrite.write)
-            && (overwrite.lost_write.node != overwrite.write.node
-                || is_single_add(overwrite.base_read, overwrite.lost_write)
-                    && is_single_add(Some(overwrite.read), overwrite.write))
+            && self.may_hold_count(story.stored)
+            && self.may_hold_count(write)
+            && (story.stored.node != write.node
+                || is_single_add(base(story.stored), story.stored)
+                    && is_single_add(base(write), write))
     }
 
     /// Returns whether the written value could be a count. Some writes store no count: a node may write a random value
@@ -151,44 +154,119 @@ impl WrongRead<'_> {
         })
     }
 
-    /// Detects that a restarted node replaced its count in a service with a lower count.
-    fn detect_overwrite_after_restart(&self) -> Option<AnyCause> {
+    /// Returns the reading node's last read among `accesses`, up to the wrong read.
+    fn last_service_read<'x>(&self, accesses: &'x [Access]) -> Option<&'x Access> {
+        let table = self.records.table;
+        accesses.iter().rfind(|it| {
+            it.is_read
+                && table.endpoints[it.node] == self.node
+                && to_history_time(table.rows[it.reply].sent_us) <= self.read.time
+        })
+    }
+
+    /// Detects a write that lowered a count in a service, although clients only increase the counter.
+    fn detect_lowered_count(&self) -> Option<Finding<'a>> {
+        if self.error >= 0 || self.adds.iter().any(|add| amount(add) < 0) {
+            return None;
+        }
+        let total = |access: &Access| -> i128 {
+            scalars(&access.value)
+                .filter_map(Json::as_i64)
+                .map(i128::from)
+                .sum()
+        };
+        Story::of_overwrites(self.records)
+            .filter(|(story, write)| {
+                total(write) < total(story.stored)
+                    && self.may_hold_count(story.stored)
+                    && self.may_hold_count(write)
+            })
+            .find_map(|(story, write)| {
+                let read = self
+                    .last_service_read(story.accesses)
+                    .filter(|read| read.reply > write.reply)?;
+                let finding = Story {
+                    read: Some(read),
+                    ..story
+                }
+                .tell(&self.draft);
+                // A node that keeps its count in memory repairs its own key with the next write.
+                let may_be_repaired = write.node == story.stored.node
+                    && total(read) >= total(story.stored)
+                    && finding.cause != Some(Cause::OverwroteAfterRestart);
+                (!may_be_repaired).then_some(finding)
+            })
+    }
+
+    /// Selects the last acknowledged addition on another node, and that node's next message with data to the reading node.
+    fn last_update(&self) -> Option<Draft<'a>> {
         let (records, table) = (self.records, self.records.table);
-        let only_grows = self.adds.iter().all(|add| amount(add) > 0);
-        records
+        let add = self
+            .adds
+            .iter()
+            .rfind(|add| records.node(add) != self.node && records.ok_completion(add).is_some())?;
+        let request = records.request_row(add)?;
+        let writer = &table.rows[request];
+        let update = table.rows[request..].iter().find(|row| {
+            row.src == writer.dest
+                && table.ends(row)[1] == self.node
+                && Some(row.sent_us) >= writer.received_us
+                && !is_reply(table, row)
+                && !table.data(row).is_empty()
+        })?;
+        let mut draft = self.draft.clone();
+        draft.add_operation(add, Tone::Plain);
+        draft.add_quoted_message(update, Tone::Plain);
+        Some(draft)
+    }
+
+    /// Selects the events for a wrong sum without a cause: the last kill, and the last write of a count that the reading
+    /// node read, with that node's last read of it. Without a service, selects the last update from another node.
+    fn last_events(&self) -> Finding<'a> {
+        let story = self
+            .records
             .accesses()
             .iter()
-            .filter(|_| only_grows && self.error < 0)
-            .find_map(|accesses| {
-                let writes = accesses.iter().filter(|access| !access.is_read);
-                writes.clone().zip(writes.skip(1)).find_map(|(old, new)| {
-                    let [from, to] =
-                        [old, new].map(|write| to_history_time(table.rows[write.request].sent_us));
-                    let is_lowered = old.node == new.node
-                        && numeric_value(new)? < numeric_value(old)?
-                        && self.may_hold_count(old)
-                        && self.may_hold_count(new);
-                    let kill = records
-                        .last_kill(&table.endpoints[new.node], from, to)
-                        .filter(|_| is_lowered)?;
-                    Some(
-                        OverwroteAfterRestart {
-                            old: old.request,
-                            new: new.request,
-                            kill,
-                        }
-                        .into(),
-                    )
+            .filter_map(|accesses| {
+                let stored = accesses
+                    .iter()
+                    .rfind(|it| !it.is_read)
+                    .filter(|it| self.may_hold_count(it))?;
+                Some(Story {
+                    read: Some(self.last_service_read(accesses)?),
+                    ..Story::new(accesses, stored)
                 })
             })
+            .max_by_key(|story| {
+                (
+                    story
+                        .read
+                        .is_some_and(|read| read.value != story.stored.value),
+                    story.stored.reply,
+                )
+            });
+        let mut draft = story.map_or_else(
+            || self.last_update().unwrap_or_else(|| self.draft.clone()),
+            |story| story.events(&self.draft),
+        );
+        if let Some(kill) = self
+            .records
+            .faults
+            .iter()
+            .rfind(|fault| fault.name == "kill")
+        {
+            draft.add_fault(kill, None);
+        }
+        draft.without_cause()
     }
 
     /// Detects that a node wrote one addition to a service twice. For example, the node increased a key by 3 twice, but
     /// its clients added 3 only once. Assumes that each write to a key applies one addition.
-    fn detect_double_write(&self) -> Option<AnyCause> {
+    fn detect_double_write(&self) -> Option<Finding<'a>> {
         let (records, table) = (self.records, self.records.table);
         records.accesses().iter().find_map(|accesses| {
-            let mut writes_by_node_and_amount: BTreeMap<(usize, i128), Vec<Row>> = BTreeMap::new();
+            let mut writes_by_node_and_amount: BTreeMap<(usize, i128), Vec<&Access>> =
+                BTreeMap::new();
             let (mut stored_value, mut cause) = (0, None);
             for write in accesses.iter().filter(|access| !access.is_read) {
                 let change = numeric_value(write)? - stored_value;
@@ -206,16 +284,20 @@ impl WrongRead<'_> {
                     earlier_writes.len() >= matching_adds.count()
                         && self.loss_matches_error_sign(-change)
                 }) {
-                    cause.get_or_insert(
-                        StoredTwice {
-                            add,
-                            first,
-                            second: write.request,
-                        }
-                        .into(),
-                    );
+                    cause.get_or_insert_with(|| {
+                        let mut draft = self.draft.clone();
+                        draft.add_operation_by_index(add, Tone::Plain);
+                        add_access(&mut draft, first, None, Tone::Established);
+                        add_access(&mut draft, write, None, Tone::Wrong);
+                        let [node, service] = table.ends(&table.rows[write.request]);
+                        let clause = format!(
+                            "{node} added {change} to {service} again, \
+                             although its first write had succeeded"
+                        );
+                        draft.blame(Cause::StoredTwice, clause)
+                    });
                 }
-                earlier_writes.push(write.request);
+                earlier_writes.push(write);
             }
             cause
         })
@@ -292,7 +374,7 @@ impl WrongRead<'_> {
     }
 
     /// Detects that the reading node received an addition twice and counted both copies.
-    fn detect_double_count(&self, deltas: &[Delta]) -> Option<AnyCause> {
+    fn detect_double_count(&self, deltas: &[Delta]) -> Option<Finding<'a>> {
         let table = self.records.table;
         let arrived_deltas: Vec<&Delta> = deltas
             .iter()
@@ -307,17 +389,9 @@ impl WrongRead<'_> {
             .filter(|(_, delta)| self.loss_matches_error_sign(-delta.amount));
         candidates.find_map(|(position, delta)| {
             let message = &table.rows[delta.row];
-            let (amount, second) = (delta.amount, delta.row);
+            let amount = delta.amount;
             if message.is_duplicated {
-                // The network duplicated this message, so both copies have the same row.
-                return Some(
-                    CountedTwice {
-                        amount,
-                        first: second,
-                        second,
-                    }
-                    .into(),
-                );
+                return Some(self.blame_double_count(amount, [message; 2]));
             }
             // The delta is a retransmission if this amount arrived from the sender more often than the sender's clients
             // added it.
@@ -340,20 +414,56 @@ impl WrongRead<'_> {
                 is_ack_dropped && table.data(first) == table.data(message)
             });
             let first = *unacknowledged_copy.or(copies.last().filter(|_| add_count > 0))?;
-            (copies.len() >= add_count).then_some(
-                CountedTwice {
-                    amount,
-                    first,
-                    second,
-                }
-                .into(),
-            )
+            (copies.len() >= add_count)
+                .then(|| self.blame_double_count(amount, [&table.rows[first], message]))
         })
     }
 
+    /// Shows the two copies of an addition. They are one message if the network duplicated it.
+    fn blame_double_count(&self, amount: i128, [first, second]: [&MessageRow; 2]) -> Finding<'a> {
+        let mut draft = self.draft.clone();
+        let ([from, to], label) = (self.records.table.ends(first), amount.to_string());
+        let blame = |draft: Draft<'a>, reason: String| {
+            draft.blame(
+                Cause::CountedTwice,
+                format!("{reason}, and {to} counted both copies"),
+            )
+        };
+        if first.id == second.id {
+            let event = draft.add_message_with_default_text(
+                first,
+                Tone::Wrong,
+                &format!("{label} twice"),
+                &label,
+            );
+            draft.append_to_event(event, ", and the network duplicated the message");
+            return blame(
+                draft,
+                format!("the network duplicated an addition of {amount} from {from}"),
+            );
+        }
+        let again = format!("{label} again");
+        draft.add_message_with_default_text(first, Tone::Established, &label, &label);
+        draft.add_message_with_default_text(second, Tone::Wrong, &again, &again);
+        let Some(reply) = self
+            .records
+            .answer(first)
+            .filter(|it| it.received_us.is_none())
+        else {
+            return blame(draft, format!("{from} sent an addition of {amount} twice"));
+        };
+        draft.add_message_with_default_text(reply, Tone::Wrong, "ack", "its acknowledgement");
+        draft.add_fault_that_dropped(reply);
+        let reason =
+            format!("the acknowledgement of an addition of {amount} was dropped, {from} retried");
+        blame(draft, reason).due_to_drop(reply)
+    }
+
     /// Detects that the wrong read lacks additions because the network dropped the messages that carried them.
-    fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<AnyCause> {
-        let dropped_deltas = deltas.iter().filter(|delta| !self.has_arrived(delta));
+    fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<Finding<'a>> {
+        let dropped_deltas = deltas
+            .iter()
+            .filter(|delta| self.records.table.rows[delta.row].received_us.is_none());
         let total: i128 = self.adds.iter().map(|add| amount(add)).sum();
         let dropped_sum: i128 = dropped_deltas.clone().map(|delta| delta.amount).sum();
         let example = dropped_deltas
@@ -364,17 +474,26 @@ impl WrongRead<'_> {
         let explains_deficit = dropped_sum == deficit
             || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
         (self.read_equals_own_sum_plus_deltas(deltas) && explains_deficit).then(|| {
-            AdditionsDropped {
-                amount: example.amount,
-                message: example.row,
-                count: dropped_deltas.count(),
+            let (mut draft, table) = (self.draft.clone(), self.records.table);
+            let (message, amount) = (&table.rows[example.row], example.amount.to_string());
+            if let Some(add) = self.adds_received_by_sender(message, example.amount).last() {
+                draft.add_operation(add, Tone::Plain);
             }
-            .into()
+            draft.add_message_with_default_text(message, Tone::Wrong, &amount, &amount);
+            draft.add_fault_that_dropped(message);
+            let ([from, to], fate) = (table.ends(message), table.fate(message));
+            let clause = format!(
+                "{from} sent {to} an addition of {amount}, and {fate}; \
+                 {to} counts only what arrived"
+            );
+            draft
+                .blame(Cause::AdditionsDropped, clause)
+                .due_to_drop(message)
         })
     }
 
     /// Detects that the reading node counted only the additions of its own clients.
-    fn detect_own_additions_only(&self) -> Option<AnyCause> {
+    fn detect_own_additions_only(&self) -> Option<Finding<'a>> {
         let table = self.records.table;
         let own_sum = self.own_sum();
         let mut endpoint_pairs = table.rows.iter().map(|row| table.ends(row));
@@ -384,220 +503,23 @@ impl WrongRead<'_> {
                 .any(|[from, to]| to == self.node && role(from) != EndpointRole::Client);
         (self.records.are_nodes_known(&[self.read]) && own_sum != 0 && own_sum == amount(self.read))
             .then(|| {
-                OwnAdditionsOnly {
-                    node: self.node.clone(),
-                    has_received_messages,
+                let mut draft = self.last_events().draft;
+                let missed_add = self.adds.iter().rfind(|add| {
+                    self.records.node(add) != self.node && self.records.ok_completion(add).is_some()
+                });
+                if let Some(add) = missed_add {
+                    draft.add_operation(add, Tone::Plain);
                 }
-                .into()
+                let suffix = if has_received_messages {
+                    "without what they added on other nodes"
+                } else {
+                    "and no node sent it a message"
+                };
+                let clause = format!(
+                    "that is the sum of what clients added on {}, {suffix}",
+                    self.node
+                );
+                draft.blame(Cause::OwnAdditionsOnly, clause)
             })
-    }
-}
-
-/// A node stored its count in a service, restarted, and then overwrote that count with a lower one.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct OverwroteAfterRestart {
-    old: Row,
-    new: Row,
-    kill: usize,
-}
-
-impl Cause for OverwroteAfterRestart {
-    fn name(&self) -> &'static str {
-        "overwrote-after-restart"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let OverwroteAfterRestart { old, new, kill } = *self;
-        let draft = &mut anomaly.draft;
-        let (old, new) = (
-            add_access(draft, old, Tone::Established),
-            add_access(draft, new, Tone::Wrong),
-        );
-        // The second argument names the two ends of the link that the fault affected. For a kill, pass the killed node as
-        // both ends.
-        draft.add_fault(&draft.records.faults[kill], Some([new.node; 2]));
-        let old_count = match &old.value {
-            Some(value) => format!("count of {value}"),
-            None => "count".to_owned(),
-        };
-        format!(
-            "after a restart, {} overwrote its own {old_count} with {} in {}",
-            new.node,
-            new.value_or("a lower count"),
-            new.service
-        )
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        Some(suspend_fault(&records.faults[self.kill]))
-    }
-}
-
-/// A node applied one addition twice to a counter that is stored in a service.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct StoredTwice {
-    add: usize,
-    first: Row,
-    second: Row,
-}
-
-impl Cause for StoredTwice {
-    fn name(&self) -> &'static str {
-        "stored-twice"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let StoredTwice { add, first, second } = *self;
-        let draft = &mut anomaly.draft;
-        draft.add_operation_by_index(add, Tone::Plain);
-        add_access(draft, first, Tone::Established);
-        let AccessSummary { node, service, .. } = add_access(draft, second, Tone::Wrong);
-        let amount = &draft.records.operation(add).value;
-        format!("{node} added {amount} to {service} again, although its first write had succeeded")
-    }
-}
-
-/// A node received the same addition twice, and counted it both times. `first` and `second` are the two messages.
-/// They are the same row if the network duplicated a single message.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct CountedTwice {
-    amount: i128,
-    first: Row,
-    second: Row,
-}
-
-impl Cause for CountedTwice {
-    fn name(&self) -> &'static str {
-        "counted-twice"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let CountedTwice {
-            amount,
-            first,
-            second,
-        } = *self;
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        let ([from, to], amount_text) = (table.ends(&table.rows[first]), amount.to_string());
-        if first == second {
-            let event = draft.add_message_with_default_text(
-                &table.rows[first],
-                Tone::Wrong,
-                &format!("{amount_text} twice"),
-                &amount_text,
-            );
-            draft.append_to_event(event, ", and the network duplicated the message");
-            return format!(
-                "the network duplicated an addition of {amount} from {from}, and {to} counted both copies"
-            );
-        }
-        draft.add_message_with_default_text(
-            &table.rows[first],
-            Tone::Established,
-            &amount_text,
-            &amount_text,
-        );
-        let retry_label = format!("{amount_text} again");
-        draft.add_message_with_default_text(
-            &table.rows[second],
-            Tone::Wrong,
-            &retry_label,
-            &retry_label,
-        );
-        let reply = table.rows[first].answer.map(|row| &table.rows[row]);
-        let Some(dropped_reply) = reply.filter(|reply| reply.received_us.is_none()) else {
-            return format!(
-                "{from} sent an addition of {amount} twice, and {to} counted both copies"
-            );
-        };
-        draft.add_message_with_default_text(
-            dropped_reply,
-            Tone::Wrong,
-            "ack",
-            "its acknowledgement",
-        );
-        draft.add_fault_that_dropped(dropped_reply);
-        format!(
-            "the acknowledgement of an addition of {amount} was dropped, {from} retried, and {to} counted both copies"
-        )
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        // If the reply to the first message was lost, that loss caused the retry. Deliver the reply.
-        deliver_message(records, records.table.rows[self.first].answer?)
-    }
-}
-
-/// A node's counter is wrong because messages that carried additions to the node were dropped. `count` is the
-/// number of dropped additions, and `amount` and `message` describe one of them.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct AdditionsDropped {
-    amount: i128,
-    message: Row,
-    count: usize,
-}
-
-impl Cause for AdditionsDropped {
-    fn name(&self) -> &'static str {
-        "additions-dropped"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let AdditionsDropped {
-            amount,
-            message,
-            count,
-        } = *self;
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        let (message, amount_text) = (&table.rows[message], amount.to_string());
-        draft.add_message_with_default_text(message, Tone::Wrong, &amount_text, &amount_text);
-        draft.add_fault_that_dropped(message);
-        let [from, to] = table.ends(message);
-        let why_undelivered = table.fate(message);
-        let text = format!("{from} sent {to} an addition of {amount}, and {why_undelivered}");
-        let text = match count {
-            1 => text,
-            _ => format!("{text}; {to} counts only what arrived, and {count} messages did not"),
-        };
-        with_kill_after_add(draft.records, text)
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        deliver_message(records, self.message)
-    }
-}
-
-/// A node's counter includes only the additions from the node's own clients.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct OwnAdditionsOnly {
-    node: String,
-    has_received_messages: bool,
-}
-
-impl Cause for OwnAdditionsOnly {
-    fn name(&self) -> &'static str {
-        "own-additions-only"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let node = &self.node;
-        let suffix = if self.has_received_messages {
-            "without what they added on other nodes"
-        } else {
-            "and no node sent it a message"
-        };
-        let text = format!("that is the sum of what clients added on {node}, {suffix}");
-        with_kill_after_add(anomaly.draft.records, text)
-    }
-}
-
-/// Completes the description of a node that is missing some additions. If any node was killed after it acknowledged an
-/// addition, the kill may explain why the addition was never resent.
-fn with_kill_after_add(records: &Records<'_>, text: String) -> String {
-    match records.describe_kill_after_add() {
-        Some(kill) => format!("{text}; {kill}"),
-        None => text,
     }
 }

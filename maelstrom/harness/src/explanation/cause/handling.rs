@@ -7,10 +7,9 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::{AnyCause, Cause, Row};
+use super::{Cause, Draft, Finding, Row};
 use crate::edn::Value;
 use crate::explanation::Tone;
-use crate::explanation::anomaly::Anomaly;
 use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
@@ -18,32 +17,30 @@ use crate::trace::{EndpointRole, MessageTable, role};
 /// Detects a premature error: a node forwarded a write of `value` to another server, but then told the client that the
 /// write had definitely failed. The error counts as premature only if that server received the write and did not reject
 /// it.
-pub(super) fn detect_premature_error(
-    records: &Records<'_>,
+pub(super) fn detect_premature_error<'a>(
+    draft: &Draft<'a>,
     operation: &Operation,
     value: &Value,
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let table = records.table;
     let request = records.request_row(operation)?;
     let error = table.rows[request].answer?;
     let value = value.to_plain_json();
-    let was_rejected = |row: Row| {
-        table.rows[row]
-            .answer
-            .is_some_and(|reply| table.kinds[table.rows[reply].kind] == "error")
-    };
     let message = rows_sent_while_handling(table, request, error)
         .filter(|&row| table.kinds[table.rows[row].kind] != "read")
-        .filter(|&row| table.rows[row].received_us.is_some() && !was_rejected(row))
+        .filter(|&row| {
+            table.rows[row].received_us.is_some() && !records.is_refused(&table.rows[row])
+        })
         .find(|&row| scalars(table, row).contains(&value))?;
-    Some(
-        PrematureError {
-            operation: operation.index,
-            message,
-            error,
-        }
-        .into(),
-    )
+    let (mut draft, message) = (draft.clone(), &table.rows[message]);
+    let ([from, to], f) = (table.ends(message), &operation.f);
+    draft.add_message_with_default_text(message, Tone::Established, f, &records.quote(message));
+    let code = table.body(&table.rows[error]).parse::<Json>().ok()?["code"].take();
+    let clause = format!(
+        "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
+    );
+    Some(draft.blame(Cause::PrematureError, clause))
 }
 
 /// Returns where and when an operation was executed, provided that the executing node replied from its local state
@@ -149,42 +146,8 @@ fn scalars(table: &MessageTable, row: Row) -> Vec<Json> {
         .collect()
 }
 
-/// A node forwarded an operation's write, but then told the client that the operation had definitely failed.
-/// `message` is the forwarded write, and `error` is the reply to the client.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PrematureError {
-    operation: usize,
-    message: Row,
-    error: Row,
-}
-
-impl Cause for PrematureError {
-    fn name(&self) -> &'static str {
-        "premature-error"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let PrematureError {
-            operation,
-            message,
-            error,
-        } = *self;
-        let draft = &mut anomaly.draft;
-        let (records, table) = (draft.records, draft.records.table);
-        let (message, error) = (&table.rows[message], &table.rows[error]);
-        let ([from, to], f) = (table.ends(message), &records.operation(operation).f);
-        let text = format!("{to} received the {f} from {from}.");
-        draft.add_message(message, Tone::Established, f, text);
-        let code = table.body(error).parse::<Json>().unwrap_or_default()["code"].take();
-        format!(
-            "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
-        )
-    }
-}
-
 /// Where and when an operation was executed. If the request was forwarded from node to node, `node` is the last of
 /// those nodes.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Execution {
     pub operation: usize,
     pub node: String,

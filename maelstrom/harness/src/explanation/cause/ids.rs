@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::handling::execution_on_last_node;
-use super::replication::Killed;
-use super::{AnyCause, Cause};
+use super::replication::blame_kill_between;
+use super::{Cause, Draft, Finding};
 use crate::edn::Value;
-use crate::explanation::anomaly::Anomaly;
 use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
@@ -41,7 +40,8 @@ fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operati
 }
 
 /// Detects that all IDs are wall-clock timestamps.
-pub(super) fn detect_timestamp_ids(records: &Records<'_>) -> Option<AnyCause> {
+pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Finding<'a>> {
+    let records = draft.records;
     let ids = ok_completions(records).map(|op| {
         let id = op
             .value
@@ -59,13 +59,21 @@ pub(super) fn detect_timestamp_ids(records: &Records<'_>) -> Option<AnyCause> {
         spread * OFFSET_TOLERANCE_DIVISOR < run_nanos
             && PLAUSIBLE_TIMESTAMPS.contains(&(ids[0].0 * unit_nanos))
     })?;
-    Some(TimestampIds { unit }.into())
+    Some(
+        draft
+            .clone()
+            .blame(Cause::ClockIds, format!("the ids are timestamps in {unit}")),
+    )
 }
 
 /// Detects that distinct IDs became equal because they were rounded to doubles. The duplicate ID must be large, and
 /// every large ID must look like a printed double. Go and JavaScript print only enough significant digits to identify
 /// the double, and fill the remaining places with zeros. C, Lua and Python's `int` print its exact value.
-pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -> Option<AnyCause> {
+pub(super) fn detect_rounded_ids<'a>(
+    draft: &Draft<'a>,
+    duplicate: &Operation,
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
     as_large_number(&records.ok_completion(duplicate)?.value)?;
     let ids: BTreeSet<&Value> = ok_completions(records)
@@ -84,12 +92,15 @@ pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -
     }
     let are_exact = are_all_printed_as(|double| format!("{double:.0}"));
     let are_shortest = are_all_printed_as(|double| double.to_string());
-    (are_exact || are_shortest).then(|| {
-        RoundedIds {
-            may_lack_low_bits: !are_shortest,
-        }
-        .into()
-    })
+    let clause = if are_shortest {
+        "IDs above 2^53 are rounded to doubles on their way, as in the Reply of Maelstrom's Go \
+         library and in JavaScript, so send them as strings"
+    } else {
+        // A Snowflake ID without a sequence number looks the same.
+        "the IDs are above 2^53 and their low bits are always zero, so either they are rounded to doubles \
+         on their way and should be sent as strings, or the node never sets those bits"
+    };
+    (are_exact || are_shortest).then(|| draft.clone().blame(Cause::RoundedIds, clause))
 }
 
 /// Detects that a node forgot its earlier IDs when it restarted. `operations` are the two operations that returned the
@@ -97,10 +108,11 @@ pub(super) fn detect_rounded_ids(records: &Records<'_>, duplicate: &Operation) -
 ///
 /// It does not matter whether the node tried to recover its state from other servers. The duplicate ID shows that any
 /// such recovery was incomplete.
-pub(super) fn detect_restart(
-    records: &Records<'_>,
+pub(super) fn detect_restart<'a>(
+    draft: &Draft<'a>,
     operations: [&Operation; 2],
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let [first, second] =
         operations.map(
             |operation| match execution_on_last_node(records, operation) {
@@ -109,20 +121,16 @@ pub(super) fn detect_restart(
             },
         );
     let node = first.filter(|node| second.as_ref() == Some(node))?;
-    let kill = records.last_kill(
-        &node,
-        records.invocation_and_completion(operations[0]).0.time,
-        records.ok_completion(operations[1])?.time,
-    )?;
-    Some(Killed { kill, node }.into())
+    blame_kill_between(draft, &node, operations)
 }
 
 /// Detects that the two `operations` ran on different nodes, and that both nodes began by generating the same sequence
 /// of IDs.
-pub(super) fn detect_same_sequence(
-    records: &Records<'_>,
+pub(super) fn detect_same_sequence<'a>(
+    draft: &Draft<'a>,
     operations: [&Operation; 2],
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let nodes = [
         records.known_node(operations[0])?,
         records.known_node(operations[1])?,
@@ -137,68 +145,11 @@ pub(super) fn detect_same_sequence(
     // A node that keeps returning one constant does not generate a sequence.
     let is_sequence =
         prefix.len() == MIN_COMMON_PREFIX_LEN && prefix.windows(2).all(|pair| pair[0] != pair[1]);
-    (nodes[0] != nodes[1] && is_sequence && prefix == other_prefix)
-        .then_some(SameIdSequence { prefix }.into())
-}
-
-/// The generated IDs are timestamps, measured in `unit`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct TimestampIds {
-    unit: &'static str,
-}
-
-impl Cause for TimestampIds {
-    fn name(&self) -> &'static str {
-        "clock-ids"
-    }
-
-    fn render(&self, _: &mut Anomaly<'_>) -> String {
-        format!("the ids are timestamps in {}", self.unit)
-    }
-}
-
-/// The generated IDs were rounded, because they are too large for a double-precision float to represent exactly.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct RoundedIds {
-    /// Whether the IDs would look the same if the node left their low bits zero, as in a Snowflake ID without a sequence
-    /// number.
-    may_lack_low_bits: bool,
-}
-
-impl Cause for RoundedIds {
-    fn name(&self) -> &'static str {
-        "rounded-ids"
-    }
-
-    fn render(&self, _: &mut Anomaly<'_>) -> String {
-        if self.may_lack_low_bits {
-            return "the IDs are above 2^53 and their low bits are always zero, so either they are rounded to doubles \
-                    on their way and should be sent as strings, or the node never sets those bits"
-                .to_owned();
-        }
-        "IDs above 2^53 are rounded to doubles on their way, as in the Reply of Maelstrom's Go \
-         library and in JavaScript, so send them as strings"
-            .to_owned()
-    }
-}
-
-/// Two nodes generate the same sequence of IDs, which begins with `prefix`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SameIdSequence {
-    prefix: Vec<Value>,
-}
-
-impl Cause for SameIdSequence {
-    fn name(&self) -> &'static str {
-        "same-id-sequence"
-    }
-
-    fn render(&self, _: &mut Anomaly<'_>) -> String {
-        format!(
-            "both nodes hand out the same sequence, which starts with {}",
-            list(self.prefix.iter().map(Value::to_prose))
-        )
-    }
+    (nodes[0] != nodes[1] && is_sequence && prefix == other_prefix).then(|| {
+        let start = list(prefix.iter().map(Value::to_prose));
+        let clause = format!("both nodes hand out the same sequence, which starts with {start}");
+        draft.clone().blame(Cause::SameIdSequence, clause)
+    })
 }
 
 #[cfg(test)]

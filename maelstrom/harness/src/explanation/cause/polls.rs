@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{AnyCause, Cause};
+use super::{Cause, Finding};
 use crate::edn::Value;
-use crate::explanation::anomaly::{Anomaly, LogView, sent_keys};
+use crate::explanation::anomaly::{LogView, sent_keys};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, to_history_time};
 use crate::explanation::{Record, Tone};
@@ -22,17 +22,21 @@ const MAX_KEYS: usize = 10;
 
 /// Runs the detectors on the polls of `key`. Returns one element per detector, which is `None` if that detector found
 /// no cause. `proof` holds the history indices of the operations that prove the anomaly.
-pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec<Option<AnyCause>> {
+pub(super) fn causes<'a>(
+    draft: &Draft<'a>,
+    key: &Value,
+    proof: &[usize],
+) -> Vec<Option<Finding<'a>>> {
+    let records = draft.records;
     // Each view holds the messages that one operation sent to `key` or polled from it.
     let views = LogView::all_for_key(records, key);
     let (sends, polls): (Vec<&LogView<'_>>, Vec<&LogView<'_>>) =
         views.iter().partition(|view| view.is_send);
     let starts = poll_starts(records, key, &views);
     let starts_in_proof = starts.iter().filter(|poll| proof.contains(&poll.operation));
-    let single_poll_cause = starts_in_proof.rev().find_map(|start| {
-        let poll = start.clone();
+    let single_poll_cause = starts_in_proof.rev().find_map(|poll| {
         if poll.first_returned < poll.requested {
-            return Some(PollFromWrongOffset { poll }.into());
+            return Some(poll.blame(draft, Cause::PollFromWrongOffset, ""));
         }
         // Find a send whose message the poll skipped.
         let send = sends
@@ -45,13 +49,10 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         );
         // The poll overtook the send if both ran on the same node and the send had not completed when the poll began.
         if send.operation.index > poll_invocation_index && records.node(send.operation) == node {
-            return Some(
-                PollOvertookSend {
-                    poll,
-                    send: send.operation.index,
-                }
-                .into(),
-            );
+            let mut draft = draft.clone();
+            draft.add_operation(send.operation, Tone::Established);
+            let remark = ", while the send of an earlier offset was still in progress";
+            return Some(poll.blame(&draft, Cause::PollOvertookSend, remark));
         }
         // If an earlier poll on this node returned the skipped message, then the node had the message, and this poll
         // started at the wrong offset. The exception is a node that was killed between the two polls, because it may
@@ -64,13 +65,13 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
         let was_killed = records
             .last_kill(&node, earlier_poll.operation.time, operation.time)
             .is_some();
-        (!was_killed).then_some(PollFromWrongOffset { poll }.into())
+        (!was_killed).then(|| poll.blame(draft, Cause::PollFromWrongOffset, ""))
     });
     vec![
-        detect_skipped_requested_offset(records, key),
+        detect_skipped_requested_offset(draft, key),
         single_poll_cause,
-        detect_out_of_order_poll(&polls, proof),
-        detect_skipped_in_flight_send(records, &sends, &polls, proof),
+        detect_out_of_order_poll(draft, &polls, proof),
+        detect_skipped_in_flight_send(draft, &sends, &polls, proof),
     ]
 }
 
@@ -96,7 +97,8 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
 
 /// Detects a bug in which every poll skips the message at the requested offset. The detector examines the polls of
 /// other keys as well as those of `key`.
-fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option<AnyCause> {
+fn detect_skipped_requested_offset<'a>(draft: &Draft<'a>, key: &Value) -> Option<Finding<'a>> {
+    let records = draft.records;
     let other_keys = sent_keys(records).into_iter().filter(|other| *other != key);
     // Consider a poll only if some message was sent at the offset that the poll requested.
     let polls_requesting_existing_offsets = |key: &Value| {
@@ -126,7 +128,8 @@ fn detect_skipped_requested_offset(records: &Records<'_>, key: &Value) -> Option
     let poll = polls
         .first()
         .filter(|poll| always_skips && poll.key == *key)?;
-    Some(PollsSkipRequestedOffset { poll: poll.clone() }.into())
+    let remark = ", and no poll of that key returned the offset that it asked for";
+    Some(poll.blame(draft, Cause::PollsSkipRequestedOffset, remark))
 }
 
 fn offsets<'a>(poll: &'a LogView<'_>) -> impl Iterator<Item = i64> + 'a {
@@ -134,26 +137,26 @@ fn offsets<'a>(poll: &'a LogView<'_>) -> impl Iterator<Item = i64> + 'a {
 }
 
 /// Finds a poll whose offsets are not in ascending order, and determines the order that the polls use instead.
-fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<AnyCause> {
+fn detect_out_of_order_poll<'a>(
+    draft: &Draft<'a>,
+    polls: &[&LogView<'_>],
+    proof: &[usize],
+) -> Option<Finding<'a>> {
     let poll = polls
         .iter()
         .find(|poll| proof.contains(&poll.operation.index) && !offsets(poll).is_sorted())?;
     let all_polls_satisfy =
         |has_order: fn(&LogView<'_>) -> bool| polls.iter().all(|poll| has_order(poll));
     let order = if all_polls_satisfy(|poll| offsets(poll).is_sorted_by(|a, b| a > b)) {
-        PollOrder::Descending
+        "in descending order of their offsets"
     } else if all_polls_satisfy(|poll| offsets(poll).map(|offset| offset.to_string()).is_sorted()) {
-        PollOrder::AsStrings
+        "with their offsets sorted as strings, so that 10 comes before 2"
     } else {
-        PollOrder::Other
+        "out of offset order"
     };
-    Some(
-        PollOutOfOrder {
-            poll: poll.operation.index,
-            order,
-        }
-        .into(),
-    )
+    let node = draft.records.node(poll.operation);
+    let clause = format!("{node} returned the messages of one poll {order}");
+    Some(draft.clone().blame(Cause::PollOutOfOrder, clause))
 }
 
 /// Detects a poll that skipped an in-flight message. A message is *in flight* if its send has not completed when the
@@ -161,13 +164,14 @@ fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<A
 ///
 /// Returns `None` if any poll skipped a message whose send had already completed. That points to a different bug, which
 /// could also explain why the in-flight message was skipped.
-fn detect_skipped_in_flight_send(
-    records: &Records<'_>,
+fn detect_skipped_in_flight_send<'a>(
+    draft: &Draft<'a>,
     sends: &[&LogView<'_>],
     polls: &[&LogView<'_>],
     proof: &[usize],
-) -> Option<AnyCause> {
-    let mut cause = None;
+) -> Option<Finding<'a>> {
+    let records = draft.records;
+    let mut skipped = None;
     for poll in polls {
         let poll_invocation_index = records.invocation_and_completion(poll.operation).0.index;
         let skipped_sends = sends.iter().filter(|send| {
@@ -179,129 +183,19 @@ fn detect_skipped_in_flight_send(
                 return None;
             }
             if proof.contains(&poll.operation.index) {
-                cause.get_or_insert(
-                    PollSkippedInFlightSend {
-                        send: send.operation.index,
-                        offset: send.offset_range().0,
-                    }
-                    .into(),
-                );
+                skipped.get_or_insert(send);
             }
         }
     }
-    cause
-}
-
-/// Every poll of a Kafka log skips the entry at the requested offset.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PollsSkipRequestedOffset {
-    poll: PollStart,
-}
-
-impl Cause for PollsSkipRequestedOffset {
-    fn name(&self) -> &'static str {
-        "polls-skip-requested-offset"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        format!(
-            "{}, and no poll returned the offset that it asked for",
-            self.poll.render(&mut anomaly.draft)
-        )
-    }
-}
-
-/// A poll returned log entries that are not sorted by offset.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PollOutOfOrder {
-    poll: usize,
-    order: PollOrder,
-}
-
-impl Cause for PollOutOfOrder {
-    fn name(&self) -> &'static str {
-        "poll-out-of-order"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let records = anomaly.draft.records;
-        let node = records.node(records.operation(self.poll));
-        let order = match self.order {
-            PollOrder::Descending => "in descending order of their offsets",
-            PollOrder::AsStrings => {
-                "with their offsets sorted as strings, so that 10 comes before 2"
-            }
-            PollOrder::Other => "out of offset order",
-        };
-        format!("{node} returned the messages of one poll {order}")
-    }
-}
-
-/// A poll returned a later offset while the send for an earlier offset was still in progress.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PollOvertookSend {
-    poll: PollStart,
-    send: usize,
-}
-
-impl Cause for PollOvertookSend {
-    fn name(&self) -> &'static str {
-        "poll-overtook-send"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let PollOvertookSend { poll, send } = self;
-        let draft = &mut anomaly.draft;
-        draft.add_operation_by_index(*send, Tone::Established);
-        format!(
-            "{}, while the send of an earlier offset was still in progress",
-            poll.render(draft)
-        )
-    }
-}
-
-/// A poll skipped `offset`, but returned the entries before and after it. The send for `offset` was still in
-/// progress.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PollSkippedInFlightSend {
-    send: usize,
-    offset: i64,
-}
-
-impl Cause for PollSkippedInFlightSend {
-    fn name(&self) -> &'static str {
-        "poll-overtook-send"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let PollSkippedInFlightSend { send, offset } = *self;
-        let draft = &mut anomaly.draft;
-        // `Tone::Established` makes the diagram draw the send as a known fact, which the poll contradicts.
-        draft.add_operation_by_index(send, Tone::Established);
-        let node = draft.records.node(draft.records.operation(send));
-        format!("the poll skipped offset {offset} while its send on {node} was still in progress")
-    }
-}
-
-/// A poll's result started at the wrong offset. Either it started before the requested offset, or it skipped an
-/// entry that the node had returned earlier.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PollFromWrongOffset {
-    poll: PollStart,
-}
-
-impl Cause for PollFromWrongOffset {
-    fn name(&self) -> &'static str {
-        "poll-from-wrong-offset"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        self.poll.render(&mut anomaly.draft)
-    }
+    let (send, mut draft) = (skipped?, draft.clone());
+    draft.add_operation(send.operation, Tone::Established);
+    let (offset, node) = (send.offset_range().0, records.node(send.operation));
+    let clause =
+        format!("the poll skipped offset {offset} while its send on {node} was still in progress");
+    Some(draft.blame(Cause::PollOvertookSend, clause))
 }
 
 /// The offset that a poll requested, and the first offset that it returned.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct PollStart {
     operation: usize,
     key: Value,
@@ -311,7 +205,8 @@ struct PollStart {
 
 impl PollStart {
     /// Describes a poll whose reply started at the wrong offset. Also adds the poll's request to the draft as an event.
-    fn render(&self, draft: &mut Draft<'_>) -> String {
+    fn blame<'a>(&self, draft: &Draft<'a>, cause: Cause, remark: &str) -> Finding<'a> {
+        let mut draft = draft.clone();
         let records = draft.records;
         let operation = records.operation(self.operation);
         let node = records.node(operation);
@@ -335,17 +230,9 @@ impl PollStart {
                 Record::Message(message.id),
             );
         }
-        format!(
-            "{node} answered a poll from offset {requested} starting at offset {first_returned}"
-        )
+        let clause = format!(
+            "{node} answered a poll from offset {requested} starting at offset {first_returned}{remark}"
+        );
+        draft.blame(cause, clause)
     }
-}
-
-/// The incorrect order in which a poll returned its offsets. The correct order is ascending.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum PollOrder {
-    Descending,
-    /// The offsets are sorted as text, so that 10 comes before 2.
-    AsStrings,
-    Other,
 }

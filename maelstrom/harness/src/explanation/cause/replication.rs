@@ -8,26 +8,25 @@
 //! `Records` holds the data of a run, including a table of all messages. A *row* is the index of a message in that
 //! table.
 
-use super::faults::{deliver_message, suspend_fault};
 use super::handling::{Execution, execution_on_last_node, local_execution};
-use super::{AnyCause, Cause, Row};
+use super::{Cause, Finding, Row};
 use crate::edn::Value;
 use crate::explanation::Tone;
-use crate::explanation::anomaly::{Anomaly, MissedWrite};
+use crate::explanation::anomaly::MissedWrite;
 use crate::explanation::draft::Draft;
-use crate::explanation::records::{Records, format_duration, to_history_time};
+use crate::explanation::records::{format_duration, to_history_time};
 use crate::history::Operation;
-use crate::net::Intervention;
-use crate::trace::{EndpointRole, role};
-use crate::values::{ValueFields, ValueKind, entry};
+use crate::trace::{EndpointRole, MessageRow, role};
+use crate::values::{ValueKind, entry};
 
 /// Runs the detectors for a missed write, and returns the result of each detector.
-pub(super) fn causes(records: &Records<'_>, miss: MissedWrite<'_>) -> Vec<Option<AnyCause>> {
+pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option<Finding<'a>>> {
+    let records = draft.records;
     let operations = [miss.write, miss.missed_by];
     let mut causes = vec![
-        detect_split_brain(records, operations),
-        detect_kill(records, operations),
-        detect_no_messages(records, operations),
+        detect_split_brain(draft, operations),
+        detect_kill(draft, operations),
+        detect_no_messages(draft, operations),
     ];
     let write_execution = execution_on_last_node(records, miss.write);
     let Some((write_execution, execution)) =
@@ -36,69 +35,71 @@ pub(super) fn causes(records: &Records<'_>, miss: MissedWrite<'_>) -> Vec<Option
         return causes;
     };
     causes.push(detect_update_in_transit(
-        records,
+        draft,
         miss,
         &write_execution,
         &execution,
     ));
     if write_execution.node != execution.node {
         let mut faults = records.faults.iter();
-        let partition = faults.position(|fault| {
+        let partition = faults.find(|fault| {
             fault.separates(&write_execution.node, &execution.node)
                 && fault.from <= write_execution.arrived_at
                 && execution.replied_at <= fault.to
         });
+        let mut draft = draft.clone();
+        let (reply, writer) = (
+            render_local_reply(&mut draft, &execution),
+            &write_execution.node,
+        );
         causes.push(partition.map(|partition| {
-            IsolatedAnswer {
-                partition,
-                execution: execution.clone(),
-                writer: write_execution.node,
-            }
-            .into()
+            let mut draft = draft.clone();
+            draft.add_fault(partition, Some([writer, &execution.node]));
+            let clause = format!("{reply}, while a partition separated it from {writer}");
+            draft
+                .blame(Cause::IsolatedAnswer, clause)
+                .due_to_fault(partition)
         }));
-        causes.push(Some(LocalAnswer { execution }.into()));
+        let clause = format!("{reply}, without asking another node");
+        causes.push(Some(draft.blame(Cause::LocalAnswer, clause)));
     } else if write_execution.arrived_at < execution.replied_at
         && execution.arrived_at < write_execution.replied_at
         && miss.seen_value.is_none()
     {
-        causes.push(Some(
-            Interleaved {
-                node: execution.node,
-            }
-            .into(),
-        ));
+        let clause = format!("{} handled both requests at the same time", execution.node);
+        causes.push(Some(draft.clone().blame(Cause::Interleaved, clause)));
     }
     causes
 }
 
 /// Runs the detectors for a Kafka message that a poll should have returned but did not. The polled node either never
 /// received the message or lost it.
-pub(super) fn unpolled_message_causes(
-    records: &Records<'_>,
+pub(super) fn unpolled_message_causes<'a>(
+    draft: &Draft<'a>,
     miss: MissedWrite<'_>,
-) -> Vec<Option<AnyCause>> {
+) -> Vec<Option<Finding<'a>>> {
+    let records = draft.records;
     let operations = [miss.write, miss.missed_by];
     let executions =
         execution_on_last_node(records, miss.write).zip(local_execution(records, miss.missed_by));
     let update_cause = executions.and_then(|(write_execution, execution)| {
-        detect_update_in_transit(records, miss, &write_execution, &execution)
+        detect_update_in_transit(draft, miss, &write_execution, &execution)
     });
-    let dropped_update = update_cause.filter(|cause| {
-        matches!(cause, AnyCause::MissedUpdate(update) if records.table.rows[update.message].received_us.is_none())
-    });
+    let dropped_update = update_cause.filter(|finding| finding.intervention.is_some());
     vec![
-        detect_kill(records, operations),
-        detect_no_messages(records, operations),
+        detect_kill(draft, operations),
+        detect_no_messages(draft, operations),
         dropped_update,
-        super::service::detect_ignored_service_error(records, miss.write),
+        super::service::detect_ignored_refusal(draft, miss.write),
     ]
 }
 
 /// Detects a split brain: the two operations were executed independently, by nodes on opposite sides of a partition.
-pub(super) fn detect_split_brain(
-    records: &Records<'_>,
+pub(super) fn detect_split_brain<'a>(
+    draft: &Draft<'a>,
     operations: [&Operation; 2],
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let executions = [
         local_execution(records, operations[0])?,
         local_execution(records, operations[1])?,
@@ -107,27 +108,33 @@ pub(super) fn detect_split_brain(
     if operations.iter().any(|operation| operation.f == "read") {
         return None;
     }
-    let partition = records.faults.iter().position(|fault| {
+    let partition = records.faults.iter().find(|fault| {
         fault.separates(&executions[0].node, &executions[1].node)
             && executions
                 .iter()
                 .all(|execution| fault.overlaps(execution.replied_at, execution.replied_at))
     })?;
+    let mut draft = draft.clone();
+    let [a, b] = executions.each_ref().map(|execution| {
+        add_last_hop(&mut draft, execution);
+        &*execution.node
+    });
+    draft.add_fault(partition, Some([a, b]));
+    let clause = format!("a partition separated {a} from {b}, and each of them decided alone");
     Some(
-        SplitBrain {
-            partition,
-            executions,
-        }
-        .into(),
+        draft
+            .blame(Cause::SplitBrain, clause)
+            .due_to_fault(partition),
     )
 }
 
 /// Detects a kill between the two operations. A node executed `first`, and was then killed and restarted. The same node
 /// then executed `second` without consulting another server.
-pub(super) fn detect_kill(
-    records: &Records<'_>,
+pub(super) fn detect_kill<'a>(
+    draft: &Draft<'a>,
     [first, second]: [&Operation; 2],
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let node = if records.table.rows.is_empty() {
         records
             .known_node(second)
@@ -136,21 +143,40 @@ pub(super) fn detect_kill(
         let node = local_execution(records, second)?.node;
         (execution_on_last_node(records, first)?.node == node).then_some(node)?
     };
+    blame_kill_between(draft, &node, [first, second])
+}
+
+/// Blames the last kill of `node` between two operations, if there is one.
+pub(super) fn blame_kill_between<'a>(
+    draft: &Draft<'a>,
+    node: &str,
+    [first, second]: [&Operation; 2],
+) -> Option<Finding<'a>> {
+    let (records, mut draft) = (draft.records, draft.clone());
     let kill = records.last_kill(
-        &node,
+        node,
         records.invocation_and_completion(first).0.time,
         records.ok_completion(second)?.time,
     )?;
-    Some(Killed { kill, node }.into())
+    draft.add_fault(kill, Some([node; 2]));
+    let clause = format!("{node} was killed in between");
+    Some(draft.blame(Cause::Killed, clause).due_to_fault(kill))
 }
 
 /// Detects that the operations went to different nodes, and that the servers never exchanged any messages.
-fn detect_no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -> Option<AnyCause> {
+fn detect_no_messages<'a>(
+    draft: &Draft<'a>,
+    [first, second]: [&Operation; 2],
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let table = records.table;
     let has_no_server_messages =
         !table.rows.is_empty() && !table.rows.iter().any(|row| table.is_between_servers(row));
-    (has_no_server_messages && records.node(first) != records.node(second))
-        .then_some(NoMessages.into())
+    (has_no_server_messages && records.node(first) != records.node(second)).then(|| {
+        draft
+            .clone()
+            .blame(Cause::NoMessages, "the nodes sent each other no messages")
+    })
 }
 
 /// Detects one of two causes: the message that carried the new value was late or dropped, or a later message restored
@@ -158,12 +184,13 @@ fn detect_no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -
 ///
 /// `write_execution` says where and when the write was executed. `execution` says where and when the operation that
 /// missed the write was executed.
-fn detect_update_in_transit(
-    records: &Records<'_>,
+fn detect_update_in_transit<'a>(
+    draft: &Draft<'a>,
     miss: MissedWrite<'_>,
     write_execution: &Execution,
     execution: &Execution,
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let MissedWrite {
         key,
         seen_value: old,
@@ -172,23 +199,14 @@ fn detect_update_in_transit(
     } = miss;
     let table = records.table;
     let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
-    let fields = ValueFields::learn(
-        records.workload,
-        records.history,
-        table,
-        ValueKind::Entries,
-        &entries,
-    )?;
+    let fields = records.trace(ValueKind::Entries, &entries)?;
     let [rows_with_old_value, rows_with_new_value] = entries.map(|entry| {
         let mut rows = fields.rows_with(&entry);
         rows.retain(|&row| {
             let [from, to] = table.ends(&table.rows[row]);
-            let was_rejected = table.rows[row]
-                .answer
-                .is_some_and(|reply| table.kinds[table.rows[reply].kind] == "error");
             to == execution.node
                 && role(from) == EndpointRole::Node
-                && !was_rejected
+                && !records.is_refused(&table.rows[row])
                 && !execution.hops.contains(&row)
         });
         rows
@@ -206,17 +224,34 @@ fn detect_update_in_transit(
             .min()
             .filter(|at| *at < execution.replied_at)
     };
-    let key = key.clone();
+    let mut draft = draft.clone();
     let Some(updated_at) = new_value_arrived_at else {
-        let message = *updates.into_iter().next()?;
-        return Some(
-            MissedUpdate {
-                message,
-                key,
-                value: new.clone(),
-                execution: execution.clone(),
+        let message = &table.rows[*updates.into_iter().next()?];
+        let tone = message
+            .received_us
+            .map_or(Tone::Wrong, |_| Tone::Established);
+        add_update(&mut draft, message, tone, [key, new]);
+        draft.add_fault_that_dropped(message);
+        let (reply, [from, _]) = (
+            render_local_reply(&mut draft, execution),
+            table.ends(message),
+        );
+        let clause = match message.received_us.map(to_history_time) {
+            Some(at) => {
+                let delay = format_duration(at.saturating_sub(execution.replied_at));
+                format!(
+                    "{reply}, and the message with value {new} from {from} arrived {delay} later"
+                )
             }
-            .into(),
+            None => format!(
+                "{reply}; {from} had sent it value {new}, but {}",
+                table.fate(message)
+            ),
+        };
+        return Some(
+            draft
+                .blame(Cause::MissedUpdate, clause)
+                .due_to_drop(message),
         );
     };
     // Look for a later message that restored the old value. Ignore messages that contain both values. Such a message
@@ -225,32 +260,24 @@ fn detect_update_in_transit(
         arrival_time(row).is_some_and(|at| updated_at < at && at < execution.replied_at)
             && !rows_with_new_value.contains(row)
     })?;
-    Some(
-        OldValueRestored {
-            message,
-            key,
-            value: old?.clone(),
-        }
-        .into(),
-    )
+    let (message, old) = (&table.rows[message], old?);
+    add_update(&mut draft, message, Tone::Past, [key, old]);
+    let [from, to] = table.ends(message);
+    let clause = format!("a message from {from} had restored value {old} on {to}");
+    Some(draft.blame(Cause::OldValueReturned, clause))
 }
 
 /// Detects that two nodes received the elements `x` and `y` in opposite orders, which explains why their `reads`
 /// disagree about the order.
-pub(super) fn detect_crossed_updates(
-    records: &Records<'_>,
+pub(super) fn detect_crossed_updates<'a>(
+    draft: &Draft<'a>,
     key: &Value,
     reads: [&Operation; 2],
     [x, y]: [&Value; 2],
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     let entries = [entry(key, x)?, entry(key, y)?];
-    let fields = ValueFields::learn(
-        records.workload,
-        records.history,
-        records.table,
-        ValueKind::Entries,
-        &entries,
-    )?;
+    let fields = records.trace(ValueKind::Entries, &entries)?;
     // A value's *spread* records when the value first reached each node.
     let [spread_x, spread_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
     let nodes = [
@@ -268,281 +295,28 @@ pub(super) fn detect_crossed_updates(
     let messages = first_receipts
         .iter()
         .chain(&second_receipts)
-        .filter_map(|(receipt, element)| Some((receipt.row?, (*element).clone())));
+        .filter_map(|(receipt, element)| Some((receipt.row?, *element)));
     (first_receipts[0] < first_receipts[1] && second_receipts[1] < second_receipts[0]).then(|| {
-        CrossedUpdates {
-            key: key.clone(),
-            elements: [x.clone(), y.clone()],
-            messages: messages.collect(),
-            nodes,
+        let (mut draft, [a, b]) = (draft.clone(), &nodes);
+        for (row, element) in messages {
+            add_update(
+                &mut draft,
+                &records.table.rows[row],
+                Tone::Past,
+                [key, element],
+            );
         }
-        .into()
+        let clause = format!(
+            "{a} received element {x} first, {b} received element {y} first, \
+             and each kept its order"
+        );
+        draft.blame(Cause::CrossedUpdates, clause)
     })
 }
 
-/// Two nodes on opposite sides of a partition each executed an operation without consulting another node or a
-/// service.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SplitBrain {
-    partition: usize,
-    executions: [Execution; 2],
-}
-
-impl Cause for SplitBrain {
-    fn name(&self) -> &'static str {
-        "split-brain"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let SplitBrain {
-            partition,
-            executions,
-        } = self;
-        let draft = &mut anomaly.draft;
-        let records = draft.records;
-        let [a, b] = executions.each_ref().map(|execution| {
-            add_last_hop(draft, execution);
-            &*execution.node
-        });
-        draft.add_fault(&records.faults[*partition], Some([a, b]));
-        format!("a partition separated {a} from {b}, and each of them decided alone")
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        Some(suspend_fault(&records.faults[self.partition]))
-    }
-}
-
-/// Two nodes received the same two list elements, but in opposite orders. `messages` pairs each delivery with the
-/// element that it carried.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct CrossedUpdates {
-    key: Value,
-    elements: [Value; 2],
-    nodes: [String; 2],
-    messages: Vec<(Row, Value)>,
-}
-
-impl Cause for CrossedUpdates {
-    fn name(&self) -> &'static str {
-        "crossed-updates"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let CrossedUpdates {
-            key,
-            elements: [x, y],
-            nodes: [a, b],
-            messages,
-        } = self;
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        for (row, element) in messages {
-            draft.add_message_with_default_text(
-                &table.rows[*row],
-                Tone::Past,
-                &element.to_prose(),
-                &describe_value_for_key(key, element),
-            );
-        }
-        format!(
-            "{a} received element {x} first, {b} received element {y} first, and each kept its order"
-        )
-    }
-}
-
-/// A node replied from its local state, and so missed a write. A partition separated the node from `writer`, the
-/// node that had executed the write.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct IsolatedAnswer {
-    partition: usize,
-    execution: Execution,
-    writer: String,
-}
-
-impl Cause for IsolatedAnswer {
-    fn name(&self) -> &'static str {
-        "isolated-answer"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let IsolatedAnswer {
-            partition,
-            execution,
-            writer,
-        } = self;
-        let draft = &mut anomaly.draft;
-        let records = draft.records;
-        draft.add_fault(&records.faults[*partition], Some([writer, &execution.node]));
-        format!(
-            "{}, while a partition separated it from {writer}",
-            render_local_reply(draft, execution)
-        )
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        Some(suspend_fault(&records.faults[self.partition]))
-    }
-}
-
-/// A node received a new value, and then a `message` that restored the old `value`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct OldValueRestored {
-    message: Row,
-    key: Value,
-    value: Value,
-}
-
-impl Cause for OldValueRestored {
-    fn name(&self) -> &'static str {
-        "old-value-returned"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let OldValueRestored {
-            message,
-            key,
-            value,
-        } = self;
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        let message = &table.rows[*message];
-        draft.add_message_with_default_text(
-            message,
-            Tone::Past,
-            &value.to_prose(),
-            &describe_value_for_key(key, value),
-        );
-        let [from, to] = table.ends(message);
-        format!("a message from {from} had restored value {value} on {to}")
-    }
-}
-
-/// A node was killed and restarted between two operations that it executed.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Killed {
-    pub kill: usize,
-    pub node: String,
-}
-
-impl Cause for Killed {
-    fn name(&self) -> &'static str {
-        "killed"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let Killed { kill, node } = self;
-        let draft = &mut anomaly.draft;
-        let records = draft.records;
-        draft.add_fault(&records.faults[*kill], Some([node, node]));
-        format!("{node} was killed in between")
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        Some(suspend_fault(&records.faults[self.kill]))
-    }
-}
-
-/// A node replied from its local state without having received an update. The update was either late or dropped.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct MissedUpdate {
-    message: Row,
-    key: Value,
-    value: Value,
-    execution: Execution,
-}
-
-impl Cause for MissedUpdate {
-    fn name(&self) -> &'static str {
-        "missed-update"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let MissedUpdate {
-            message,
-            key,
-            value,
-            execution,
-        } = self;
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        let message = &table.rows[*message];
-        let tone = message
-            .received_us
-            .map_or(Tone::Wrong, |_| Tone::Established);
-        draft.add_message_with_default_text(
-            message,
-            tone,
-            &value.to_prose(),
-            &describe_value_for_key(key, value),
-        );
-        let (reply_clause, [from, _]) = (render_local_reply(draft, execution), table.ends(message));
-        if let Some(at) = message.received_us {
-            let delay = format_duration(to_history_time(at).saturating_sub(execution.replied_at));
-            format!(
-                "{reply_clause}, and the message with value {value} from {from} arrived {delay} later"
-            )
-        } else {
-            draft.add_fault_that_dropped(message);
-            let why_undelivered = table.fate(message);
-            format!("{reply_clause}; {from} had sent it value {value}, but {why_undelivered}")
-        }
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        deliver_message(records, self.message)
-    }
-}
-
-/// The nodes sent each other no messages.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct NoMessages;
-
-impl Cause for NoMessages {
-    fn name(&self) -> &'static str {
-        "no-messages"
-    }
-
-    fn render(&self, _: &mut Anomaly<'_>) -> String {
-        "the nodes sent each other no messages".to_owned()
-    }
-}
-
-/// A node replied from its local state.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct LocalAnswer {
-    execution: Execution,
-}
-
-impl Cause for LocalAnswer {
-    fn name(&self) -> &'static str {
-        "local-answer"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let reply_clause = render_local_reply(&mut anomaly.draft, &self.execution);
-        format!("{reply_clause}, without asking another node")
-    }
-}
-
-/// One node handled two conflicting operations at the same time.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Interleaved {
-    node: String,
-}
-
-impl Cause for Interleaved {
-    fn name(&self) -> &'static str {
-        "interleaved"
-    }
-
-    fn render(&self, _: &mut Anomaly<'_>) -> String {
-        format!("{} handled both requests at the same time", self.node)
-    }
-}
-
-fn describe_value_for_key(key: &Value, value: &Value) -> String {
-    format!("value {value} for key {}", key.to_prose())
+fn add_update(draft: &mut Draft<'_>, message: &MessageRow, tone: Tone, [key, value]: [&Value; 2]) {
+    let content = format!("value {value} for key {}", key.to_prose());
+    draft.add_message_with_default_text(message, tone, &value.to_prose(), &content);
 }
 
 /// If the operation was forwarded between nodes, adds the last forwarding message to the draft.

@@ -5,16 +5,14 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::faults::{deliver_message, suspend_fault};
-use super::{AnyCause, Cause, Row};
+use super::{Cause, Finding, Row};
 use crate::edn::Value;
-use crate::explanation::anomaly::{Anomaly, MissingElement, Symptom};
+use crate::explanation::anomaly::MissingElement;
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, SetRead, format_duration, to_history_time};
 use crate::explanation::spread::{Spread, describe_undelivered};
 use crate::explanation::{Record, Shape, Tone};
-use crate::history::{Kind, Operation};
-use crate::net::Intervention;
+use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::values::{ValueFields, element};
 
@@ -59,136 +57,202 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
 
 /// Traces the messages that carry the missing element, and returns the reason why the node lacks the element. Returns
 /// `None` if the element cannot be traced.
-pub(super) fn find_cause(
-    records: &Records<'_>,
+pub(super) fn find_cause<'a>(
+    draft: &Draft<'a>,
     fields: &ValueFields<'_>,
     missing: MissingElement<'_>,
-) -> Option<AnyCause> {
+) -> Option<Finding<'a>> {
+    let records = draft.records;
     // `spread` records which nodes the element reached, and by which messages.
     let spread = fields.spread(&element(missing.element)?)?;
     let node = records.endpoint_index(&records.node(missing.read))?;
-    let set_reads = records.recent_set_reads(missing.element);
+    let absence = Absence {
+        draft: draft.clone(),
+        missing,
+        value: missing.element.to_string(),
+        node: records.node(missing.read),
+        reads: records.recent_set_reads(missing.element),
+    };
     if let Some(receipt) = spread.received.get(&node) {
-        return Some(find_cause_after_arrival(
-            records,
-            missing,
-            &set_reads,
-            spread.path_to(node)?.into(),
-            to_history_time(receipt.at_us),
-        ));
+        return Some(absence.after_arrival(&spread.path_to(node)?, to_history_time(receipt.at_us)));
     }
-    let attempts = spread.undelivered_to(node);
-    match attempts.last() {
-        Some(&last) => {
-            let path = spread
-                .path_to(records.table.rows[last].src)
-                .unwrap_or_default()
-                .into();
-            Some(NeverResent { path, attempts }.into())
-        }
-        None => find_non_forwarding_neighbor(records.table, &spread, &set_reads, node)
-            .or(Some(NeverSent.into())),
-    }
+    let claim = absence.claim("never got");
+    let finding = absence
+        .never_resent(&spread, node)
+        .or_else(|| absence.not_forwarded(&spread, node))
+        .unwrap_or_else(|| {
+            absence
+                .with_path(&[])
+                .0
+                .blame(Cause::NeverSent, describe_undelivered(records.table, &[]))
+        });
+    Some(finding.with_claim(claim))
 }
 
-/// Handles the case in which the element did reach the node. Returns the reason why the read still lacks the element.
-/// `set_reads` is ordered latest first.
-fn find_cause_after_arrival(
-    records: &Records<'_>,
-    missing: MissingElement<'_>,
-    set_reads: &[SetRead<'_>],
-    path: DeliveryPath,
-    received_at: Duration,
-) -> AnyCause {
-    let (node, read_at) = (records.node(missing.read), missing.read.time);
-    if received_at >= read_at {
-        return ArrivedLate { path, received_at }.into();
-    }
-    let node_reads: Vec<&SetRead<'_>> = set_reads
-        .iter()
-        .filter(|set_read| set_read.node == node)
-        .collect();
-    let last_read_with_element_at = node_reads
-        .iter()
-        .find(|set_read| set_read.has_element && set_read.read.time < read_at)
-        .map(|set_read| set_read.read.time);
-    // `last_held_at` is the last time at which the node certainly had the element. If the node was killed between that
-    // time and the next read, the kill explains the loss.
-    let last_held_at = last_read_with_element_at
-        .unwrap_or(received_at)
-        .max(received_at);
-    let next_read = node_reads
-        .iter()
-        .rfind(|set_read| records.invocation_and_completion(set_read.read).0.time > last_held_at);
-    if let Some(kill) = records.last_kill(
-        &node,
-        last_held_at,
-        next_read.map_or(read_at, |set_read| set_read.read.time),
-    ) {
-        return KilledWithElement {
-            path,
-            kill,
-            received_at,
-        }
-        .into();
-    }
-    match find_replacing_message(records, missing.element, &node, &node_reads) {
-        Some(message) => SetReplaced { path, message }.into(),
-        None => Discarded {
-            path,
-            received_at,
-            was_read: last_read_with_element_at.is_some(),
-        }
-        .into(),
-    }
+/// An element that a node lacks.
+struct Absence<'a, 'm> {
+    draft: Draft<'a>,
+    missing: MissingElement<'m>,
+    value: String,
+    node: String,
+    /// The recent reads on all nodes, latest first.
+    reads: Vec<SetRead<'a>>,
 }
 
-/// Returns a `NotForwarded` cause if a read shows that a neighbor of `node` had the element. A node counts as a
-/// neighbor if it exchanged messages with `node`, or if the two are adjacent in the topology. The first kind of
-/// neighbor is preferred, because a program may ignore the topology.
-fn find_non_forwarding_neighbor(
-    table: &MessageTable,
-    spread: &Spread<'_>,
-    set_reads: &[SetRead<'_>],
-    node: usize,
-) -> Option<AnyCause> {
-    let topology = table
-        .rows
-        .iter()
-        .find(|row| table.kinds[row.kind] == "topology");
-    let topology = topology
-        .map(|row| Json::Object(table.data(row)))
-        .unwrap_or_default();
-    let topology_neighbors = topology["topology"][&table.endpoints[node]].as_array();
-    let mut seen_nodes = BTreeSet::new();
-    let holders = set_reads
-        .iter()
-        .filter(|set_read| set_read.has_element && seen_nodes.insert(&set_read.node));
-    let causes = holders.filter_map(|holder| {
-        let neighbor = table
-            .endpoints
+impl<'a> Absence<'a, '_> {
+    /// Returns a claim such as `n2 lost the value 8`, which is more specific than the anomaly's own.
+    fn claim(&self, verb: &str) -> String {
+        format!("{} {verb} the value {}", self.node, self.value)
+    }
+
+    /// Returns the draft with the addition and the messages that carried the element, and the last of those events.
+    fn with_path(&self, path: &[Row]) -> (Draft<'a>, usize) {
+        let mut draft = self.draft.clone();
+        let addition = draft.add_operation(self.missing.add, Tone::Plain);
+        let origin = draft.records.node(self.missing.add);
+        mark_membership(
+            &mut draft,
+            addition,
+            &origin,
+            Tone::Established,
+            &self.value,
+        );
+        let last = add_messages(&mut draft, path, &self.value).unwrap_or(addition);
+        (draft, last)
+    }
+
+    /// Explains why the read lacks an element that did reach the node.
+    fn after_arrival(&self, path: &[Row], received_at: Duration) -> Finding<'a> {
+        let (mut draft, _) = self.with_path(path);
+        let (records, table) = (draft.records, draft.records.table);
+        let (node, value, read_at) = (&*self.node, &self.value, self.missing.read.time);
+        if received_at >= read_at {
+            let clause = format!(
+                "it received it {} after its last read",
+                format_duration(received_at - read_at)
+            );
+            return draft
+                .blame(Cause::ArrivedLate, clause)
+                .with_claim(self.claim("did not have"));
+        }
+        let reads = Vec::from_iter(self.reads.iter().filter(|it| it.node == node));
+        let last_sighting = reads
             .iter()
-            .position(|endpoint| *endpoint == holder.node)?;
-        let mut links = table.rows.iter().map(|row| [row.src, row.dest]);
-        let has_exchanged_messages =
-            links.any(|link| link == [node, neighbor] || link == [neighbor, node]);
-        let is_adjacent = topology_neighbors
-            .is_some_and(|topology_neighbors| topology_neighbors.contains(&(&*holder.node).into()));
+            .find(|it| it.has_element && it.read.time < read_at);
+        // A kill explains the loss if it came after the node certainly had the element, and before the next read.
+        let held_at = last_sighting.map_or(received_at, |it| it.read.time.max(received_at));
+        let next_read = reads
+            .iter()
+            .rfind(|it| records.invocation_and_completion(it.read).0.time > held_at);
+        if let Some(kill) =
+            records.last_kill(node, held_at, next_read.map_or(read_at, |it| it.read.time))
+        {
+            draft.add_fault(kill, Some([node; 2]));
+            draft.close_spans(node, kill.from);
+            let clause = format!(
+                "it was killed {} after it had received the value",
+                format_duration(kill.from - received_at)
+            );
+            return draft
+                .blame(Cause::Killed, clause)
+                .due_to_fault(kill)
+                .with_claim(self.claim("lost"));
+        }
+        if let Some(row) = find_replacing_message(records, self.missing.element, node, &reads) {
+            let (message, payload) = (&table.rows[row], format!("a set without {value}"));
+            draft.close_spans(
+                node,
+                to_history_time(message.received_us.unwrap_or_default()),
+            );
+            draft.add_message_with_default_text(
+                message,
+                Tone::Wrong,
+                &format!("no {value}"),
+                &payload,
+            );
+            let [sender, _] = table.ends(message);
+            let clause =
+                format!("it received {payload} from {sender}, and replaced its own set with it");
+            return draft
+                .blame(Cause::SetReplaced, clause)
+                .with_claim(self.claim("lost"));
+        }
+        draft.close_spans(node, read_at);
+        let sender = path
+            .last()
+            .map_or("a client", |&row| table.ends(&table.rows[row])[0]);
+        let clause = format!(
+            "it had received the value from {sender} at {:.3} s",
+            received_at.as_secs_f64()
+        );
+        let verb = last_sighting.map_or("did not return", |_| "lost");
+        draft
+            .blame(Cause::Discarded, clause)
+            .with_claim(self.claim(verb))
+    }
+
+    /// Detects that the network dropped every message that would have delivered the element.
+    fn never_resent(&self, spread: &Spread<'_>, endpoint: usize) -> Option<Finding<'a>> {
+        let (table, Absence { node, value, .. }) = (self.draft.records.table, self);
+        let attempts = spread.undelivered_to(endpoint);
+        let last = &table.rows[*attempts.last()?];
+        let (mut draft, _) = self.with_path(&spread.path_to(last.src).unwrap_or_default());
+        // Show only the first and the last attempt.
+        add_messages(&mut draft, &attempts[..1], value);
+        add_messages(&mut draft, &attempts[1.max(attempts.len() - 1)..], value);
+        if let Some(fault) = draft.add_fault_that_dropped(last)
+            && let Some(repair) = fault.repair.filter(|_| fault.to < self.missing.read.time)
+        {
+            let [sender, _] = table.ends(last);
+            let text = format!("the fault ended, and no node sent {value} to {node} again.");
+            let event = draft.add_event(fault.to, sender, text, Record::Fault(repair));
+            let label = format!("does not send {value} again");
+            draft.add_mark_at_event(event, Shape::Note, Tone::Wrong, &label, sender);
+        }
         Some(
-            NotForwarded {
-                has_exchanged_no_messages: !has_exchanged_messages,
-                path: spread
-                    .path_to(neighbor)
-                    .filter(|_| has_exchanged_messages || is_adjacent)?
-                    .into(),
-                neighbor: holder.node.clone(),
-                neighbor_read: holder.read.index,
-            }
-            .into(),
+            draft
+                .blame(Cause::NeverResent, describe_undelivered(table, &attempts))
+                .due_to_drop(last),
         )
-    });
-    // The neighbors that exchanged messages with `node` sort first.
-    causes.min()
+    }
+
+    /// Detects that a read shows the element on a neighbor. A node counts as a neighbor if the two exchanged messages, or
+    /// are adjacent in the topology. The first kind is preferred, because a program may ignore the topology.
+    fn not_forwarded(&self, spread: &Spread<'_>, endpoint: usize) -> Option<Finding<'a>> {
+        let (records, Absence { node, value, .. }) = (self.draft.records, self);
+        let rows = &records.table.rows;
+        let topology = rows
+            .iter()
+            .find(|row| records.kind(row) == "topology")
+            .map(|row| Json::Object(records.table.data(row)))
+            .unwrap_or_default();
+        let adjacent = topology["topology"][node].as_array();
+        let mut seen_nodes = BTreeSet::new();
+        let ((_, path), holder) = self
+            .reads
+            .iter()
+            .filter(|it| it.has_element && seen_nodes.insert(&it.node))
+            .filter_map(|holder| {
+                let peer = records.endpoint_index(&holder.node)?;
+                let is_in_touch = rows
+                    .iter()
+                    .any(|row| [[endpoint, peer], [peer, endpoint]].contains(&[row.src, row.dest]));
+                let is_adjacent = adjacent.is_some_and(|it| it.contains(&(&*holder.node).into()));
+                let path = spread
+                    .path_to(peer)
+                    .filter(|_| is_in_touch || is_adjacent)?;
+                Some(((is_in_touch, path), holder))
+            })
+            .min_by_key(|((is_in_touch, path), _)| (!is_in_touch, path.len(), path.clone()))?;
+        let ((mut draft, event), neighbor) = (self.with_path(&path), &holder.node);
+        draft.append_to_event(event, &format!(", but {neighbor} never sent it to {node}"));
+        let label = format!("does not send {value} to {node}");
+        draft.add_mark_at_event(event, Shape::Note, Tone::Wrong, &label, neighbor);
+        mark_membership(&mut draft, event, node, Tone::Missing, value);
+        draft.add_operation(holder.read, Tone::Established);
+        let clause = format!("{neighbor} had it, and did not pass it on to {node}");
+        Some(draft.blame(Cause::NotForwarded, clause))
+    }
 }
 
 /// Finds a message that made `node` overwrite its own set with the set in the message. A correct node would have
@@ -270,310 +334,8 @@ fn array_fields_as_sets(table: &MessageTable, row: &MessageRow) -> Vec<BTreeSet<
         .collect()
 }
 
-/// A node was killed after it had received an element of a set.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct KilledWithElement {
-    path: DeliveryPath,
-    kill: usize,
-    received_at: Duration,
-}
-
-impl Cause for KilledWithElement {
-    fn name(&self) -> &'static str {
-        "killed"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let KilledWithElement {
-            path,
-            kill,
-            received_at,
-        } = self;
-        let missing = Absence::of(anomaly);
-        let Absence { node, .. } = &missing;
-        anomaly.claim = missing.claim("lost");
-        let draft = &mut anomaly.draft;
-        missing.add_path(draft, &path.rows);
-        let kill = &draft.records.faults[*kill];
-        let killed_at = kill.from;
-        // `add_fault` expects a sender and a receiver. A kill involves only one node, so pass that node twice.
-        draft.add_fault(kill, Some([node, node]));
-        draft.close_spans(node, killed_at);
-        format!(
-            "it was killed {} after it had received the value",
-            format_duration(killed_at - *received_at)
-        )
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        Some(suspend_fault(&records.faults[self.kill]))
-    }
-}
-
-/// A node replaced its own set with a set that it received, instead of merging the two.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SetReplaced {
-    path: DeliveryPath,
-    message: Row,
-}
-
-impl Cause for SetReplaced {
-    fn name(&self) -> &'static str {
-        "set-replaced"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let SetReplaced { path, message } = self;
-        let missing = Absence::of(anomaly);
-        let Absence { value, node, .. } = &missing;
-        anomaly.claim = missing.claim("lost");
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        missing.add_path(draft, &path.rows);
-        let (message, payload) = (&table.rows[*message], format!("a set without {value}"));
-        draft.close_spans(
-            node,
-            to_history_time(message.received_us.unwrap_or_default()),
-        );
-        draft.add_message_with_default_text(message, Tone::Wrong, &format!("no {value}"), &payload);
-        let [sender, _] = table.ends(message);
-        format!("it received {payload} from {sender}, and replaced its own set with it")
-    }
-}
-
-/// A node lacks an element because the network dropped every message that would have delivered the element.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct NeverResent {
-    path: DeliveryPath,
-    attempts: Vec<Row>,
-}
-
-impl Cause for NeverResent {
-    fn name(&self) -> &'static str {
-        "never-resent"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let NeverResent { path, attempts } = self;
-        let missing = Absence::of(anomaly);
-        let Absence { value, node, .. } = &missing;
-        anomaly.claim = missing.claim("never got");
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        missing.add_path(draft, &path.rows);
-        // Show only the first and the last attempt to send the element.
-        add_messages(draft, &attempts[..1], value);
-        add_messages(draft, &attempts[1.max(attempts.len() - 1)..], value);
-        let last_attempt = &table.rows[attempts[attempts.len() - 1]];
-        let [sender, _] = table.ends(last_attempt);
-        if let Some(fault) = draft.add_fault_that_dropped(last_attempt)
-            && let Some(repair_index) = fault.repair.filter(|_| fault.to < missing.read_at)
-        {
-            let text = format!("the fault ended, and no node sent {value} to {node} again.");
-            let event = draft.add_event(fault.to, sender, text, Record::Fault(repair_index));
-            draft.add_mark_at_event(
-                event,
-                Shape::Note,
-                Tone::Wrong,
-                &format!("does not send {value} again"),
-                sender,
-            );
-        }
-        describe_undelivered(table, attempts)
-    }
-
-    fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
-        deliver_message(records, *self.attempts.last()?)
-    }
-}
-
-/// A node received an element, but its reads do not return the element. `was_read` is true if an earlier read on
-/// that node did return the element.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Discarded {
-    path: DeliveryPath,
-    received_at: Duration,
-    was_read: bool,
-}
-
-impl Cause for Discarded {
-    fn name(&self) -> &'static str {
-        "discarded"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let Discarded {
-            path,
-            received_at,
-            was_read,
-        } = self;
-        let missing = Absence::of(anomaly);
-        let Absence { node, .. } = &missing;
-        anomaly.claim = missing.claim(if *was_read { "lost" } else { "never returned" });
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        missing.add_path(draft, &path.rows);
-        draft.close_spans(node, missing.read_at);
-        match path.rows.last() {
-            None => "it had acknowledged it to a client".to_owned(),
-            Some(&row) => {
-                let [sender, _] = table.ends(&table.rows[row]);
-                format!(
-                    "it had received the value from {sender} at {:.3} s",
-                    received_at.as_secs_f64()
-                )
-            }
-        }
-    }
-}
-
-/// A node lacks an element because its neighbor had the element but never forwarded it. The operation
-/// `neighbor_read` shows that the neighbor had the element.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct NotForwarded {
-    /// Whether the two nodes exchanged no messages at all, although the topology makes them neighbors.
-    has_exchanged_no_messages: bool,
-    path: DeliveryPath,
-    neighbor: String,
-    neighbor_read: usize,
-}
-
-impl Cause for NotForwarded {
-    fn name(&self) -> &'static str {
-        "not-forwarded"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let NotForwarded {
-            path,
-            neighbor,
-            neighbor_read,
-            ..
-        } = self;
-        let missing = Absence::of(anomaly);
-        let Absence { value, node, .. } = &missing;
-        anomaly.claim = missing.claim("never got");
-        let draft = &mut anomaly.draft;
-        let event = missing.add_path(draft, &path.rows);
-        draft.append_to_event(event, &format!(", but {neighbor} never sent it to {node}"));
-        draft.add_mark_at_event(
-            event,
-            Shape::Note,
-            Tone::Wrong,
-            &format!("does not send {value} to {node}"),
-            neighbor,
-        );
-        mark_membership(draft, event, node, Tone::Missing, value);
-        draft.add_operation_by_index(*neighbor_read, Tone::Established);
-        format!("{neighbor} had it, and did not pass it on to {node}")
-    }
-}
-
-/// An element reached a node after that node's last read.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct ArrivedLate {
-    path: DeliveryPath,
-    received_at: Duration,
-}
-
-impl Cause for ArrivedLate {
-    fn name(&self) -> &'static str {
-        "arrived-late"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let ArrivedLate { path, received_at } = self;
-        let missing = Absence::of(anomaly);
-        anomaly.claim = missing.claim("did not have");
-        let draft = &mut anomaly.draft;
-        missing.add_path(draft, &path.rows);
-        format!(
-            "it received it {} after its last read",
-            format_duration(*received_at - missing.read_at)
-        )
-    }
-}
-
-/// A node lacks an element because no other node ever sent the element to it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct NeverSent;
-
-impl Cause for NeverSent {
-    fn name(&self) -> &'static str {
-        "never-sent"
-    }
-
-    fn render(&self, anomaly: &mut Anomaly<'_>) -> String {
-        let missing = Absence::of(anomaly);
-        anomaly.claim = missing.claim("never got");
-        let draft = &mut anomaly.draft;
-        let table = draft.records.table;
-        missing.add_path(draft, &[]);
-        describe_undelivered(table, &[])
-    }
-}
-
-/// The messages that carried an element to a node. Shorter paths sort first.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct DeliveryPath {
-    /// The length of `rows`. This field comes first so that it determines the sort order.
-    length: usize,
-    rows: Vec<Row>,
-}
-
-impl From<Vec<Row>> for DeliveryPath {
-    fn from(rows: Vec<Row>) -> DeliveryPath {
-        DeliveryPath {
-            length: rows.len(),
-            rows,
-        }
-    }
-}
-
 /// The maximum number of messages to show for one path. If a path is longer, only its last messages are shown.
 const PATH_MESSAGES_MAX: usize = 3;
-
-/// The facts about a missing element that the description of each cause needs.
-struct Absence<'a> {
-    add: &'a Operation,
-    value: String,
-    /// The node that lacks the element.
-    node: String,
-    read_at: Duration,
-}
-
-impl<'a> Absence<'a> {
-    fn of(anomaly: &Anomaly<'a>) -> Absence<'a> {
-        let Some(Symptom::MissingElement(missing)) = anomaly.symptoms.first() else {
-            unreachable!("only a missing element has the causes in this module");
-        };
-        Absence {
-            add: missing.add,
-            value: missing.element.to_string(),
-            node: anomaly.draft.records.node(missing.read),
-            read_at: missing.read.time,
-        }
-    }
-
-    /// Returns a claim such as `n2 lost the value 8`, which is more specific than the anomaly's own.
-    fn claim(&self, verb: &str) -> String {
-        format!("{} {verb} the value {}", self.node, self.value)
-    }
-
-    /// Adds the `add` operation and the messages that carried the element to the draft. Returns the last event.
-    fn add_path(&self, draft: &mut Draft<'_>, rows: &[Row]) -> usize {
-        let addition_event = draft.add_operation(self.add, Tone::Plain);
-        let origin = draft.records.node(self.add);
-        mark_membership(
-            draft,
-            addition_event,
-            &origin,
-            Tone::Established,
-            &self.value,
-        );
-        add_messages(draft, rows, &self.value).unwrap_or(addition_event)
-    }
-}
 
 /// Draws a bar in the node's lane of the diagram, starting at `event`. If `tone` is `Established`, the bar's label says
 /// that the node has `value`. Otherwise the label says that the node should have it.

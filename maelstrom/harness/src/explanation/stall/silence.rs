@@ -1,85 +1,155 @@
-//! Finds the request from which on a node stopped answering.
+//! Finds the requests of clients that got no usable reply, and what their node did instead.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Wait;
-use crate::explanation::draft::Draft;
-use crate::explanation::records::to_history_time;
+use serde_json::Value as Json;
+
+use super::{Cause, Draft, Finding, Wait, abandoned};
+use crate::explanation::records::{Records, to_history_time};
 use crate::explanation::{Record, Shape, Tone};
-use crate::trace::{EndpointRole, MessageRow};
+use crate::text::shortened;
+use crate::trace::{EndpointRole, MessageRow, role};
+use crate::warning::{Warning, WarningKind};
 
 /// A node is silent only if it ignored at least this many requests of one type in a row.
 const IGNORED_REQUESTS_MIN: usize = 3;
 
-/// A node that received requests of one type until the end, and answered none of them.
-pub(super) struct Silence<'a> {
-    /// The first request that the node ignored.
-    pub first: &'a MessageRow,
-    count: usize,
-    /// The time of the last message that the node sent to anyone.
-    last_sent_us: i64,
+const REPLY_CHARS_MAX: usize = 120;
+
+/// The clients' requests that reached a node, and that no node answered.
+pub(super) struct Unanswered<'a> {
+    /// The requests by ID.
+    pub requests: BTreeMap<u64, &'a MessageRow>,
+    /// Each message to a client that matches no request, after the request that the client was waiting for.
+    unmatched: Vec<[&'a MessageRow; 2]>,
 }
 
-impl<'a> Silence<'a> {
-    /// Finds the earliest silence. Prefers a node that has stopped altogether, because other nodes may only be waiting
-    /// for it.
-    pub fn find(wait: &Wait<'a>) -> Option<Silence<'a>> {
-        let mut ignored: BTreeMap<(usize, usize), Vec<&MessageRow>> = BTreeMap::new();
-        for row in wait.requests().filter(|row| row.received_us.is_some()) {
-            let expects_reply =
-                wait.is_answerable[row.kind] || wait.roles[row.src] == EndpointRole::Client;
-            let requests = ignored.entry((row.dest, row.kind)).or_default();
-            if row.answer.is_some() {
-                requests.clear();
-            } else if expects_reply {
-                requests.push(row);
+impl<'a> Unanswered<'a> {
+    pub fn find(records: &Records<'a>, warnings: &[Warning]) -> Unanswered<'a> {
+        let table = records.table;
+        let replies = BTreeSet::from_iter(table.rows.iter().filter_map(|row| row.answer));
+        let field = |row, name| table.body(row).parse::<Json>().ok()?.get(name)?.as_u64();
+        let mut open: BTreeMap<(usize, Option<u64>), &MessageRow> = BTreeMap::new();
+        let (mut latest, mut unmatched) = (BTreeMap::new(), Vec::new());
+        for (index, row) in table.rows.iter().enumerate() {
+            let [from, to] = table.ends(row).map(role);
+            if from == EndpointRole::Client {
+                latest.insert(row.src, row);
+                if row.answer.is_some() {
+                    // A node may have forwarded the request under the client's name.
+                    open.remove(&(row.src, field(row, "msg_id")));
+                } else if row.received_us.is_some() {
+                    open.insert((row.src, field(row, "msg_id")), row);
+                }
+            } else if to == EndpointRole::Client
+                && !replies.contains(&index)
+                && open
+                    .remove(&(row.dest, field(row, "in_reply_to")))
+                    .is_none()
+            {
+                unmatched.extend(latest.get(&row.dest).map(|request| [*request, row]));
             }
         }
-        let mut last_sent_us = vec![i64::MIN; wait.roles.len()];
-        for row in &wait.table.rows {
-            last_sent_us[row.src] = row.sent_us;
-        }
-        let silences = ignored.into_values().filter_map(|requests| {
-            let (first, last) = (*requests.first()?, *requests.last()?);
-            let is_lasting = first.sent_us < wait.middle_us() && last.sent_us >= wait.middle_us();
-            (is_lasting && requests.len() >= IGNORED_REQUESTS_MIN).then_some(Silence {
-                first,
-                count: requests.len(),
-                last_sent_us: last_sent_us[first.dest],
+        // A reply to a client that has closed is not recorded, so the messages cannot show that such a node was silent.
+        let is_recorded = |row: &&MessageRow| {
+            !warnings.iter().any(|it| {
+                it.kind == WarningKind::ReplyToGoneClient
+                    && it.node.as_deref() == Some(table.ends(row)[1])
             })
-        });
-        silences.min_by_key(|silence| (!silence.has_stopped(wait), silence.first.received_us))
-    }
-
-    fn has_stopped(&self, wait: &Wait<'_>) -> bool {
-        self.last_sent_us < wait.middle_us()
-    }
-
-    pub fn add_event(&self, wait: &Wait<'_>, draft: &mut Draft<'_>) {
-        let ([sender, node], kind) = (wait.table.ends(self.first), wait.kind(self.first));
-        let mut text = format!(
-            "{node} received {} from {sender}, and answered neither it nor the next {} of that type.",
-            wait.quote(self.first),
-            self.count - 1
-        );
-        if self.has_stopped(wait) {
-            let at = to_history_time(self.last_sent_us).as_secs_f64();
-            text += &format!(" It sent nothing after {at:.3} s.");
+        };
+        let requests: BTreeMap<_, _> = open
+            .into_values()
+            .filter(is_recorded)
+            .map(|row| (row.id, row))
+            .collect();
+        unmatched.retain(|[request, _]| requests.contains_key(&request.id));
+        Unanswered {
+            requests,
+            unmatched,
         }
-        let at = to_history_time(self.first.received_us.unwrap_or(self.first.sent_us));
-        let event = draft.add_event(at, node, text, Record::Message(self.first.id));
-        let label = format!("answered no {kind}");
-        draft.add_mark_at_event(event, Shape::Note, Tone::Missing, &label, node);
     }
 
-    /// Returns the cause if the node has sent nothing since the request.
-    pub fn cause(&self, wait: &Wait<'_>) -> Option<String> {
-        let [sender, node] = wait.table.ends(self.first);
-        (Some(self.last_sent_us) <= self.first.received_us).then(|| {
-            format!(
-                "{node} sent nothing after it received {} from {sender}",
-                wait.kind(self.first)
-            )
-        })
+    /// Detects that most of the requests did get a reply, which the client could not match.
+    pub fn detect_unmatched_reply<'d>(&self, draft: &Draft<'d>) -> Option<Finding<'d>> {
+        let &[request, reply] = self
+            .unmatched
+            .first()
+            .filter(|_| 2 * self.unmatched.len() > self.requests.len())?;
+        let (mut draft, records, table) = (draft.clone(), draft.records, draft.records.table);
+        for (row, tone) in [(request, Tone::Plain), (reply, Tone::Wrong)] {
+            let body = shortened(table.body(row), REPLY_CHARS_MAX);
+            draft.add_message_with_default_text(row, tone, records.kind(row), &body);
+        }
+        let [sent, answered] = [request, reply].map(|row| table.body(row).parse::<Json>().ok());
+        let clause = match &answered?["in_reply_to"] {
+            Json::Null => "the reply has no in_reply_to".to_owned(),
+            id => format!(
+                "its in_reply_to is {id}, but the request's msg_id is {}",
+                sent?["msg_id"]
+            ),
+        };
+        let claim = format!(
+            "{} sent a reply to {} that its client could not match",
+            table.ends(reply)[0],
+            records.kind(request)
+        );
+        Some(draft.blame(Cause::UnmatchedReply, clause).with_claim(claim))
+    }
+
+    /// Detects the earliest request from which on a node answered no request of that type.
+    pub fn detect_silence<'d>(&self, wait: &Wait<'_>, draft: &Draft<'d>) -> Option<Finding<'d>> {
+        let (records, table) = (wait.records, wait.table);
+        let mut ignored: BTreeMap<[usize; 2], Vec<&MessageRow>> = BTreeMap::new();
+        for row in wait
+            .client_requests()
+            .filter(|row| row.received_us.is_some())
+        {
+            let requests = ignored.entry([row.dest, row.kind]).or_default();
+            if self.requests.contains_key(&row.id) {
+                requests.push(row);
+            } else {
+                requests.clear();
+            }
+        }
+        let last_sent_us = |node| {
+            table
+                .rows
+                .iter()
+                .rfind(|row| row.src == node)
+                .map(|row| row.sent_us)
+        };
+        let has_stopped = |node| last_sent_us(node) < Some(wait.middle_us);
+        // Prefer a node that has stopped altogether, because the others may only be waiting for it.
+        let requests = ignored
+            .into_values()
+            .filter(|it| it.len() >= IGNORED_REQUESTS_MIN && it[0].sent_us < wait.middle_us)
+            .min_by_key(|it| (!has_stopped(it[0].dest), it[0].id))?;
+
+        let (mut draft, first) = (draft.clone(), requests[0]);
+        let [client, node] = table.ends(first);
+        let text = format!(
+            "{node} received {} from {client}, and answered neither it nor the next {} of that type from clients.",
+            records.quote(first),
+            requests.len() - 1
+        );
+        let event = draft.add_event(
+            to_history_time(first.received_us?),
+            node,
+            text,
+            Record::Message(first.id),
+        );
+        let label = format!("answered no {}", records.kind(first));
+        draft.add_mark_at_event(event, Shape::Note, Tone::Missing, &label, node);
+        if let Some(finding) = abandoned::detect_blocked_sender(wait, &draft, first.dest) {
+            return Some(finding);
+        }
+        if !has_stopped(first.dest) {
+            return Some(draft.without_cause());
+        }
+        let clause = format!(
+            "{node} sent nothing after {:.3} s",
+            to_history_time(last_sent_us(first.dest)?).as_secs_f64()
+        );
+        Some(draft.blame(Cause::SilentNode, clause))
     }
 }

@@ -121,7 +121,8 @@ fn lost_element_is_blamed_on_an_overwrite() {
         explain_with_messages(
             &GSet,
             &two_adds_history([3, 4], "[4]"),
-            &race_messages("n1", ["[]", "[3]", second_write]),
+            &(race_messages("n1", ["[]", "[3]", second_write])
+                + "\n17 n0 c0 add_ok\n40 c2 n2 read\n41 n2 c2 read_ok"),
         )
         .cause
     };
@@ -149,7 +150,7 @@ fn explanation_of_a_duplicate_offset_shows_the_writes_to_lin_kv() {
         explanation
             .lines()
             .concat()
-            .contains("n1 wrote [6] to lin-kv.")
+            .contains("n1 wrote [6] to key 0 of lin-kv.")
     );
 }
 
@@ -253,7 +254,7 @@ fn explanation_of_a_non_atomic_cas_quotes_the_overwritten_value() {
         explain_with_messages(&LinKv, history, messages)
             .cause
             .unwrap(),
-        "n1 changed 1 to 3 with a plain write, when lin-kv already held value 2 from n0"
+        "n1 changed 1 to 3 with a plain write, when lin-kv already held 2 from n0"
     );
 }
 
@@ -446,7 +447,7 @@ fn off_by_one_error_is_blamed_only_if_every_poll_skips_an_offset() {
     };
     assert_eq!(
         explanation(2).cause.unwrap(),
-        "n0 answered a poll from offset 0 starting at offset 1, and no poll returned the offset that it asked for"
+        "n0 answered a poll from offset 0 starting at offset 1, and no poll of that key returned the offset that it asked for"
     );
     assert_eq!(explanation(3).cause_name, None);
 }

@@ -54,7 +54,7 @@ fn cause_is_refuted_if_the_anomaly_remains() {
     let explanation = explain_with_replays("[9]", "[9]");
     assert_eq!(
         (explanation.cause_name, explanation.evidence),
-        (None, Some(Evidence::NeedsNoFaults))
+        (None, Some(Evidence::NoCause))
     );
 }
 
@@ -68,4 +68,20 @@ fn partial_fix_requires_a_passing_fault_free_replay() {
         Some(Evidence::ReplayCures(Intervention::Deliver(3)))
     );
     assert_eq!(explain_with_replays("[8]", "[8]").cause_name, None);
+}
+
+#[test]
+fn run_without_a_suspected_cause_is_not_replayed() {
+    let history = notation::history(LOST_VALUE_HISTORY);
+    let settings = Settings::with_unknown_nodes(&Broadcast);
+    let results = check::check(&history, &Broadcast, &settings, None);
+    let replay = |intervention| panic!("replayed with {intervention:?}");
+    let explanation = Explanation::from_replays(
+        Decoder::of(&Broadcast),
+        &results,
+        &history,
+        &MessageTable::default(),
+        &replay,
+    );
+    assert_eq!(explanation.unwrap().evidence, None);
 }

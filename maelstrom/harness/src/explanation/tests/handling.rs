@@ -32,7 +32,7 @@ fn error_for_a_forwarded_write_is_blamed_only_if_premature() {
     );
     assert_eq!(
         cause("\n2 n0 n1 error \"code\": 11"),
-        "the only operation that wrote it had failed"
+        "every operation that wrote it had failed"
     );
 }
 

@@ -164,9 +164,9 @@ fn unrelated_field_is_not_mistaken_for_the_value() {
 }
 
 #[test]
-fn no_cause_is_reported_if_values_are_untraceable() {
+fn only_the_silent_link_is_reported_if_values_are_untraceable() {
     // n2 returns 7, although no message appears to have carried 7 to n2. Values must therefore travel in some form that
-    // cannot be traced, so the dropped message with value 8 proves nothing.
+    // cannot be traced, so the dropped message with value 8 does not prove that n2 never got it.
     let history = LOST_VALUE_HISTORY
         .replace("2 ok read []", "2 ok read [7]")
         .replace("1 ok read [8]", "1 ok read [7 8]");
@@ -176,7 +176,7 @@ fn no_cause_is_reported_if_values_are_untraceable() {
     ];
     assert_eq!(
         explain_run(&Broadcast, &history, &[&REQUESTS[..], &log].concat()).cause_name,
-        None
+        Some("silent-link")
     );
 }
 

@@ -116,13 +116,19 @@ impl Query for LogQuery {
         let mut all_progress = self.progress_by_node.iter();
         // Look for another node that did return the message.
         let holder = all_progress.find(|(_, progress)| !progress.missing.contains(first));
-        let (kind, holder_clause) = describe_holder(holder.map(|(holder, _)| &node_names[*holder]));
+        let holder = holder.map(|(holder, _)| &node_names[*holder]);
+        let (kind, _) = describe_holder(holder);
+        // An earlier poll may have returned the message, and any poll may have returned it at another offset.
+        let others = holder.map_or(
+            "and neither did those on any other node".to_owned(),
+            |holder| format!("but one on {holder} did"),
+        );
         Some(Warning {
             kind,
             node: None,
             count: missing.len() as u64,
             first: format!(
-                "no poll on {} returned message {message} of key {}, which was acknowledged at offset {offset}, and {holder_clause}",
+                "the final polls on {} did not return message {message} of key {} at its acknowledged offset {offset}, {others}",
                 node_names[node], self.key
             ),
         })

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::commit_messages::Message;
-use crate::net::{Body, Role};
+use super::missed_commit::MissedCommit;
+use crate::net::Role;
 use crate::observer::{Event, Observer};
 use crate::trace::FaultInterval;
 use crate::warning::{Warning, WarningKind, format_seconds};
@@ -26,6 +27,7 @@ type RequestId = (usize, u64);
 
 /// A request that has no reply yet.
 struct PendingRequest {
+    id: RequestId,
     /// The time of the request.
     at: Duration,
     node: usize,
@@ -45,6 +47,7 @@ struct Commit {
 
 /// A `list_committed_offsets` reply that contradicts an acknowledged commit.
 struct Regression {
+    list_id: RequestId,
     key: String,
     commit: Commit,
     /// The offset in the reply, or `None` if the reply omitted the key.
@@ -82,7 +85,28 @@ impl LostCommits {
         }
     }
 
-    fn record_request(&mut self, at: Duration, client: usize, node: usize, body: &Body) {
+    /// Returns a node's first regression. `rows` holds the row of each request in the message table.
+    pub fn first_miss(
+        &self,
+        node: usize,
+        rows: &BTreeMap<RequestId, usize>,
+    ) -> Option<MissedCommit> {
+        let (_, first) = self.regressions.get(&node)?;
+        Some(MissedCommit {
+            key: first.key.clone(),
+            offset: first.commit.offset,
+            requests: [first.commit.request_id, first.list_id].map(|id| rows[&id]),
+        })
+    }
+
+    /// Records a request, and returns its ID if it concerns committed offsets.
+    pub fn record_request(
+        &mut self,
+        at: Duration,
+        client: usize,
+        node: usize,
+        body: &str,
+    ) -> Option<RequestId> {
         let (keys, msg_id) = match Message::parse(body) {
             Some(Message::CommitOffsets { offsets, msg_id }) => {
                 for (key, &offset) in &offsets {
@@ -97,13 +121,15 @@ impl LostCommits {
                 (offsets.into_keys().collect(), msg_id)
             }
             Some(Message::ListCommittedOffsets { keys, msg_id }) => (keys, msg_id),
-            _ => return,
+            _ => return None,
         };
+        let id = (client, msg_id);
         self.pending
-            .insert((client, msg_id), PendingRequest { at, node, keys });
+            .insert(id, PendingRequest { id, at, node, keys });
+        Some(id)
     }
 
-    fn record_reply(&mut self, at: Duration, client: usize, body: &Body) {
+    pub fn record_reply(&mut self, at: Duration, client: usize, body: &str) {
         let (id, listed_offsets) = match Message::parse(body) {
             Some(Message::CommitOffsetsOk { in_reply_to }) => (in_reply_to, None),
             Some(Message::ListCommittedOffsetsOk {
@@ -159,6 +185,7 @@ impl LostCommits {
         };
         (listed_offset < Some(commit.offset) && !commits.iter().any(explains_listed_offset)).then(
             || Regression {
+                list_id: list_request.id,
                 key: key.to_owned(),
                 commit: commit.clone(),
                 listed_offset,
@@ -168,7 +195,7 @@ impl LostCommits {
     }
 
     /// Excludes a killed node's commits from the check. No challenge requires committed offsets to survive a crash.
-    fn forget_node(&mut self, node: usize) {
+    pub fn forget_node(&mut self, node: usize) {
         for commit in self.commits.values_mut().flatten() {
             commit.node = commit.node.filter(|receiver| *receiver != node);
         }
@@ -182,7 +209,7 @@ impl Observer for LostCommits {
                 let (src, dest) = (sent.src.id.index(), sent.dest.id.index());
                 match sent.roles() {
                     (Role::Client, Role::Node) => {
-                        self.record_request(sent.at, src, dest, sent.body)
+                        self.record_request(sent.at, src, dest, sent.body);
                     }
                     (Role::Node, Role::Client) => self.record_reply(sent.at, dest, sent.body),
                     _ => {}
@@ -208,7 +235,7 @@ impl Audit for LostCommits {
         };
         let regressions = self.regressions.iter();
         regressions.filter(move |(_, (_, first))| !is_explained_by_fault(first)).map(|(&node, (count, regression))| {
-            let Regression { key, commit, listed_offset, at } = regression;
+            let Regression { key, commit, listed_offset, at, .. } = regression;
             let listed_offset = listed_offset.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
             Warning {
                 kind: WarningKind::CommittedOffsetLost,

@@ -11,6 +11,7 @@ mod commits;
 mod final_phase;
 mod log_query;
 mod lost_commits;
+pub(super) mod missed_commit;
 mod offsets;
 mod traffic;
 mod uncommitted_offsets;

@@ -1,0 +1,172 @@
+//! The causes that Eddy can name, and a cause together with its evidence.
+
+use std::time::Duration;
+
+use super::draft::Draft;
+use super::{Evidence, Explanation};
+use crate::net::{Fate, Intervention};
+use crate::trace::{FaultInterval, MessageRow};
+
+/// A kind of cause. If several explain an anomaly, Eddy reports the first, so the more specific ones come first.
+/// `docs/explanations.md` describes each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Cause {
+    PollsSkipRequestedOffset,
+    PollOutOfOrder,
+    PrematureError,
+    LostUpdate,
+    UncheckedWrite,
+    IgnoredRefusal,
+    OverwroteAfterRestart,
+    Overwritten,
+    StoredTwice,
+    StaleServiceRead,
+    CountedTwice,
+    AdditionsDropped,
+    OwnAdditionsOnly,
+    SplitBrain,
+    CrossedUpdates,
+    IsolatedAnswer,
+    OldValueReturned,
+    Killed,
+    MissedUpdate,
+    SetReplaced,
+    NeverResent,
+    Discarded,
+    NotForwarded,
+    ArrivedLate,
+    NeverSent,
+    PollOvertookSend,
+    PollFromWrongOffset,
+    NoMessages,
+    LocalAnswer,
+    Interleaved,
+    ClockIds,
+    RoundedIds,
+    SameIdSequence,
+    UnmatchedReply,
+    UnansweredRequest,
+    SilentNode,
+    RepeatsWithoutProgress,
+    SilentLink,
+}
+
+impl Cause {
+    /// Returns the name that appears in `results.json`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Cause::PollsSkipRequestedOffset => "polls-skip-requested-offset",
+            Cause::PollOutOfOrder => "poll-out-of-order",
+            Cause::PrematureError => "premature-error",
+            Cause::LostUpdate => "lost-update",
+            Cause::UncheckedWrite => "unchecked-write",
+            Cause::IgnoredRefusal => "ignored-refusal",
+            Cause::OverwroteAfterRestart => "overwrote-after-restart",
+            Cause::Overwritten => "overwritten",
+            Cause::StoredTwice => "stored-twice",
+            Cause::StaleServiceRead => "stale-service-read",
+            Cause::CountedTwice => "counted-twice",
+            Cause::AdditionsDropped => "additions-dropped",
+            Cause::OwnAdditionsOnly => "own-additions-only",
+            Cause::SplitBrain => "split-brain",
+            Cause::CrossedUpdates => "crossed-updates",
+            Cause::IsolatedAnswer => "isolated-answer",
+            Cause::OldValueReturned => "old-value-returned",
+            Cause::Killed => "killed",
+            Cause::MissedUpdate => "missed-update",
+            Cause::SetReplaced => "set-replaced",
+            Cause::NeverResent => "never-resent",
+            Cause::Discarded => "discarded",
+            Cause::NotForwarded => "not-forwarded",
+            Cause::ArrivedLate => "arrived-late",
+            Cause::NeverSent => "never-sent",
+            Cause::PollOvertookSend => "poll-overtook-send",
+            Cause::PollFromWrongOffset => "poll-from-wrong-offset",
+            Cause::NoMessages => "no-messages",
+            Cause::LocalAnswer => "local-answer",
+            Cause::Interleaved => "interleaved",
+            Cause::ClockIds => "clock-ids",
+            Cause::RoundedIds => "rounded-ids",
+            Cause::SameIdSequence => "same-id-sequence",
+            Cause::UnmatchedReply => "unmatched-reply",
+            Cause::UnansweredRequest => "unanswered-request",
+            Cause::SilentNode => "silent-node",
+            Cause::RepeatsWithoutProgress => "repeats-without-progress",
+            Cause::SilentLink => "silent-link",
+        }
+    }
+}
+
+/// A selection of events, and the cause that they show, if any.
+pub(super) struct Finding<'a> {
+    pub draft: Draft<'a>,
+    pub cause: Option<Cause>,
+    /// The second half of the headline.
+    pub clause: Option<String>,
+    /// A first half of the headline that is more specific than the failure's own.
+    pub claim: Option<String>,
+    /// The change with which a replay avoids the fault or the dropped message that the cause blames.
+    pub intervention: Option<Intervention>,
+    pub evidence: Option<Evidence>,
+}
+
+impl<'a> Draft<'a> {
+    /// Concludes that the events show `cause`, which `clause` states.
+    pub fn blame(self, cause: Cause, clause: impl Into<String>) -> Finding<'a> {
+        Finding {
+            cause: Some(cause),
+            clause: Some(clause.into()),
+            evidence: Some(Evidence::Records),
+            ..self.without_cause()
+        }
+    }
+
+    pub fn without_cause(self) -> Finding<'a> {
+        Finding {
+            draft: self,
+            cause: None,
+            clause: None,
+            claim: None,
+            intervention: None,
+            evidence: None,
+        }
+    }
+}
+
+impl Finding<'_> {
+    pub fn with_claim(mut self, claim: String) -> Self {
+        self.claim = Some(claim);
+        self
+    }
+
+    /// Makes the cause depend on a fault.
+    pub fn due_to_fault(mut self, fault: &FaultInterval) -> Self {
+        let until = match &*fault.name {
+            // These are injected at one instant. A longer range would also remove faults that began meanwhile.
+            "kill" | "pause" => fault.from,
+            _ => fault.repair.map_or(Duration::MAX, |_| fault.to),
+        };
+        self.intervention = Some(Intervention::SuspendFaults(fault.from, until));
+        self
+    }
+
+    /// Makes the cause depend on the loss of a message, if that message was dropped.
+    pub fn due_to_drop(mut self, message: &MessageRow) -> Self {
+        if matches!(message.fate, Some(Fate::Partitioned | Fate::Lost)) {
+            self.intervention = Some(Intervention::Deliver(message.id));
+        } else if let Some(kill) = self.draft.records.fault_that_dropped(message) {
+            return self.due_to_fault(kill);
+        }
+        self
+    }
+
+    /// Builds the explanation of the failure that is called `anomaly`, and that `claim` states.
+    pub fn explain(self, anomaly: &str, claim: &str) -> Explanation {
+        let claim = self.claim.as_deref().unwrap_or(claim);
+        Explanation {
+            cause_name: self.cause.map(Cause::name),
+            evidence: self.evidence,
+            ..self.draft.finish(anomaly, claim, self.clause)
+        }
+    }
+}

@@ -1,0 +1,253 @@
+//! Tells what happened to a value in one key of a service: who stored it, what overwrote it, and which read missed it.
+//! Logs, commits, counters, sets and transactions all use this module.
+
+use serde_json::Value as Json;
+
+use super::Tone;
+use super::access::Access;
+use super::draft::Draft;
+use super::finding::{Cause, Finding};
+use super::records::{Records, to_history_time};
+use crate::trace::MessageRow;
+
+/// The headline and the picture quote a value only if it has at most this many characters.
+const SHORT_VALUE_CHARS: usize = 16;
+
+/// An event quotes this many characters from each end of a long value.
+const VALUE_END_CHARS: usize = 30;
+
+#[derive(Clone, Copy)]
+pub(super) struct Story<'a> {
+    /// All accesses to the key, in order.
+    pub accesses: &'a [Access],
+    pub stored: &'a Access,
+    /// The next write, if it undid `stored`.
+    pub overwrite: Option<&'a Access>,
+    /// The read that should have returned the value.
+    pub read: Option<&'a Access>,
+    /// The entry that matters, if the key holds a map.
+    pub entry: Option<&'a str>,
+}
+
+impl<'a> Story<'a> {
+    pub fn new(accesses: &'a [Access], stored: &'a Access) -> Story<'a> {
+        Story {
+            accesses,
+            stored,
+            overwrite: None,
+            read: None,
+            entry: None,
+        }
+    }
+
+    /// Returns a story for each two consecutive writes to any key, together with the second write.
+    pub fn of_overwrites(
+        records: &'a Records<'_>,
+    ) -> impl Iterator<Item = (Story<'a>, &'a Access)> {
+        records.accesses().iter().flat_map(|accesses| {
+            let writes = accesses.iter().filter(|access| !access.is_read);
+            writes.clone().zip(writes.skip(1)).map(|(stored, next)| {
+                (
+                    Story {
+                        overwrite: Some(next),
+                        ..Story::new(accesses, stored)
+                    },
+                    next,
+                )
+            })
+        })
+    }
+
+    /// Returns the last access that a node completed before it sent `write`, if that access is a read.
+    pub fn read_before(&self, records: &Records<'_>, write: &Access) -> Option<&'a Access> {
+        let rows = &records.table.rows;
+        let sent_us = rows[write.request].sent_us;
+        let end = self
+            .accesses
+            .partition_point(|it| rows[it.request].received_us <= Some(sent_us));
+        self.accesses[..end]
+            .iter()
+            .rfind(|it| {
+                it.node == write.node
+                    && it.reply < write.request
+                    && rows[it.reply]
+                        .received_us
+                        .is_some_and(|at_us| at_us <= sent_us)
+            })
+            .filter(|previous| previous.is_read)
+    }
+
+    /// If the overwrite is a plain write that followed a read without the stored value, returns that read. Also returns
+    /// the first writer's read, if it had the same result.
+    pub fn race(&self, records: &Records<'_>) -> Option<(&'a Access, Option<&'a Access>)> {
+        let write = self
+            .overwrite
+            .filter(|it| records.kind(&records.table.rows[it.request]) == "write")?;
+        let read = self.read_before(records, write)?;
+        let twin = self
+            .read_before(records, self.stored)
+            .filter(|it| it.value == read.value && it.request != read.request);
+        let is_lost =
+            self.stored.value != read.value && (self.stored.value != write.value || twin.is_some());
+        is_lost.then_some((read, twin))
+    }
+
+    /// Returns a copy of `draft` with the story's events.
+    pub fn events<'d>(&self, draft: &Draft<'d>) -> Draft<'d> {
+        let mut draft = draft.clone();
+        let (base, twin) = self.race(draft.records).unzip();
+        for (access, tone) in [
+            (twin.flatten(), Tone::Past),
+            (base, Tone::Past),
+            (Some(self.stored), Tone::Established),
+            (self.overwrite, Tone::Wrong),
+            (self.read, Tone::Wrong),
+        ] {
+            if let Some(access) = access.filter(|_| draft.has_room_for(1)) {
+                add_access(&mut draft, access, self.entry, tone);
+            }
+        }
+        draft
+    }
+
+    /// Adds the events, and blames the overwrite. Without one, blames the read, which must be stale.
+    pub fn tell<'d>(&self, draft: &Draft<'d>) -> Finding<'d> {
+        let (mut draft, table) = (self.events(draft), draft.records.table);
+        let (records, stored) = (draft.records, &table.rows[self.stored.request]);
+        let [writer, service] = table.ends(stored);
+        let Some(culprit) = self.overwrite.or(self.read) else {
+            return draft.without_cause();
+        };
+        let (node, request) = (
+            &*table.endpoints[culprit.node],
+            &table.rows[culprit.request],
+        );
+        if culprit.is_read {
+            let remark = match records.kind(request) {
+                "read" => String::new(),
+                kind => format!("; a {kind} that changes nothing can be stale too"),
+            };
+            let (old, new) = (
+                value_or(culprit, "an old state"),
+                value_or(self.stored, "a newer one"),
+            );
+            let clause = format!(
+                "{service} answered {node} with {old}, although {writer} had written {new}{remark}"
+            );
+            return draft.blame(Cause::StaleServiceRead, clause);
+        }
+        if let Some((read, twin)) = self.race(records) {
+            let old = value_or(read, "the same state");
+            let reads = match twin {
+                _ if stored.received_us < table.rows[read.request].received_us => {
+                    format!("{service} answered {node} with an old value")
+                }
+                Some(_) if writer == node => format!("{node} read {old} from {service} twice"),
+                Some(_) => format!("{writer} and {node} both read {old} from {service}"),
+                None => format!("{node} had read an older value from {service}"),
+            };
+            let writes = match short_value(self.stored).zip(short_value(culprit)) {
+                _ if writer == node => "and its second write overwrote its first".to_owned(),
+                Some((first, second)) => {
+                    format!("{writer} wrote {first}, and {node} overwrote that with {second}")
+                }
+                None => format!("and {node} overwrote {writer}'s write"),
+            };
+            return draft.blame(Cause::LostUpdate, format!("{reads}, {writes}"));
+        }
+        let (old, new) = (
+            value_or(self.stored, "a value"),
+            value_or(culprit, "another value"),
+        );
+        let clause = format!(
+            "{writer} wrote {old} to key {} of {service}, and {node} overwrote that with {new}",
+            self.stored.key
+        );
+        let [from, to] = [stored, request].map(|write| to_history_time(write.sent_us));
+        match records
+            .last_kill(node, from, to)
+            .filter(|_| draft.has_room_for(1))
+        {
+            Some(kill) => {
+                draft.add_fault(kill, Some([node; 2]));
+                draft
+                    .blame(Cause::OverwroteAfterRestart, clause + " after a restart")
+                    .due_to_fault(kill)
+            }
+            None => draft.blame(Cause::Overwritten, clause),
+        }
+    }
+}
+
+/// Blames a node for acknowledging a client's `request`, although a service had refused its write `attempt`.
+pub(super) fn tell_refusal<'a>(
+    mut draft: Draft<'a>,
+    request: &MessageRow,
+    attempt: &MessageRow,
+) -> Option<Finding<'a>> {
+    let records = draft.records;
+    let ([node, service], refusal) = (records.table.ends(attempt), records.answer(attempt)?);
+    let text = format!(
+        "{service} answered {node}'s {} with {}.",
+        records.quote(attempt),
+        records.quote(refusal)
+    );
+    draft.add_message(refusal, Tone::Wrong, "cas refused", text);
+    let clause = format!(
+        "{service} refused a compare-and-set of {node}, which still acknowledged the {}",
+        records.kind(request)
+    );
+    Some(draft.blame(Cause::IgnoredRefusal, clause))
+}
+
+/// Adds one access as an event. Of a large map, the event shows only `entry`.
+pub(super) fn add_access(draft: &mut Draft<'_>, access: &Access, entry: Option<&str>, tone: Tone) {
+    let (records, table) = (draft.records, draft.records.table);
+    let request = &table.rows[access.request];
+    let ([node, service], kind) = (table.ends(request), records.kind(request));
+    let (key, value) = (&access.key, quote(&access.value, entry));
+    let text = match (access.is_read, kind) {
+        (true, "read") => format!("{node} read {value} from key {key} of {service}."),
+        (true, _) => format!(
+            "{service} accepted {node}'s {kind} of {value} to key {key}, which changed nothing."
+        ),
+        (false, _) => format!("{node} wrote {value} to key {key} of {service}."),
+    };
+    let row = if access.is_read {
+        &table.rows[access.reply]
+    } else {
+        request
+    };
+    // With the node's lane first, the service lies between two nodes, and their arrows do not cross.
+    draft.ensure_lane(node);
+    let event = draft.add_message(row, tone, &value_or(access, kind), text);
+    node.clone_into(&mut draft.events[event].place);
+}
+
+fn quote(value: &Json, entry: Option<&str>) -> String {
+    let text: Vec<char> = value.to_string().chars().collect();
+    match (value, entry) {
+        (Json::Null, _) => "nothing".to_owned(),
+        _ if text.len() <= 2 * VALUE_END_CHARS => String::from_iter(text),
+        (Json::Object(map), Some(entry)) if map.contains_key(entry) => {
+            format!("{{…{entry:?}:{}…}}", quote(&map[entry], None))
+        }
+        _ => String::from_iter(
+            [
+                &text[..VALUE_END_CHARS],
+                &['…'],
+                &text[text.len() - VALUE_END_CHARS..],
+            ]
+            .concat(),
+        ),
+    }
+}
+
+fn short_value(access: &Access) -> Option<String> {
+    Some(quote(&access.value, None)).filter(|text| text.chars().count() <= SHORT_VALUE_CHARS)
+}
+
+/// Returns the value of an access, or `fallback` if it is too long for a headline.
+pub(super) fn value_or(access: &Access, fallback: &str) -> String {
+    short_value(access).unwrap_or_else(|| fallback.to_owned())
+}

@@ -1,0 +1,159 @@
+//! Reads the files of a stored run.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::read_to_string;
+use std::path::Path;
+
+use flate2::read::GzDecoder;
+use serde_json::Value as Json;
+
+use super::items;
+
+/// A message. Times are in microseconds since the history began.
+pub struct Message {
+    pub id: u64,
+    pub src: String,
+    pub dest: String,
+    pub body: Json,
+    pub sent: i64,
+    pub received: Option<i64>,
+    reply: Option<u64>,
+}
+
+pub struct Record {
+    pub results: Json,
+    pub history: Vec<Json>,
+    /// The nodes' log lines.
+    pub log: String,
+    /// The first line of the recovery check's file, or `null`.
+    pub recovery: Json,
+    /// The messages of all phases, by ID.
+    pub messages: BTreeMap<u64, Message>,
+}
+
+impl Record {
+    pub fn read(directory: &Path) -> Record {
+        let read = |name| fs::read_to_string(directory.join(name)).expect(name);
+        let parse = |text: &str| text.parse::<Json>().unwrap();
+        let recovery = File::open(directory.join("recovery.jsonl.gz"))
+            .map_or(String::new(), |file| {
+                read_to_string(GzDecoder::new(file)).unwrap()
+            });
+        let lines: Vec<Json> = read("messages.jsonl")
+            .lines()
+            .chain(recovery.lines().skip(1))
+            .map(parse)
+            .collect();
+        Record {
+            results: parse(&read("results.json")),
+            history: read("history.jsonl").lines().map(parse).collect(),
+            recovery: recovery.lines().next().map(parse).unwrap_or_default(),
+            messages: messages(lines),
+            log: fs::read_to_string(directory.join("logs.jsonl")).unwrap_or_default(),
+        }
+    }
+
+    pub fn reply(&self, request: &Message) -> Option<&Message> {
+        self.messages.get(&request.reply?)
+    }
+
+    /// Returns whether an event cites a record that exists, and gives one of that record's times.
+    pub fn has_event(&self, event: &Json) -> bool {
+        let is_then = |micros: i64| {
+            (micros.max(0) as f64 - event["time-ms"].as_f64().unwrap() * 1e3).abs() < 2.0
+        };
+        if let Some(id) = event["message"].as_u64() {
+            return self
+                .messages
+                .get(&id)
+                .is_some_and(|it| is_then(it.sent) || it.received.is_some_and(is_then));
+        }
+        let index = event["operation"]
+            .as_u64()
+            .or(event["fault"].as_u64())
+            .unwrap() as usize;
+        let Some(entry) = self.history.get(index) else {
+            let outage = items(&self.recovery["faults"]).get(index - self.history.len());
+            return outage.is_some_and(|it| is_then(it["at-us"].as_i64().unwrap()));
+        };
+        // The previous entry of the process is the invocation.
+        (entry["process"] == "nemesis") == event["fault"].is_u64()
+            && self.history[..=index]
+                .iter()
+                .rev()
+                .filter(|it| it["process"] == entry["process"])
+                .take(2)
+                .any(|it| is_then(it["time"].as_i64().unwrap() / 1000))
+    }
+}
+
+fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
+    let origin = lines
+        .iter()
+        .find_map(|line| line["origin"].as_i64())
+        .unwrap_or(0);
+    let mut messages: BTreeMap<u64, Message> = BTreeMap::new();
+    let mut requests = BTreeMap::new();
+    for mut line in lines.into_iter().filter(Json::is_array) {
+        let (at, id) = (
+            line[0].as_i64().unwrap() - origin,
+            line[1].as_u64().unwrap(),
+        );
+        if items(&line).len() == 2 {
+            messages.get_mut(&id).unwrap().received.get_or_insert(at);
+        } else if items(&line).len() == 6 {
+            let [src, dest] = [2, 3].map(|at| line[at].as_str().unwrap().to_owned());
+            let body = line[5].take();
+            if let Some(request) = body["in_reply_to"]
+                .as_u64()
+                .and_then(|msg_id| requests.get(&(dest.clone(), msg_id)))
+            {
+                messages.get_mut(request).unwrap().reply.get_or_insert(id);
+            }
+            requests.extend(
+                body["msg_id"]
+                    .as_u64()
+                    .map(|msg_id| ((src.clone(), msg_id), id)),
+            );
+            messages.insert(
+                id,
+                Message {
+                    id,
+                    src,
+                    dest,
+                    body,
+                    sent: at,
+                    received: None,
+                    reply: None,
+                },
+            );
+        }
+    }
+    messages
+}
+
+impl Message {
+    pub fn is(&self, kind: &str) -> bool {
+        self.body["type"] == kind
+    }
+
+    pub fn is_from_client(&self) -> bool {
+        self.src.starts_with('c')
+    }
+
+    pub fn is_request(&self) -> bool {
+        self.body["in_reply_to"].is_null()
+    }
+
+    pub fn goes(&self, src: &str, dest: &str) -> bool {
+        self.src == src && self.dest == dest
+    }
+
+    /// Returns the body without its IDs.
+    pub fn content(&self) -> Json {
+        let mut fields = self.body.as_object().unwrap().clone();
+        fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
+        fields.into()
+    }
+}

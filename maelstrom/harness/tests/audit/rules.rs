@@ -1,0 +1,449 @@
+//! What must be in a run's record for each kind of sentence to be true.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::items;
+use super::record::{Message, Record};
+
+/// Decides whether a sentence is true, given the words that the pattern's wildcards matched.
+type Rule = fn(&Sentence<'_>, &[&str]) -> bool;
+
+pub const RULES: &[(&str, Rule)] = &[
+    // Events that cite a message.
+    ("% received * from %", |s, w| {
+        s.cited().is_none_or(|it| {
+            it.goes(w[2], w[0])
+                && it.received.is_some()
+                && (!w[1].starts_with('{') || quotes(w[1], it))
+        })
+    }),
+    ("received value % for key % from", |s, w| {
+        s.cited()
+            .is_some_and(|it| w.iter().all(|word| holds(&it.content(), word)))
+    }),
+    ("% sent * to %: a partition dropped", was_dropped),
+    ("% sent * to %: the network lost", was_dropped),
+    ("% answered a client's {*} with {*}.", |s, w| {
+        s.request_of_cited()
+            .zip(s.cited())
+            .is_some_and(|(request, reply)| {
+                request.is_from_client()
+                    && reply.src == w[0]
+                    && quotes(&format!("{{{}}}", w[1]), request)
+                    && quotes(&format!("{{{}}}", w[2]), reply)
+            })
+    }),
+    ("% wrote * to key * of %.", |s, w| {
+        s.cited().is_some_and(|it| {
+            let value = &it.body[if it.is("cas") { "to" } else { "value" }];
+            it.goes(w[0], w[3])
+                && is(&it.body["key"], w[2])
+                && shows(w[1], value)
+                && s.is_served(it)
+        })
+    }),
+    ("% read * from key * of %.", |s, w| {
+        s.request_of_cited()
+            .zip(s.cited())
+            .is_some_and(|(request, reply)| {
+                request.goes(w[0], w[3])
+                    && is(&request.body["key"], w[2])
+                    && shows(w[1], &reply.body["value"])
+            })
+    }),
+    // Events that cite an operation.
+    ("and it was acknowledged", |s, _| {
+        s.operation()["type"] == "ok"
+    }),
+    ("read from %: % is missing", |s, w| {
+        !holds(&s.operation()["value"], w[1])
+    }),
+    ("read from %: % is there", |s, w| {
+        holds(&s.operation()["value"], w[1])
+    }),
+    ("Client % read % from %.", |s, w| {
+        is(&s.operation()["value"], w[1])
+    }),
+    ("polled key % * with % at offset % (% times)", |s, w| {
+        let pairs = items(&s.operation()["value"][0][1][w[0]]).iter();
+        counts(
+            w[4],
+            pairs.filter(|pair| is(&pair[0], w[3]) && is(&pair[1], w[2])),
+        )
+    }),
+    // Values that did not spread.
+    ("% never got the value %", |s, w| {
+        s.carriers(w[0], w[1]).all(|it| it.received.is_none())
+            && !s.answers(w[0], "read").any(|it| holds(&it.content(), w[1]))
+    }),
+    ("% never got the value %: % sent it once", |s, w| {
+        s.carriers(w[0], w[1]).map(|it| &it.src).eq([w[2]])
+    }),
+    ("% never got the value %: none of the % messages", |s, w| {
+        counts(w[2], s.carriers(w[0], w[1]))
+    }),
+    ("% never got the value %: no node sent", |s, w| {
+        s.carriers(w[0], w[1]).count() == 0
+    }),
+    ("no node sent % to % again", |s, w| {
+        s.carriers(w[1], w[0])
+            .all(|it| it.sent as f64 <= s.source["time-ms"].as_f64().unwrap() * 1e3)
+    }),
+    ("but % never sent it to %", |s, w| {
+        let value = super::search(
+            "the value %",
+            s.record.results["story"]["headline"].as_str().unwrap(),
+        )
+        .unwrap();
+        s.carriers(w[1], value[0]).all(|it| it.src != w[0])
+    }),
+    ("% never got value % for key %", |s, w| {
+        let step = format!(",{},{}]", w[2], w[1]);
+        !s.answers(w[0], "txn")
+            .any(|it| it.body.to_string().contains(&step))
+    }),
+    ("sent each other no messages", |s, _| {
+        s.messages()
+            .all(|it| it.is_from_client() || it.dest.starts_with('c'))
+    }),
+    // Sums.
+    ("% returned a final value of %", |s, w| {
+        s.answers(w[0], "read")
+            .any(|it| is(&it.body["value"], w[1]))
+    }),
+    ("final value of % instead of %", |s, w| {
+        s.acknowledged_sum() == w[1]
+    }),
+    ("acknowledged additions sum to %", |s, w| {
+        s.acknowledged_sum() == w[0]
+    }),
+    ("added on %, and no node sent it a message", |s, w| {
+        s.messages()
+            .all(|it| it.dest != w[0] || it.is_from_client())
+    }),
+    ("% sent % an addition of %, and", |s, w| {
+        s.messages()
+            .any(|it| it.goes(w[0], w[1]) && it.received.is_none() && holds(&it.content(), w[2]))
+    }),
+    ("overwrote", |s, _| s.cited_writes_are_consecutive()),
+    // Logs.
+    ("No poll returned message % of key %", |s, w| {
+        !s.record.history.iter().any(|it| {
+            it["f"] == "poll"
+                && items(&it["value"][0][1][w[1]])
+                    .iter()
+                    .any(|pair| is(&pair[1], w[0]))
+        })
+    }),
+    ("no poll on % returned message % of key %", was_never_polled),
+    ("% never returned message % of key %", was_never_polled),
+    (
+        "final polls on % did not return message % of key % at its acknowledged offset %",
+        |s, w| {
+            let mut polls = s
+                .answers(w[0], "poll")
+                .filter(|it| it.sent >= s.stalled_since());
+            !polls.any(|it| {
+                items(&it.body["msgs"][w[2]])
+                    .iter()
+                    .any(|pair| is(&pair[0], w[3]) && is(&pair[1], w[1]))
+            })
+        },
+    ),
+    (
+        "of key %*no poll of that key returned the offset",
+        |s, w| {
+            s.messages()
+                .filter(|it| it.is_from_client() && it.is("poll"))
+                .all(|poll| {
+                    let pairs = s
+                        .record
+                        .reply(poll)
+                        .map_or(&[][..], |it| items(&it.body["msgs"][w[0]]));
+                    pairs
+                        .iter()
+                        .all(|pair| pair[0] != poll.body["offsets"][w[0]])
+                })
+        },
+    ),
+    ("polled messages % and % in this order", |_, w| w[0] != w[1]),
+    ("% acknowledged the commit of offset % for key %", |s, w| {
+        s.requests(w[0], "commit_offsets")
+            .any(|it| is(&it.body["offsets"][w[2]], w[1]) && s.is_served(it))
+    }),
+    // Requests that failed.
+    ("unanswered-request:", |s, _| {
+        // A fault excuses a request, so the warning may count fewer.
+        let unanswered = s.messages().filter(|it| {
+            it.is_from_client() && it.received.is_some() && s.record.reply(it).is_none()
+        });
+        s.source["count"].as_u64().unwrap() + s.unrecorded_replies() <= unanswered.count() as u64
+    }),
+    ("% never answered a client's %", |s, w| {
+        s.requests(w[0], w[1])
+            .any(|it| s.record.reply(it).is_none())
+    }),
+    ("neither it nor the next % of that type", |s, w| {
+        s.cited().is_some_and(|first| {
+            let later = || {
+                s.requests(&first.dest, first.body["type"].as_str().unwrap())
+                    .filter(|it| it.id >= first.id)
+            };
+            counts(w[0], later().skip(1)) && later().all(|it| s.is_ignored(it))
+        })
+    }),
+    ("% refused every % for", |s, w| {
+        s.requests(w[0], w[1])
+            .all(|it| it.sent <= s.stalled_since() || !s.is_served(it))
+    }),
+    ("% sent nothing after * s", |s, w| {
+        s.messages().all(|it| {
+            it.src != w[0] || it.sent as f64 <= w[1].parse::<f64>().unwrap() * 1e6 + 500.0
+        })
+    }),
+    ("% sent % no request after", |s, w| {
+        s.failed_last(|it| it.goes(w[0], w[1]))
+    }),
+    ("%'s last request, % to %, never", |s, w| {
+        s.failed_last(|it| it.src == w[0])
+    }),
+    ("the reply has no in_reply_to", |s, _| {
+        s.all_cited()
+            .any(|it| it.dest.starts_with('c') && it.is_request())
+    }),
+    (
+        "% sent % to % * times, and % kept answering",
+        was_retried_in_vain,
+    ),
+    (
+        "% sent the same % to % * times from * s on, and % kept answering",
+        was_retried_in_vain,
+    ),
+    ("and answered * such requests", |s, w| {
+        s.cited()
+            .is_some_and(|first| counts(w[0], s.copies(first).filter(|it| it.id >= first.id)))
+    }),
+];
+
+fn was_dropped(s: &Sentence<'_>, w: &[&str]) -> bool {
+    s.cited()
+        .is_some_and(|it| it.goes(w[0], w[2]) && it.received.is_none())
+}
+
+fn was_never_polled(s: &Sentence<'_>, w: &[&str]) -> bool {
+    !s.answers(w[0], "poll")
+        .flat_map(|it| items(&it.body["msgs"][w[2]]))
+        .any(|pair| is(&pair[1], w[1]))
+}
+
+/// The last copies must all have got one kind of answer, and clients must not have asked for each of them.
+fn was_retried_in_vain(s: &Sentence<'_>, w: &[&str]) -> bool {
+    let Some(example) = s.all_cited().find(|it| it.goes(w[0], w[2]) && it.is(w[1])) else {
+        return false;
+    };
+    let count: usize = w[3].replace(',', "").parse().unwrap();
+    let outcome = |request| {
+        s.record.reply(request).map(|it| {
+            if it.is("error") {
+                it.body["code"].clone()
+            } else {
+                it.content()
+            }
+        })
+    };
+    let refused = s
+        .copies(example)
+        .rev()
+        .take_while(|it| outcome(it) == outcome(example));
+    let asked = s
+        .requests(w[0], w[1])
+        .filter(|it| it.content() == example.content());
+    refused.count() >= count && asked.count() < s.copies(example).count()
+}
+
+pub struct Sentence<'a> {
+    pub record: &'a Record,
+    /// The story, the event or the warning that the sentence is from.
+    pub source: &'a Json,
+}
+
+impl<'a> Sentence<'a> {
+    fn messages(&self) -> impl DoubleEndedIterator<Item = &'a Message> {
+        self.record.messages.values()
+    }
+
+    fn cited(&self) -> Option<&'a Message> {
+        self.record.messages.get(&self.source["message"].as_u64()?)
+    }
+
+    fn all_cited(&self) -> impl Iterator<Item = &'a Message> {
+        items(&self.record.results["story"]["events"])
+            .iter()
+            .filter_map(|event| self.record.messages.get(&event["message"].as_u64()?))
+    }
+
+    fn request_of_cited(&self) -> Option<&'a Message> {
+        let id = self.cited()?.id;
+        self.messages()
+            .find(|it| self.record.reply(it).is_some_and(|reply| reply.id == id))
+    }
+
+    fn operation(&self) -> &'a Json {
+        &self.record.history[self.source["operation"].as_u64().unwrap() as usize]
+    }
+
+    /// Returns the clients' requests of one type that reached a node.
+    fn requests(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
+        self.messages().filter(move |it| {
+            it.is_from_client() && it.dest == node && it.is(kind) && it.received.is_some()
+        })
+    }
+
+    fn answers(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
+        self.requests(node, kind)
+            .filter_map(|it| self.record.reply(it))
+    }
+
+    /// Returns the answered requests that equal `request`.
+    fn copies(&self, request: &Message) -> impl DoubleEndedIterator<Item = &'a Message> {
+        self.messages().filter(|it| {
+            it.goes(&request.src, &request.dest)
+                && it.content() == request.content()
+                && self.record.reply(it).is_some()
+        })
+    }
+
+    /// Returns the messages to a node that hold a value.
+    fn carriers(&self, node: &str, value: &str) -> impl Iterator<Item = &'a Message> {
+        self.messages()
+            .filter(move |it| it.dest == node && holds(&it.content(), value))
+    }
+
+    fn is_served(&self, request: &Message) -> bool {
+        self.record.reply(request).is_some_and(|it| !it.is("error"))
+    }
+
+    /// Returns whether a client got nothing at all before its next request.
+    fn is_ignored(&self, request: &Message) -> bool {
+        let mut later = self
+            .record
+            .messages
+            .range(request.id + 1..)
+            .take_while(|(_, it)| it.src != request.src);
+        self.record.reply(request).is_none() && later.all(|(_, it)| it.dest != request.src)
+    }
+
+    /// Returns whether the story cites the last of some requests, and no reply to it arrived.
+    fn failed_last(&self, is_included: impl Fn(&Message) -> bool) -> bool {
+        self.messages()
+            .rfind(|it| it.is_request() && is_included(it))
+            .is_some_and(|last| {
+                self.all_cited().any(|it| it.id == last.id)
+                    && self
+                        .record
+                        .reply(last)
+                        .is_none_or(|it| it.received.is_none())
+            })
+    }
+
+    /// Returns whether no other write to a service's key succeeded between two cited writes to it.
+    fn cited_writes_are_consecutive(&self) -> bool {
+        let is_write = |it: &&Message| {
+            it.dest.ends_with("-kv")
+                && (it.is("write") || it.body["from"] != it.body["to"])
+                && self.is_served(it)
+        };
+        let [first, second] = self.all_cited().filter(is_write).collect::<Vec<_>>()[..] else {
+            return !["lost-update", "overwritten"]
+                .iter()
+                .any(|cause| self.source["cause"] == *cause);
+        };
+        first.body["key"] == second.body["key"]
+            && !self.messages().filter(is_write).any(|it| {
+                it.body["key"] == first.body["key"]
+                    && first.received < it.received
+                    && it.received < second.received
+            })
+    }
+
+    fn stalled_since(&self) -> i64 {
+        self.record.recovery["stall"]["since-us"].as_i64().unwrap()
+    }
+
+    fn acknowledged_sum(&self) -> String {
+        let adds = self
+            .record
+            .history
+            .iter()
+            .filter(|it| it["f"] == "add" && it["type"] == "ok");
+        adds.filter_map(|it| it["value"].as_i64())
+            .sum::<i64>()
+            .to_string()
+    }
+
+    /// Returns the number of replies to clients that had closed, which the messages lack. A warning counts those during the
+    /// history. A node can attest to all of them by logging `answers the poll of c1` for each reply of a type.
+    fn unrecorded_replies(&self) -> u64 {
+        let mut logged: BTreeMap<&str, usize> = BTreeMap::new();
+        for words in self
+            .record
+            .log
+            .lines()
+            .filter_map(|line| super::search("the % of c", line.split_once("answers ")?.1))
+        {
+            *logged.entry(words[0]).or_default() += 1;
+        }
+        let recorded = |kind| {
+            self.messages()
+                .filter(|it| it.is_from_client() && it.is(kind) && self.record.reply(it).is_some())
+                .count()
+        };
+        let attested: usize = logged
+            .into_iter()
+            .map(|(kind, count)| count.saturating_sub(recorded(kind)))
+            .sum();
+        let warned: u64 = items(&self.record.results["warnings"])
+            .iter()
+            .filter(|it| it["kind"] == "reply-to-gone-client")
+            .filter_map(|it| it["count"].as_u64())
+            .sum();
+        warned.max(attested as u64)
+    }
+}
+
+fn counts(number: &str, things: impl Iterator) -> bool {
+    number.replace(',', "").parse() == Ok(things.count())
+}
+
+fn is(value: &Json, text: &str) -> bool {
+    value == text || text.parse::<Json>().is_ok_and(|it| it == *value)
+}
+
+/// Returns whether a value occurs at any depth. The result of a transaction's read does not count.
+fn holds(data: &Json, value: &str) -> bool {
+    match data {
+        Json::Array(items) => data[0] != "r" && items.iter().any(|it| holds(it, value)),
+        Json::Object(fields) => fields
+            .iter()
+            .any(|(name, it)| name == value || holds(it, value)),
+        scalar => is(scalar, value),
+    }
+}
+
+/// Returns whether a text is a value, with any parts left out.
+fn shows(text: &str, value: &Json) -> bool {
+    is(value, text)
+        || text == "nothing" && value.is_null()
+        || text.contains('…') && text.split('…').all(|part| value.to_string().contains(part))
+}
+
+fn quotes(text: &str, message: &Message) -> bool {
+    let body = message.body.to_string();
+    let has_parts = || {
+        text.split(['…', ',', '{', '}'])
+            .all(|part| body.contains(part.trim()))
+    };
+    is(&message.content(), text) || is(&message.body, text) || text.contains('…') && has_parts()
+}
