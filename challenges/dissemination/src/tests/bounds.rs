@@ -358,3 +358,31 @@ fn recovery_of_a_busy_star_does_not_wait_for_a_round() {
         cluster.assert_converges_within(secs(2), &[]);
     });
 }
+
+/// The first round that reaches the restarted node was meant for its earlier incarnation.
+#[test]
+fn restarted_follower_of_a_busy_hub_does_not_wait_for_its_hello() {
+    search(
+        6,
+        &[Windows::balanced(), Windows::frugal()],
+        &[SMALL],
+        |cluster| {
+            cluster.write_for(secs(1), 3, &[]);
+            cluster.run_for(secs(7));
+            let node = cluster.random_node().max(1);
+            cluster.restart(node);
+            cluster.write(0);
+            cluster.assert_converges_within(3 * HOP, &[]);
+        },
+    );
+}
+
+/// Only node 2 reaches the idle node 3, and the root cannot ask node 2 itself.
+#[test]
+fn item_reaches_the_end_of_a_chain() {
+    search(6, &[Windows::balanced()], &[4..=4], |cluster| {
+        cluster.is_lost = Box::new(|_, from, to, _| from.abs_diff(to) > 1);
+        cluster.write(2);
+        cluster.assert_converges_within(secs(10), &[]);
+    });
+}
