@@ -1,5 +1,6 @@
 //! After a failed run, asks the nodes where they wait. The record is complete by then, so the answers cannot change it.
 
+use crate::check::silence::is_timeout;
 use crate::check::{Results, Verdict};
 use crate::ending::{has_anomaly, has_only_missing_values};
 use crate::host::{Hang, Host, TooManyMessages};
@@ -66,7 +67,8 @@ impl Outcome {
                 failure.is::<Hang>() || failure.is::<Storm>() || failure.is::<TooManyMessages>();
             return is_alive.then_some(Focus::AnyWait);
         }
-        let results = results.filter(|results| !results.is_interrupted())?;
+        let results =
+            results.filter(|results| !results.is_interrupted() && !self.are_replies_unmatched())?;
         let kinds: Vec<WarningKind> = self.warnings.iter().map(|warning| warning.kind).collect();
         let has_failed =
             results.verdict() != Verdict::Valid || kinds.iter().any(|kind| kind.proves_bug());
@@ -88,6 +90,18 @@ impl Outcome {
         } else {
             has_failed.then_some(Focus::Blockage)
         }
+    }
+
+    /// Returns whether most timeouts come from replies that the clients could not match. Nothing waits in such a node.
+    fn are_replies_unmatched(&self) -> bool {
+        let unmatched: u64 = self
+            .warnings
+            .iter()
+            .filter(|warning| warning.kind == WarningKind::NoReply)
+            .map(|warning| warning.count)
+            .sum();
+        let timeouts = || self.history.clients().filter(|op| is_timeout(op)).count() as u64;
+        unmatched > 0 && (1..2 * unmatched).contains(&timeouts())
     }
 
     /// Returns whether the run has shown a problem on this node.
