@@ -222,8 +222,10 @@ impl ChallengeReport<'_> {
                         run.has_shrinkable_finding()
                             || !run.anomalies.is_empty() && !breaks_protocol(run)
                     });
+                // The failure may depend on the user's options.
+                let options = self.config.to_shell();
                 let shrink_command =
-                    format!("{eddy} test {name} --shrink {program}  # the smallest run that fails");
+                    format!("{eddy} test {name} --shrink {options}  # the smallest run that fails");
                 let messages_command = command_for_run("messages", "every message of the run")
                     .filter(|_| result.bench != Bench::Maelstrom);
                 vec![

@@ -12,8 +12,8 @@ use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use serde_json::{Value as Json, json};
 
 use crate::results::{
-    Assessment, Bench, Metric, Reference, Spread, SuiteResult, bytes_per_op, format_bound,
-    format_metric_or_dash, format_metric_value,
+    Assessment, Bench, MISSING_BYTES_NOTE, Metric, Reference, Spread, SuiteResult, bytes_per_op,
+    format_bound, format_metric_or_dash, format_metric_value,
 };
 use crate::suite::Suite;
 use crate::table::{Table, wrap_text};
@@ -264,6 +264,11 @@ impl Ranking {
                 entry.result.joined_caveats()?
             ))
         }));
+        let lacks_bytes = self.entries.iter().any(|entry| {
+            entry.metric_range(&Metric::MsgsPerOp).is_some()
+                && entry.metric_range(&bytes_per_op()).is_none()
+        });
+        notes.extend(lacks_bytes.then(|| MISSING_BYTES_NOTE.to_owned()));
         notes
     }
 

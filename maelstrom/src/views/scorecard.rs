@@ -17,7 +17,7 @@ use crate::results::{
 use crate::suite::Suite;
 use crate::table::{Table, wrap_text};
 
-const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
+const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, simulated without the delay that each message to a program adds.";
 
 /// The scorecard, which has one line per challenge.
 pub struct Scorecard {
