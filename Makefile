@@ -161,6 +161,10 @@ pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadca
 results: ## Regenerates the tables of README.md and docs/ from the stored results
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers --test project results
 
+.PHONY: manual
+manual: ## Regenerates the tables of commands, faults, limits and warnings in docs/
+	UPDATE_EXPECT=1 $(TESTS) workbench -- manual::
+
 .PHONY: frontier
 frontier: ## Measures the variants of broadcast and draws the plot
 	$(CARGO) run --release --locked -p glomers-book --example frontier

@@ -1,4 +1,8 @@
 //! The exit codes of the commands that run tests.
+//!
+//! A closed pipe, as with `| head`, is not an error. A failure of Eddy, such as a store that cannot be written, never
+//! counts against the program. The exit code is then 255. If a simulated run has already failed and only its report
+//! cannot be stored, Eddy warns and still prints the failure.
 
 use std::fmt;
 

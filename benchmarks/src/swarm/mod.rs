@@ -2,6 +2,21 @@
 //!
 //! A *swarm* searches for bugs with a series of short runs. Each run generates its cluster and its faults from a seed.
 //! A *flaw* is a known bug in a program. To *shrink* a failed run is to reduce it to a smaller run that still fails.
+//!
+//! `longer-log` and `old-term` first show as a stuck cluster. The benchmark also shrinks the first run that has an
+//! anomaly, and prints how many operations are left.
+//!
+//! An extended Raft has four more flaws, of kinds that Raft libraries have had: `heartbeat-race`, `retried-read`,
+//! `snapshot-tail` and `stale-pre-vote`. They run with `--require-failover`, and the first reports its log. The weekly
+//! workflow requires the swarm to find each within 100 seeds on three nodes, and `make test` replays the first seed
+//! that does.
+//!
+//! Most of the benchmark's time goes to the correct programs. `--seeds` lowers their number of seeds, and `--programs`
+//! selects flaws and solutions by name:
+//!
+//! ```text
+//! make bench ARGS="swarm --seeds 50 --programs old-term,retried-cas,none,kafka"
+//! ```
 
 mod search;
 

@@ -1,8 +1,12 @@
 //! The ways in which a run can end, and what each says about the program. The command line and the Rust API both use
-//! this module, and `docs/eddy.md` has the same table.
+//! this module.
 //!
 //! One rule applies to every ending. A pass needs an observation. A failure needs a contradiction or an exhausted
 //! budget. Anything else is inconclusive. A pattern may explain a result, and never decides one.
+//!
+//! Maelstrom's checker crashes on some correct histories: if a kafka poll lists a key that never has messages, or if
+//! IDs are JSON objects. The verdict is then unknown, but Eddy still checks the history. A run in which it finds
+//! nothing does not count against the program, and a note says what to change.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,13 @@
-//! Limits on node output, command-line options and files. A test checks that `docs/eddy.md` lists the same values.
+//! Limits on node output, command-line options and files. `make manual` copies them to `docs/eddy.md`.
 //!
 //! Each limit is far above what the Fly.io challenges need. It is also low enough that Eddy, the test harness, stays
 //! within 2 GB of address space when a run reaches the limit.
+//!
+//! The limits keep a broken node or a typo from exhausting the memory or the disk. A simulation in a Rust test may have
+//! more nodes and clients. Eddy does not look for the cause of a failure in a truncated message log.
+//!
+//! Under `ulimit -v` on Linux, a run in real time aborts with an error once it uses a quarter of the allowed memory.
+//! The rest is needed for the analysis and the reports.
 
 use std::fmt;
 use std::io::{self, BufRead, Read};

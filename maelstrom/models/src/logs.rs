@@ -1,4 +1,21 @@
 //! Checks histories of Kafka-style logs, in which clients send messages and poll for them.
+//!
+//! A **log** is valid if all of the following hold. Violations have the names of the kafka anomalies.
+//!
+//! - Each offset of a key holds one message, and each message has one offset. Offsets may have gaps.
+//! - The operations have an order that respects real time, in which every polled message was sent by an earlier
+//!   operation that did not fail.
+//! - A send gets a higher offset than the acknowledged earlier sends of its process to that key. Sends of different
+//!   processes may get their offsets in any order.
+//! - A process polls each key in order, without skipping a message. It may continue anywhere after `crash`,
+//!   `subscribe`, or an `assign` that omits the key or has `:seek-to-beginning? true`.
+//! - Some poll returns each acknowledged message. The history must therefore end with polls that read everything. A
+//!   note says when this is the only anomaly.
+//! - A process that last sought to the beginning, and ends with three empty polls, has reached every message that was
+//!   acknowledged before it sought.
+//!
+//! Maelstrom's checker differs in a few cases. It misses a skip across an empty poll, rejects an indeterminate send
+//! that takes effect late, and has no verdict if a poll returns a message that nobody sent.
 
 use super::check_result::{CheckResult, WithRemarks};
 use super::{Options, unknown_operation_result};

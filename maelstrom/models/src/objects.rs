@@ -5,6 +5,18 @@
 //! transcript. The data model defines several *functions* (kinds of operation), such as `read`. A
 //! `Call` is one operation of the history in *canonical form*, a representation that is the same
 //! for all file formats.
+//!
+//! By default, valid means **linearizable**: the operations can be put in one order that respects real time and in
+//! which the object returns what the clients saw. A `drain` is a sequence of dequeues that ends with an empty one. Any
+//! client may release a mutex. A counter read of `nil` matches any value.
+//!
+//! | `--consistency` | objects | valid means |
+//! |---|---|---|
+//! | `eventual` | `counter` | Every read that began after the last addition returns the sum of the acknowledged additions and some of the indeterminate ones. |
+//! | `eventual` | `set` | Reads show only added elements. For each element that was acknowledged or read, the last read to begin after that shows it. |
+//! | `sequential` | all | One order of the operations on all keys explains every response, and keeps the order of each process. |
+//! | `serializable` | all | The same, in any order. |
+//! | `causal` and the other models of transactions | registers | The model holds if each operation is taken as a transaction. |
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

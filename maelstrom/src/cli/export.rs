@@ -1,5 +1,12 @@
 //! `eddy export`: prints the history of a stored run, or the states that its nodes reported. The output is generated on
 //! demand, because it is too large to store with every run.
+//!
+//! Each line of `history.jsonl` is an operation with the keys `index`, `time` (nanoseconds), `type`, `f`, `process` and
+//! `value`, and with others such as `error` where they apply. JSON has no keywords or sets. An operation that is not
+//! just integers, `null` and lists therefore also has the key `edn`, which holds its line of `history.edn`.
+//!
+//! The output of `eddy export states` must not be redirected to the run's own `states.jsonl`, because the shell would
+//! erase that file first.
 
 use std::path::PathBuf;
 

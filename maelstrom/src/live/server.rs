@@ -11,6 +11,9 @@
 //! | `GET /nodes/n3/log` | the end of the node's standard error |
 //! | `GET /requests` | the request types of the workload's protocol |
 //! | `GET /schedule` | the commands so far, in the format of `eddy test --schedule` |
+//!
+//! A request that belongs to the workload's protocol becomes an operation in the history. Any other request is recorded
+//! beside the faults, and the checkers do not know its effect. Eddy replaces any `msg_id`.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};

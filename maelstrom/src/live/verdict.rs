@@ -1,4 +1,6 @@
 //! Periodically checks the history of a running cluster, to give a provisional verdict.
+//!
+//! The checks use at most 5% of one core, and report only anomalies that no later event could explain.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};

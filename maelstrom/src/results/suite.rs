@@ -6,6 +6,13 @@
 //! A suite is *solved* if every run is correct and within the limits. If the suite's goals are *enforced*, the runs
 //! must also meet the goals in order to pass. If the goals were written for a different program, they are *waived*
 //! (ignored).
+//!
+//! If a target is missed while the load average exceeds the number of cores, Eddy says that the machine was overloaded.
+//! If our hardened or one-file solution then misses only a latency limit, the suite is inconclusive and does not change
+//! the exit code. `eddy traffic` mentions the overload too.
+//!
+//! If a run falls more than 10% short of the requested rate, and by more than chance explains, a note shows both rates.
+//! Nodes that send in rounds then need more messages per operation, so compare msgs/op only at the same rate.
 
 use std::slice;
 use std::time::Duration;

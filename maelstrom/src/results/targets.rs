@@ -2,6 +2,10 @@
 //!
 //! A target is a bound on a metric. There are two kinds of targets. A *limit* is an official requirement of a Fly.io
 //! challenge. A *goal* is set by the author of a test suite.
+//!
+//! A metric that a run had no occasion to measure counts as met. For example, `failover-median-ms` is `nil` if no
+//! leader failed. A metric that the workload does not have at all counts as missed. So does the stable latency of a run
+//! in which no value became stable.
 
 use std::collections::BTreeMap;
 

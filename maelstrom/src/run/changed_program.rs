@@ -2,6 +2,15 @@
 //!
 //! Even a small change, such as a new debug print, alters the program's random numbers and thread scheduling. A run
 //! that used to fail may then pass with the same seed, although the bug is still there.
+//!
+//! So if a replay passes, and the store has a failure of the same command by the previous build, Eddy says that the
+//! program has changed. It then tries the same requests and faults with 50 other sets of random numbers for the nodes.
+//! If one fails, Eddy stores and reports that run instead. Eddy recognizes a build by the size and modification time of
+//! the program and of the files among its arguments.
+//!
+//! This applies to every simulated replay of `eddy test`: with `-w`, with a challenge, with `--swarm` and with
+//! `--shrunk`. Some failures are not stored, such as those of `eddy scorecard`. Their replay commands have the option
+//! `--vary`, which starts the search whenever the run passes.
 
 use std::path::Path;
 

@@ -1,4 +1,9 @@
 //! Reruns a failed test in real time, to find out whether the failure was caused by the simulator or by the node.
+//!
+//! If a node crashes or stalls in simulation, Eddy checks whether the simulator is the cause. It runs the first three
+//! seconds of the test, without faults if the node stalled, with two seeds in simulation, and once in real time. If
+//! only the real-time run works, the assessment is inconclusive. If a node hung and that short test decides nothing,
+//! Eddy compares the whole test. A storm or a deadlock is always the nodes' doing, and gets no such check.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,20 @@
 //! Runs tests by starting Maelstrom as a child process.
+//!
+//! A suite is skipped if Maelstrom lacks its workload or faults. Release 0.2.4 has only partitions. Each stored run has
+//! the command that started Maelstrom in `command.txt`, and the version of the program in `program-stamp.txt`.
+//!
+//! The verdict and the metrics are Maelstrom's. Eddy checks the history again to explain a failure, and adds its
+//! report, `index.html`. Maelstrom's own timeline and diagram are kept as `maelstrom-timeline.html` and
+//! `maelstrom-messages.svg`. Maelstrom does not record which operation a message belongs to, so the report infers that
+//! from the times.
+//!
+//! If a node does not start or does not answer `init`, the remaining suites of that program are skipped. A failure of
+//! Maelstrom itself is reported as such, and says nothing about the node. Maelstrom and its nodes end when Eddy does,
+//! even if the terminal is closed or Eddy is killed. A run that you interrupt with Ctrl-C is listed as aborted, and
+//! `eddy compare` ignores it.
+//!
+//! Maelstrom starts the node in the system's temporary directory. Eddy therefore makes an argument absolute if it names
+//! an existing file and contains `.` or `/`.
 
 mod estimate;
 mod faults;

@@ -2,6 +2,10 @@
 //!
 //! The load average is unsuitable for two reasons. It lags by a minute. Also, a few busy programs raise it without
 //! delaying the nodes under test, which are mostly idle and therefore get a core immediately.
+//!
+//! The clusters of a real-time swarm mostly wait, so Eddy runs up to ten per core. It starts another only while a
+//! thread gets a core within 20 ms on average. Overload can make correct nodes time out, so Eddy discards a failing run
+//! during which a thread waited more than 250 ms. With `-w`, it discards none.
 
 #![expect(
     clippy::disallowed_methods,

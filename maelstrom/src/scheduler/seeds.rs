@@ -4,6 +4,16 @@
 //! A seed is *weak* if its run is a poor test of partitions, because the network is almost never or almost always
 //! partitioned. The selection may skip weak seeds. It then begins with a seed whose load
 //! [ends during a partition](TestSpec::seed_that_ends_split).
+//!
+//! Seeds count from 1, but a test with partitions chooses them by what they exercise:
+//!
+//! - Many of Maelstrom's partitions cut no link in a small cluster. Eddy skips every seed in which links are cut for
+//!   less than a tenth of the run. It also skips those with more than three quarters, which would not test recovery.
+//! - An official test begins with a seed whose load ends while some nodes cannot reach each other. No later write can
+//!   repair what that partition drops, so a node that never retries fails.
+//! - That partition heals as soon as the load ends, which a node that delays its messages could survive by luck. In
+//!   simulation, the same run therefore ends with an outage: Eddy cuts off a minority, writes once to every node, and
+//!   heals the network after 10 s. The nodes must then converge without another write.
 
 use std::fmt;
 use std::ops::RangeInclusive;

@@ -1,5 +1,20 @@
 //! Builds the [`Swarm`] for a `--swarm` test. A swarm is a series of runs, one per seed. Each run samples its own
 //! cluster size, load and faults. The test's options set the upper bounds for this sampling.
+//!
+//! | the seed chooses | from |
+//! |---|---|
+//! | the number of nodes | 2 to `--node-count` (5 by default) |
+//! | the clients per node | 1 to as many as `--concurrency` gives each node |
+//! | the latency | a constant, uniform or exponential distribution with a mean of up to `--latency` (100 ms if that is 0) |
+//! | the faults | those in `--nemesis`; by default `partition`, `one-way`, `loss`, `duplication`, `delay`, `kill`, `pause` and `clock-skew` |
+//! | each fault's severity and timing | recurring, brief or once; an outage can be as short as one network delay |
+//!
+//! The last third of the time limit has no faults. Any other fault in `--nemesis`, such as `latency-spike`, occurs in
+//! every seed.
+//!
+//! If `--nemesis` names the adversary, it replaces the partitions, loss, delays and kills in half of the seeds, or in
+//! all if no such fault of the network is named. Most of those seeds have three or five nodes, a mean latency of up to
+//! 25 ms, and no requests but the adversary's.
 
 use super::TestSpec;
 use crate::simulation::{FaultKind, Swarm};

@@ -13,6 +13,9 @@
 //! options = "-w broadcast --node-count 25 --rate 100 --latency 100"
 //! ours = { ok = 1.0, msgs_per_op = 20, max = 600, lost-count = 0 }
 //! ```
+//!
+//! With `--bin` or `--strategy`, a group runs only its official tests, if it has any. The program then does not get the
+//! arguments that a built-in suite passes to our hardened solution, such as `--profile frugal` in 3e.
 
 mod programs;
 mod swarm;

@@ -1,5 +1,9 @@
 //! Formats the report of `eddy test --seeds`, which runs one test with many seeds. The report shows the range of each
 //! metric, the warnings and the anomalies.
+//!
+//! A seed with two anomalies appears in both groups. A node that crashes counts as `aborted`, and a run without a
+//! verdict as `unknown`. With `--deny-warnings`, a valid run with a warning fails as `warnings`. Only the first seed of
+//! each group is stored, and it is printed with its replay command. After a storm, the remaining seeds are not run.
 
 use std::collections::{BTreeMap, BTreeSet};
 

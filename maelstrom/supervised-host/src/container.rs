@@ -1,4 +1,8 @@
 //! Instructions for running Eddy in a container. Eddy prints them if the user's machine does not support simulation.
+//!
+//! Use BuildKit, which is the default since Docker 23 if the `buildx` plugin is installed. The legacy builder produces
+//! the same image, but first compiles and runs this repository's simulated tests, because it cannot skip an unused
+//! stage.
 
 use std::path::Path;
 

@@ -1,5 +1,11 @@
 //! Sets up the directories and environment variables of a simulated node. For a run to be reproducible, the node must
 //! see the same paths and variables in every replay.
+//!
+//! `$EDDY_DATA_DIR` is `/eddy-data/n0` for node n0. `$TMPDIR` is `/eddy-tmp`, and files that `mkstemp` creates in
+//! `/tmp` go there too. Files in both directories have virtual timestamps, and are listed in the same order on every
+//! file system.
+//!
+//! The environment is the user's, without the variables that describe a shell session, and padded to a fixed size.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

@@ -4,6 +4,10 @@
 //! up. A supervised process is called a *guest*. `SupervisedHost` advances the clock to the earliest wakeup time, and
 //! runs the process that is due. Nothing runs in parallel or depends on real time, so the seed determines the whole
 //! run.
+//!
+//! To let requests overlap as they do in real time, a node sees each message up to 0.4 ms after it arrives. Each node
+//! starts up to 10 ms late, so nodes that seed their random numbers with the clock get different ones. A node that
+//! writes 500,000 lines in one virtual second ends the run.
 
 #![deny(clippy::print_stderr)]
 

@@ -18,9 +18,10 @@ use eddy_supervised_host::SupervisedHost;
 use tempfile::TempDir;
 
 /// The pages to check in addition to the lessons.
-const PAGES: [&str; 4] = [
+const PAGES: [&str; 5] = [
     "README.md",
     "docs/basics.md",
+    "docs/guide.md",
     "docs/install.md",
     "docs/your-own-node.md",
 ];

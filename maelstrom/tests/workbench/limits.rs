@@ -7,7 +7,6 @@
 use std::fs;
 use std::process::Command;
 
-use eddy_checkers::{edn, history};
 use eddy_harness::limits::*;
 
 use crate::processes::{Eddy, ProcessOutput};
@@ -35,54 +34,6 @@ fn run_script_node(eddy: &Eddy, script: &str) -> ProcessOutput {
     fs::write(eddy.path("node.sh"), format!("{INIT_HANDLER}{script}")).unwrap();
     let arguments = "test -q -w echo --node-count 1 --time-limit 1000 --bin /bin/sh -- node.sh";
     run_with_shell_setup(eddy, "ulimit -v 2000000", arguments)
-}
-
-#[test]
-fn documented_limits_match_the_code() {
-    let limits = [
-        ("Line on stdout", LINE_BYTES),
-        ("Line on stderr", STDERR_LINE_BYTES),
-        ("Log of one node", NODE_LOG_BYTES),
-        ("Backlog", BACKLOG_BYTES),
-        ("Recorded messages", RECORDED_MESSAGES),
-        ("Size of recorded messages", RECORDED_MESSAGE_BYTES),
-        ("Recorded states", RECORDED_STATES),
-        ("Size of recorded states", RECORDED_STATE_BYTES),
-        ("Recorded log lines", RECORDED_LOG_LINES),
-        ("Size of recorded log lines", RECORDED_LOG_BYTES),
-        ("Length of a recorded log line", RECORDED_LOG_LINE_CHARS),
-        ("`eddy.log`", RUN_LOG_BYTES),
-        ("Nodes", NODES),
-        ("Client threads", CLIENTS),
-        ("Times in seconds", SECONDS_OR_RUNS),
-        ("Times in milliseconds", MILLISECONDS),
-        ("`--key-count`", KEYS),
-        ("`--max-writes-per-key`", WRITES_PER_KEY),
-        ("`--max-txn-length`", STEPS),
-        ("`--products`", PRODUCTS),
-        ("Slots", SLOTS),
-        ("Jobs per second", JOBS_PER_SECOND),
-        (
-            "Entry of a history",
-            Limit::Bytes(history::MAX_ENTRY_BYTES as u64),
-        ),
-        ("Nesting in a history", Limit::Count(edn::MAX_DEPTH as u64)),
-        ("Suite file", Limit::Bytes(history::MAX_TEXT_BYTES as u64)),
-        ("`test.json`", STORED_FILE_BYTES),
-    ];
-    let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/eddy.md");
-    let manual = fs::read_to_string(manual).unwrap();
-    let table = manual
-        .lines()
-        .skip_while(|line| !line.starts_with("| input | limit |"))
-        .take_while(|line| line.starts_with('|'));
-    let rows: Vec<&str> = table.skip(2).collect();
-    assert_eq!(rows.len(), limits.len());
-    for (row, (input, limit)) in rows.iter().zip(limits) {
-        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
-        assert!(cells[1].starts_with(input), "expected {input} in {row}");
-        assert_eq!(cells[2], limit.to_string(), "{row}");
-    }
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod limits;
 mod live;
 mod maelstrom;
 mod maelstrom_scripts;
+mod manual;
 mod processes;
 mod recovery;
 mod reference;

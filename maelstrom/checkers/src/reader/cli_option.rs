@@ -1,5 +1,22 @@
 //! `eddy check` must decide how to read a history file: for example, which field holds the time.
 //! This module formats each decision as the command-line option that would have the same effect.
+//!
+//! Some uses of the options are less obvious:
+//!
+//! - `success`, `failure`, `indeterminate`, `found` and `condition` are Boolean fields. `condition` says only whether a
+//!   lock or a `cas` succeeded.
+//! - `--operation` names the steps of transactions as `r`, `w` and `append`.
+//! - Several fields can form the key together: `--field key=table --field key=id`. For transactions, such a field
+//!   becomes part of the key of every step.
+//! - `--field read:status=result` says that `result` is only a status for `read`, because `value` holds its answer.
+//!   `--field read:answer=result` says the opposite.
+//! - A `cas` that returns a value and fails counts as a read of that value. With `--cas-returns left`, one that returns
+//!   its new value is indeterminate, because it may have found that value.
+//! - An answer that ends in `*` matches any ending: `--answer 'info=timeout*'`.
+//! - A prefix limits an answer to one operation, or to one status or error field: `--answer cas:fail=null`.
+//! - `--operation` also reads enum variants as serde writes them. With `--operation add=Insert`, both `"op": {"Insert":
+//!   5}` and `"input": {"Insert": {"key": "x", "value": 5}}` are additions. A name may be a number, as in `--operation
+//!   get=0`.
 
 use std::borrow::Cow;
 

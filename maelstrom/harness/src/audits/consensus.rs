@@ -1,5 +1,16 @@
 //! Checks two safety properties of consensus: each term has at most one leader, and a committed entry never changes.
 //! Nodes print their states to stderr as JSON, and the check reads those reports.
+//!
+//! The comparison of logs follows these rules:
+//!
+//! - `before` and `committed` count entries. If a log is cut short without `before`, nothing is compared.
+//! - An entry without a `term` must look the same in every report.
+//! - The top-level `term` says that the nodes share one log. Without it, each node is compared only with its own
+//!   earlier reports.
+//! - Entries with the same `term` are compared in every field that both have, except booleans and nulls. A difference
+//!   proves a bug if the field is named `op`, `operation`, `cmd`, `command`, `request`, `txn`, `entry`, `key`, `value`,
+//!   `data`, `body`, `payload`, `msg`, `message`, `hash` or `digest`, in any case. Another field may describe the node,
+//!   so a difference in it is only a warning.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,5 +1,11 @@
 //! Detects two kinds of impossible reads that Maelstrom's checkers do not report. One is a read of a value that nobody
 //! wrote. The other is a read that does not see an earlier write of its own transaction.
+//!
+//! A counter only has to converge, so its reads before the final ones may miss additions or count them twice.
+//! `unwritten-value` reports a read outside the range of such sums.
+//!
+//! `own-write-missed` allows the read to return the write of a concurrent transaction or of another node, as read
+//! uncommitted does.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

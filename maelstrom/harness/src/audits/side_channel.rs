@@ -8,6 +8,10 @@
 //! The check never looks at the content of messages, so it works for any encoding. The drawback is that the check
 //! misses a side channel if the nodes also exchange messages often, because those messages could have carried the
 //! value.
+//!
+//! The check covers sets, kafka, lin-kv, transactions and the final reads of counters. It ignores the value 0, which
+//! many languages return for a missing entry. It does not run on Maelstrom, or in runs that follow commands or a
+//! schedule.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

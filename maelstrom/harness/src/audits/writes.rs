@@ -1,6 +1,16 @@
 //! Detects transactional writes that never become readable. The workload's checker cannot detect such writes, because
 //! weak consistency models allow every read to return nothing. That checker accepts even a node that never stores or
 //! replicates a write.
+//!
+//! `unreadable-writes` appears in three cases. The 2 s and the 10 s must pass without a fault, and a kill excuses every
+//! earlier write.
+//!
+//! - No read on a node ever saw another transaction's write, although at least 10 reads followed a write on that node.
+//! - No read on a node ever saw a write from another node, although at least 10 reads came 2 s or more after one.
+//! - A key was still empty 10 s after a write.
+//!
+//! Replication may just be slower than that, so the recovery check waits for the writes, and withdraws the warning if
+//! they arrive. A run on Maelstrom or in a live cluster has no such check.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

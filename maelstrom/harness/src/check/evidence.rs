@@ -1,4 +1,11 @@
 //! Checks that a history contains enough evidence for a verdict of `valid` to be meaningful.
+//!
+//! A valid verdict needs evidence. The verdict is `unknown` in these cases:
+//!
+//! - The history has no operations, or has those of another workload.
+//! - More than half of the requests went unanswered, or none was answered in the final phase.
+//! - In `orders` nothing was sold, in `jobs` no worker confirmed a job, or in `leader-election` no node claimed to
+//!   lead.
 
 use std::collections::BTreeSet;
 

@@ -2,6 +2,8 @@
 //!
 //! The budget is a token bucket that all nodes share. Each message that a node writes takes a token, and time and
 //! client requests refill the bucket. Nothing else decides. The messages that repeat only explain the storm.
+//!
+//! Replies take tokens too. Two messages count as the same if they differ only in `msg_id` and `in_reply_to`.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};

@@ -1,5 +1,18 @@
 //! Defines schedules and their file format. A *schedule* lists commands, and the time at which a run must execute each
 //! one. For example, a command can kill a node or drop a message.
+//!
+//! A schedule follows these rules:
+//!
+//! - Each line is a command with `at`, its time in seconds since the start of the history. Commands with the same time
+//!   keep their order. Empty lines and lines that start with `#` are ignored.
+//! - Message numbers differ between runs, so a schedule names a message by its link and by `nth`, which counts from 1.
+//!   `hold` and `drop` take effect when that message is sent, whatever their `at`.
+//! - `expect` states the message's `type`. The stored schedule has one for each message that a command names.
+//! - A simulated run **no longer matches** if a named message has another type, is never sent or has already arrived,
+//!   or if a command cannot be executed. Unless the run finds a bug, its verdict is then unknown. Real processes have
+//!   their own timing, so their replay is only similar, and a mismatch is only printed.
+//! - The recovery check follows. If the schedule leaves a minority cut off, a simulated run first waits for the
+//!   majority to serve. Eddy then ends all faults and delivers the held messages.
 
 use std::collections::VecDeque;
 use std::time::Duration;

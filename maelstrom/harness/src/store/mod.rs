@@ -5,6 +5,13 @@
 //! `test.json` is written before a run starts, and `history.edn` is written during the run. A run's history can
 //! therefore be checked even if the run's process was killed. [`RunDirectory::state`] reports whether a run is still in
 //! progress and, if not, how it ended.
+//!
+//! The results are written before the verdict is printed. The reports follow the verdict, because they take seconds in
+//! a large run. If the disk is full, Eddy warns about each missing file and still prints the verdict. An interrupted
+//! run without an anomaly skips `messages.html` if it has more than 100,000 messages.
+//!
+//! Every read of broadcast and g-set returns the whole set, so their histories grow with the square of the run's
+//! length. Most of a long run is `history.edn` and `history.txt`.
 
 mod files;
 mod links;

@@ -9,6 +9,13 @@
 //! After the version header, each line starts with a time (in microseconds since the history began) and a node name.
 //! The rest of the line is either the node's full state, or `"+="` followed by a [change](glomers::state_change) to the
 //! previous state. Version 1 has only full states.
+//!
+//! Eddy stores a reported state of 256 bytes or more as a change if that saves half of its size. The fields of such a
+//! state are then sorted by name, and the members of `has` are in order of their first report. Version 1 has only whole
+//! states. Eddy reads both versions, and `eddy export states` prints version 1.
+//!
+//! A node that has just started or restarted has the state `{}`. In real time above 20 operations per second, Eddy does
+//! not ask for states, because writing them would distort the latencies. `EDDY_STATE=1` overrides that.
 
 use std::collections::BTreeMap;
 use std::io::BufRead;

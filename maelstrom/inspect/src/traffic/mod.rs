@@ -1,4 +1,7 @@
 //! Computes statistics about the messages between servers. The statistics need no knowledge of the nodes' protocol.
+//!
+//! Maelstrom does not record drops, so in its runs with partitions a message counts as dropped if it had not arrived
+//! after two seconds.
 
 mod advice;
 mod net_journal;

@@ -3,6 +3,26 @@
 //! A history satisfies a model if its transactions can be arranged in a total order, the *commit order*, that the model
 //! allows. Each model has two parts: a rule that says which writes a read must see, and a constraint on the commit
 //! order.
+//!
+//! An indeterminate transaction counts as committed if a read shows its writes.
+//!
+//! Every model from `read-committed` upwards requires the following:
+//!
+//! - A read returns the initial value, or the final write of a transaction that is earlier in the commit order.
+//! - After a transaction writes a key, its reads of that key return its own write.
+//! - Each list has one order of elements, that of the commit order. A read returns a prefix of it, and reads from every
+//!   transaction that appended to that prefix.
+//!
+//! `strict-serializable` and `linearizable` mean `strong-serializable`. `sequential` and `session-serializable` mean
+//! `strong-session-serializable`. Adya's names, such as `PL-2+`, are accepted too. A history without invocations has no
+//! real time, so the `strong-` models use session order, and a note says so.
+//!
+//! `read-uncommitted` requires only that writes are in one order, and that every value read was written. A list's
+//! committed elements appear once each, in the commit order. A transaction that first reads a register's committed
+//! value and then writes the register comes after that value's writer.
+//!
+//! A fractured read violates `read-atomic` and `parallel-snapshot-isolation` by their definitions, although Elle does
+//! not count its cycle against either model.
 
 use eddy_checkers::check::txn::Order::{self, Data, Process, Realtime};
 use eddy_checkers::check::txn::canonical_model_name;

@@ -1,4 +1,7 @@
 //! `eddy analyze`: runs the checkers on a stored run or a history file.
+//!
+//! A history can lose its end when the disk fills. `eddy analyze` detects this from the stored results, and treats the
+//! run like an interrupted one: the verdict is `unknown` unless the remaining operations already prove an anomaly.
 
 mod input;
 

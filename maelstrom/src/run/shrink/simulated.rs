@@ -1,5 +1,9 @@
 //! Shrinks a simulated run, which means searching for a smaller run that fails in the same way. Each smaller run is
 //! described by a [`Reduction`], which lists the parts of the original run to keep.
+//!
+//! Anomalies, crashes, violations of `--availability total` and warnings that prove a bug, such as a stuck cluster, can
+//! be shrunk. A low share of successful operations cannot. The requests of the recovery check stay, and do not count as
+//! operations.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};

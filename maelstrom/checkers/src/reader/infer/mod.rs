@@ -9,6 +9,51 @@
 //! submodules run later, after the rows have been converted to history entries. Module [`order`]
 //! infers the order of the entries. Modules [`outcomes`] and [`answers`] infer whether each
 //! operation succeeded. Module [`unknown`] examines the fields whose names are not recognized.
+//!
+//! # Variants that Eddy detects
+//!
+//! If a file can be read in two ways, a note says which one Eddy chose, and shows the option for the other.
+//!
+//! | what differs | forms |
+//! |---|---|
+//! | field names | `client`, `thread`, `worker`, `session` for `process`; `op`, `operation`, `method`, `action` for `f`; `event`, `phase` for `type`; `arg`, `args`, `input`, `payload` for `value`; `result`, `output`, `response` for the answer |
+//! | operation names | `get`, `put`, `enq`, `compareAndSet`, `unlock` and similar |
+//! | the operation under `type` | with the type under `event`, `action` or `status`, or in one entry per operation |
+//! | types | `call`, `start`, `request`; `return`, `response`, `success`; `aborted`, `rejected`; `timeout`, `unknown`, `error` |
+//! | one entry per operation, as in Porcupine | `call` and `return`, `start` and `end`, `t_start`, `callTime`, or `start` and `duration` |
+//! | such an entry without a response | its end is missing, `null`, 0, -1 or the largest integer |
+//! | requests as maps | `"input": {"op": "put", "key": "x", "value": 1}` |
+//! | completions only, as in Elle's examples | checked without real time, with a note |
+//! | times | `ts`, `t`, `timestamp`, `at`; units in the name (`time_us`) or the value (`"12ms"`); `2026-12-23T10:00:00.5Z`; `{"secs": 1, "nanos": 5}` |
+//! | one client's log after another | merged by time, even if each client has its own `index` |
+//! | keys | a field such as `lock`, `queue_name` or `topic`; `{"key": "x", "value": 1}`; `{"x": 1}` |
+//! | arguments in a list | `[]`, `[1]`, `["x", 1]` |
+//! | numbers in JSON | `1.0` is 1 |
+//! | outcome fields | `status` or `code` with a known word or an HTTP code; flags such as `ok`, `acquired`, `failed`, `timed_out`, `found`; `error` |
+//! | answers to a write | `null`, `"OK"`, `true`, a version or an identifier |
+//! | refusals | `false`, `"busy"`, `{"acquired": false}`, `"ErrVersion"`, 409; for locks and `cas`, also 0 if success is 1, and -1 if success is 0 |
+//! | answers to a read | `{"value": 1, "version": 7}`; `"1"` for 1 in JSON; `"not found"` or `"empty"` for no value; `"timeout"` for no answer |
+//! | an empty queue or stack | also -1, 0, `""` and `false` |
+//! | compare-and-set | `[from to]`, `[key [from to]]`, `[key from to]`, or fields such as `from` and `to`; answered with a flag, or the value found or left |
+//! | transactions | steps `["read", k, v]` or `{"op": "r", "key": k}`; single steps such as `append` of `[k v]`; answered with all steps or one result per step |
+//! | balances | a map, a list in account order, or records such as `{"id": 1, "balance": 5}`; up to nine decimal places |
+//!
+//! No model checks data that a write or an append returns, such as the old value, and a note says so.
+//!
+//! A word such as `"empty"` is an ordinary value if a client wrote it. An error that is not a known refusal makes its
+//! operation indeterminate, and a note shows the option that makes it a refusal. In EDN with two entries per operation,
+//! an `:error` beside `:ok` is only a remark, as in Jepsen.
+//!
+//! If one operation ends at the time when another client's begins, the two count as concurrent. If the result depends
+//! on which came first, it is unknown.
+//!
+//! The unit of a Unix time follows from its size. If the clients are numbered, a named process counts as the nemesis,
+//! unless it completes the same kind of operation as a client. An entry that lacks a necessary field is an error.
+//!
+//! Eddy does not guess the meaning of a word that it does not know. A status such as `"no conflict"` makes its
+//! operation indeterminate. A violation that remains is reported, because it holds whatever the word means. Otherwise
+//! the result is unknown, and the message shows the `--answer` option to pass. The same applies to `null` among answers
+//! that report success, and to `null` as the answer to a `cas` when writes are answered with a word such as `"OK"`.
 
 pub(super) mod answers;
 mod layout;

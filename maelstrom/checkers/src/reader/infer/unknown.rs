@@ -7,6 +7,10 @@
 //! A `Transcript` is the parsed file, and an `Entry` is one of its records. A `Cell` is a parsed
 //! value. The enum `Field` lists the meanings that a field can have. For example, a `Field::Answer`
 //! holds an operation's response. Field names are interned as `u32` IDs.
+//!
+//! A field can be a key if every invocation has it, and its values vary and repeat. Fields such as `node` and `host`
+//! are not keys, because the replicas of an object must agree. Sequence numbers, and the fields of transactions, are
+//! suspected only if the history is invalid.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,13 @@
 //! The first stage of reading a history file. It parses the bytes into a [`Table`] of field names and values. Later
 //! stages decide what the fields mean.
+//!
+//! The content of a file determines its format, not its name.
+//!
+//! - **EDN:** maps or records such as `#jepsen.history.Op{:type :ok}`, in sequence or in one vector. Comments and `#_`
+//!   are skipped.
+//! - **JSON:** objects, one per line, pretty-printed, or in one array.
+//! - The entries may be a list inside a map, such as `{"events": []}`, and may follow a title or a header map.
+//! - The encoding is UTF-8 or UTF-16, with or without a byte order mark, with any line endings, plain or gzipped.
 
 pub(super) mod encoding;
 pub(super) mod format;

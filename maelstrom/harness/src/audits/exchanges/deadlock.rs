@@ -1,4 +1,7 @@
 //! Detects deadlocks. In a deadlock, nodes wait for each other's replies, and their clients' requests time out.
+//!
+//! `deadlock` considers only requests that have a `msg_id`, and only client timeouts after the last fault. A node that
+//! has sent a new message to another node in the last 3 s is not blocked.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

@@ -3,6 +3,9 @@
 //!
 //! Neither proves a bug, because the protocol allows both. The checkers ignore such requests, so a handler that hangs
 //! or panics now and then would otherwise go unnoticed.
+//!
+//! A request does not count if a fault was active within one client timeout before or after it. Eddy does not check
+//! runs that follow commands or a schedule, or runs on Maelstrom.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

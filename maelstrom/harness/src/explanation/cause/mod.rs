@@ -3,6 +3,14 @@
 //! A *symptom* is something that went wrong in a history, such as a missing set element. A *detector* searches the run's
 //! records for one cause of a symptom. It adds the events that it found to a copy of the anomaly's draft, and words the
 //! cause from those same events. Each submodule holds one family of detectors.
+//!
+//! Eddy states a cause only if the recorded messages show it and it can produce the anomaly:
+//!
+//! - A cause of a wrong sum must move the sum in the right direction. A dropped addition cannot raise it.
+//! - A stale read is traced through forwarded requests to the node that served it. If that node consulted others first,
+//!   Eddy does not blame its state.
+//! - Eddy infers which fields of your messages carry values. If a node shows a value that no such field brought to it,
+//!   Eddy draws no conclusion from messages.
 
 mod counter;
 mod handling;

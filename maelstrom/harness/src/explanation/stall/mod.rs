@@ -1,5 +1,8 @@
 //! Finds what stopped making progress, from the messages of any protocol. Each submodule looks for one kind of evidence
 //! that a healthy cluster would not produce.
+//!
+//! Messages are paired only by `msg_id` and `in_reply_to`. The same search runs if values are missing from the final
+//! reads, or if a request was never answered.
 
 mod abandoned;
 mod divergence;

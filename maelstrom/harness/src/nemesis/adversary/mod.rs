@@ -19,6 +19,29 @@
 //! the messages. The adversary's reads and writes are abstract, and each workload translates them into its own
 //! operations. The [`round`] module generates a random plan for each round, and the [`attack`] module executes the
 //! plan.
+//!
+//! Some rounds also deliver dropped messages late, hold back all messages during an election, drop messages at random,
+//! cut random links or heal the network. No message arrives twice, and every message between servers takes at least 2
+//! ms. With `--nemesis adversary,kill`, the adversary also makes the kills. It restarts a node right after that node
+//! has sent a message, or restarts the victim or all nodes at the end of a round.
+//!
+//! The first failover sets the pace of all later rounds. If messages are opaque, or the cluster has no leader, the
+//! adversary attacks the busiest sender, and rounds end on acknowledgements and timers.
+//!
+//! The adversary's requests are ordinary operations of the history, and its clients wait up to 30 s for an answer.
+//! Those to an isolated node have `:isolated? true`, and its moves are `:adversary` entries. Most requests fail during
+//! an attack, so a run is valid even if some kind of operation never succeeds.
+//!
+//! | workload | a write is | a read is |
+//! |---|---|---|
+//! | `lin-kv` | a write of a new value | a read of that key |
+//! | `txn-list-append`, `txn-rw-register` | a transaction that reads a key and then appends or writes a new value | a transaction that reads that key |
+//! | `kafka` | a send of a new message | an assignment of that key, and a poll |
+//! | `broadcast`, `g-set` | a new value | a read |
+//! | `g-counter`, `pn-counter` | an addition | a read |
+//! | `unique-ids` | a request for an ID | the same |
+//! | `leader-election` | the question who leads, acknowledged if a node names itself | the same question |
+//! | `orders` | a restock, or an order of two products | a read of the stock |
 
 mod attack;
 mod moves;

@@ -21,6 +21,8 @@
 //!
 //! Many workloads end a run with *final reads*, which read the whole state from every node. Before those reads, the
 //! heal phase gives the cluster `RECOVERY_PERIOD` to recover.
+//!
+//! The check is skipped if another warning already proves a bug.
 
 mod after_history;
 mod conditions;

@@ -4,6 +4,23 @@
 //! Outages are a harder test than the earlier faults. Those faults are short and always heal, and the ongoing client
 //! requests prompt the nodes to repair any damage. In contrast, an outage lasts until the unaffected nodes have failed
 //! over and serve requests again. The affected nodes must then catch up without the help of new client writes.
+//!
+//! Outages need simulation. Every fourth seed of a swarm with faults has one. So does one seed of each official test
+//! with partitions, whose outage is a partition of 10 s.
+//!
+//! | outage | what happens | needs the fault |
+//! |---|---|---|
+//! | lag | Round trips between nodes take 1.2 s longer, during 20 writes and for 10 s afterwards. | any |
+//! | partition | A minority is cut off, in both directions or in one, for at least 2 s or 30 s. | `partition` or `adversary` |
+//! | busy partition | A minority without the busiest node is cut off for 30 s, while clients write to every node up to four times a second. It is the outage of seed 3, and of every 16th seed after it. | `partition` or `adversary` |
+//! | each minority | After the first outage, the largest minority of consecutive nodes is cut off, starting at each node in turn, so every node is needed for a quorum. It applies to workloads that may have a leader. | `partition` or `adversary` |
+//! | restart | The largest minority restarts at once, and must get its values back without a new write. | `kill` |
+//!
+//! With `partition`, `adversary` or `kill`, a minority is finally killed for good. During a partition and after that
+//! kill, Eddy measures the **failover time**: how long the majority takes to accept writes. If it does not within 20 s,
+//! that is only a note, because a single leader and Raft without pre-vote are legitimate solutions.
+//! `--require-failover`, or `require_failover()` in a Rust test, makes it a failure. Traffic that keeps growing for 30
+//! s without a request is also a note.
 
 use std::time::Duration;
 

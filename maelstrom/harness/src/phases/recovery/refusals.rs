@@ -3,6 +3,21 @@
 //! In some workloads, a correct node may *redirect* a client. That is, the node refuses a request because another node,
 //! such as the leader, is responsible for it. A node's *success rate* is the number of requests that it served, divided
 //! by the number that it received.
+//!
+//! Eddy counts the requests after the first 10 s of a run without faults. If a shorter run, or one with faults, raises
+//! that suspicion, Eddy tests it with 16 rounds of requests to the idle cluster. A reply such as `key-does-not-exist`,
+//! `precondition-failed` or `txn-conflict` counts as served.
+//!
+//! | workloads | requirement |
+//! |---|---|
+//! | sets, counters and unique IDs | Each node serves at least half of its requests of each kind. |
+//! | all others | The shares of their requests that the nodes serve add up to at least 50 %. |
+//!
+//! With one leader, or one owner for each key, the shares add up to 100 %, so a node may redirect its client with an
+//! error. A node that never answers, or answers only with `timeout` (0) or `crash` (13), is stuck.
+//!
+//! A follower that refuses forever looks like one that redirects, unless every node has accepted writes at the same
+//! time before.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,7 @@
 //! The result of the recovery check.
+//!
+//! Eddy polls, so a time can be too high by 100 ms or a quarter, whichever is more, and by one request that timed out.
+//! It prints a time only if it saw the cluster fail one round of requests and serve a later one.
 
 use std::time::Duration;
 

@@ -4,6 +4,19 @@
 //! The check consists of several *waits*. A wait sends rounds of requests until some condition holds, for example until
 //! the nodes return all acknowledged writes. The wait fails if the cluster makes no progress for a period called
 //! `stall_timeout`.
+//!
+//! Each wait ends after 60 s without progress, plus the length of the longest fault, because a retry with exponential
+//! backoff can be that far away. With progress, it lasts at most five times as long. After 30 s without progress, Eddy
+//! lowers the latency to 5 ms, so a program whose timeouts are too short for the run's latency is slow rather than
+//! stuck.
+//!
+//! A node makes progress if it answers for the first time, lacks fewer values than before, or answers a request that
+//! timed out before the wait. A late reply to one of the check's own requests doubles their timeout, up to 30 s. Such a
+//! reply counts as progress until the timeout has reached that limit. A repeated reply is never progress, and a
+//! malformed reply counts as a refusal. The check asks every node, even one that had no client.
+//!
+//! In real time, only a swarm waits for values whose absence made the run invalid. It waits the full 60 s, and so does
+//! a run with a suspicion. Other runs give up after 15 s without progress, and are inconclusive.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;

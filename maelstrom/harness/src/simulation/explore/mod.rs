@@ -56,6 +56,20 @@
 //! Second, client requests and replies arrive immediately. Operations then overlap less, which leaves fewer possible
 //! linearizations and makes anomalies easier to detect. Third, services such as `seq-kv` use a fixed seed to decide how
 //! stale their replies are.
+//!
+//! An exhausted scope proves that none of its schedules shows a bug, under those assumptions and three more. The nodes'
+//! random numbers come from a single seed. A message to a killed node arrives after its restart, unless it is one of
+//! the losses. A client stops if its node is killed during one of its operations.
+//!
+//! Write an operation as in `history.edn`: its function, then its value. Create anything that survives a crash, such as
+//! a disk, inside the closure, so that each schedule starts with an empty one.
+//!
+//! To check convergence, add `.final_operation("read")` to the load. The nodes then keep running after the last step,
+//! and every client performs that operation.
+//!
+//! The search stops at the first failing schedule, minimizes it and prints it. A replay command follows, with the
+//! schedule in `EDDY_SCHEDULE`. The run is stored in `store/`, or in `EDDY_REPORT_DIR`. `EDDY_SCHEDULES=1000000`
+//! searches for longer, and `EDDY_SHARD=3/16` searches one of sixteen parts.
 
 mod clocks;
 mod failure;

@@ -3,6 +3,14 @@
 //! A schedule is a sequence of steps, such as delivering a message or invoking an operation. A step is *enabled* if it
 //! can happen next. Crashes, timeouts, message losses and message duplications are *optional* steps. A schedule may
 //! contain only a limited number of optional steps of each kind.
+//!
+//! The strategies are `PartialOrder` (the default), `Priorities` and `Uniform`. None is the fastest on every bug, but
+//! the default has the best worst case on four known ones. This command prints the mean number of runs that each
+//! strategy needs:
+//!
+//! ```text
+//! cargo test --release -p eddy-harness --test bench -- --ignored --nocapture runs_needed
+//! ```
 
 use std::collections::BTreeMap;
 

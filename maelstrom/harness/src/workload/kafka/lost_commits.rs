@@ -1,4 +1,7 @@
 //! Detects committed offsets that decrease or disappear.
+//!
+//! A node may list either the highest committed offset or the most recent one. In a cluster it has 100 ms plus two
+//! round trips to do so. Only commits that the same node acknowledged since its last restart count.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -3,6 +3,11 @@
 //! A consumer resumes at the listed offset, so the protocol requires that every message before that offset has been
 //! committed. This audit checks exactly that. It therefore accepts the usual conventions: 0, -1 or the first offset for
 //! a key without a commit, and the offset after the committed one, as in Apache Kafka.
+//!
+//! Every commit that a client has requested counts, whatever its outcome.
+//!
+//! Clients list offsets in one of 64 operations, so a very short run can miss the bug. The history has no listed
+//! offsets, so Eddy cannot check them in a run on Maelstrom or in a resumed run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -3,6 +3,9 @@
 //!
 //! - error 20 (the key does not exist), or a read of `null`;
 //! - error 22 (the value does not match) for a compare-and-set that must succeed.
+//!
+//! `denied-write` counts only writes that were acknowledged before the request began. For error 22, no other write to
+//! the key may overlap that write or the `cas`, or have an unknown outcome.
 
 use std::collections::BTreeMap;
 

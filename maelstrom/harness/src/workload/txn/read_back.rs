@@ -1,4 +1,7 @@
 //! Reads the keys back for the recovery check, several in each transaction.
+//!
+//! The check reads four lists, or 20 registers, in one transaction, and up to 4,000 registers in all. A node that
+//! refuses every such transaction is called stuck.
 
 use std::sync::Arc;
 

@@ -1,5 +1,4 @@
-//! Measures how many random schedules (orders of events) it takes to find each of four known bugs. The results appear
-//! in a table in `docs/simulation.md`.
+//! Measures how many random schedules (orders of events) it takes to find each of four known bugs.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -9,6 +9,19 @@
 //! that lets another thread run, and at a lock operation. Each visit to such a place is a *pause opportunity*. The
 //! `points` module finds the lock operations, and the `breakpoints` module sets breakpoints on them. Goroutines need no
 //! special handling: while one thread is paused, Go runs the other goroutines on its remaining threads.
+//!
+//! A pause lasts up to 20 ms, and a node has a paused thread for up to about a quarter of the time. Pauses begin after
+//! the node's first message.
+//!
+//! Preemption has these limits:
+//!
+//! - Threads are not paused between plain memory accesses, such as in an unprotected `n++`. Use a race detector for
+//!   those.
+//! - Tasks that share a thread, as in Node.js, asyncio or single-threaded tokio, still switch only where they wait.
+//! - Stripping a program hides its locks in two cases: statically linked C or C++, and Go 1.26 or later with cgo.
+//!   Writes still work.
+//! - A thread that spins on a lock waits for its paused holder. If the loop counts its attempts and never yields, the
+//!   run is inconclusive.
 
 pub mod breakpoints;
 pub mod points;
