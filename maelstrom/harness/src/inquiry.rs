@@ -2,7 +2,7 @@
 
 use crate::check::silence::is_timeout;
 use crate::check::{Results, Verdict};
-use crate::ending::{has_anomaly, has_only_missing_values};
+use crate::ending::{Conclusion, Ending, has_anomaly, has_only_missing_values};
 use crate::host::{Hang, Host, TooManyMessages};
 use crate::phases::{Outcome, Storm};
 use crate::stacks::{Focus, Stacks};
@@ -70,8 +70,7 @@ impl Outcome {
         let results =
             results.filter(|results| !results.is_interrupted() && !self.are_replies_unmatched())?;
         let kinds: Vec<WarningKind> = self.warnings.iter().map(|warning| warning.kind).collect();
-        let has_failed =
-            results.verdict() != Verdict::Valid || kinds.iter().any(|kind| kind.proves_bug());
+        let has_failed = Ending::of(results, &self.warnings).conclusion() == Conclusion::Failed;
         let failures = results.failures();
         let is_waiting = kinds.iter().any(|kind| WAITING_WARNINGS.contains(kind))
             || results.verdict() != Verdict::Valid && !has_anomaly(&failures);

@@ -40,12 +40,17 @@ impl RunResult {
     pub(super) fn describe(&self, ending: Ending) -> String {
         let evidence = |kind| self.warning(kind).map(|warning| &*warning.first);
         let explanation = self.main_reason.as_deref().or(self.explanation.as_deref());
+        let unanswered = evidence(WarningKind::UnansweredRequest);
         let bug_evidence = self.bug_warning().map(|warning| &*warning.first);
         if let (Ending::Stuck | Ending::Anomaly, Some(reason)) = (ending, self.describe_stall()) {
             return reason;
         }
         let (headline, detail) = match ending {
             Ending::Worked | Ending::ValidHistory | Ending::LateInSwarm => ("Passed", None),
+            // The values may be late only because the clients' requests hung.
+            Ending::Late if unanswered.is_some() => {
+                ("Invalid, with requests that got no reply", unanswered)
+            }
             Ending::Late => (
                 "Slow, which makes the run invalid",
                 evidence(WarningKind::LateValues),
@@ -134,6 +139,15 @@ impl RunResult {
             _ if self.stall_headline.is_some() || !self.has_anomaly() => {
                 Some(format!("{status_label}: {finding}"))
             }
+            // A node that has stopped cannot resend a value, so that comes before the fate of the value.
+            Some(anomaly)
+                if has_only_missing_values(&self.anomalies)
+                    && self.warning(WarningKind::SilentNode).is_some() =>
+            {
+                Some(format!(
+                    "{status_label}: {finding}. The run is also invalid: {anomaly}"
+                ))
+            }
             Some(anomaly) if has_only_missing_values(&self.anomalies) && !self.has_known_cause => {
                 let anomaly = anomaly.trim_end_matches('.');
                 Some(format!("Invalid: {anomaly}. {status_label}: {finding}"))
@@ -193,6 +207,20 @@ mod tests {
             ..run_with_warning(&["lost"], WarningKind::Stuck, true)
         };
         assert_eq!(run.bug_reason().unwrap(), "Invalid: cause.");
+    }
+
+    #[test]
+    fn stuck_node_comes_before_the_value_that_it_did_not_resend() {
+        let mut run = RunResult {
+            has_known_cause: true,
+            ..run_with_warning(&["lost"], WarningKind::Stuck, false)
+        };
+        run.warnings
+            .extend(run_with_warning(&[], WarningKind::SilentNode, false).warnings);
+        assert_eq!(
+            run.bug_reason().unwrap(),
+            "Stuck: evidence. The run is also invalid: cause."
+        );
     }
 
     #[test]

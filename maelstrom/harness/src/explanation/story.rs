@@ -211,6 +211,9 @@ pub(super) fn add_access(draft: &mut Draft<'_>, access: &Access, entry: Option<&
         (true, _) => format!(
             "{service} accepted {node}'s {kind} of {value} to key {key}, which changed nothing."
         ),
+        (false, "cas") => {
+            format!("By compare-and-set, {node} wrote {value} to key {key} of {service}.")
+        }
         (false, _) => format!("{node} wrote {value} to key {key} of {service}."),
     };
     let row = if access.is_read {

@@ -99,7 +99,7 @@ impl Audit for Requests {
             Some(Warning::of_cluster(
                 kind,
                 requests.len() as u64,
-                self.describe(first),
+                self.describe(first, !run.faults.is_empty()),
             ))
         };
         [WarningKind::UnansweredRequest, WarningKind::CrashedRequest]
@@ -228,10 +228,15 @@ impl Requests {
     }
 
     /// Describes a request in one line, followed by one line for each of its steps.
-    fn describe(&self, request: &Request) -> String {
+    fn describe(&self, request: &Request, has_faults: bool) -> String {
         let name = &self.node_names[request.node];
+        let scope = if has_faults {
+            " (requests near a fault are not counted)"
+        } else {
+            ""
+        };
         let received = format!(
-            "{name} received {} at {}",
+            "{name} received {} at {}{scope}",
             short_excerpt(&request.body),
             format_seconds(request.delivered_at)
         );

@@ -199,10 +199,14 @@ impl<'a> Cycle<'a> {
             let prefix = if index + 1 == count { "But " } else { "" };
             let proof = find_order_proof(records, dependency).map(|read| {
                 let (client, read_index) = (records.client(read), read.index);
-                format!(" ({client} read them in this order, operation {read_index})")
+                let [version, next] = [&dependency.version, &dependency.next].map(format_value);
+                format!(" (in operation {read_index}, {client} saw {next} follow {version})")
             });
             let proof = proof.unwrap_or_default();
-            let text = format!("{prefix}{first} comes before {second}: {clause}{proof}.");
+            let (number, node) = (operation.index, records.node_phrase(operation, " on "));
+            let text = format!(
+                "{prefix}{first} (operation {number}{node}) comes before {second}: {clause}{proof}."
+            );
             let invoked_at = records.invocation_and_completion(operation).0.time;
             let record = Record::Operation(operation.index);
             draft.add_event(invoked_at, &records.node(operation), text, record);

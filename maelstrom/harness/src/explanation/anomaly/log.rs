@@ -45,7 +45,7 @@ const POLL_ANOMALIES: [&str; 7] = [
 const COLLISIONS_MAX: usize = 8;
 
 /// Returns examples of the log's anomalies. The first example shows the most important anomaly in a grid. Each further
-/// example describes one offset collision.
+/// example describes an offset that has several messages.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut contradictions = records.contradictions.iter();
     let offset_anomaly =
@@ -72,7 +72,9 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     // The caller looks for the root cause of each example, and falls back to the first example if it finds no cause.
     // Put the grid first, because it is more informative than a pair of colliding sends.
     describe_all_in_grids(records)
-        .take(1)
+        .enumerate()
+        .filter(|(index, example)| *index == 0 || example.name == INCONSISTENT_OFFSETS)
+        .map(|(_, example)| example)
         .chain(collision_examples)
         .collect()
 }
@@ -212,8 +214,8 @@ fn describe_in_grid<'a>(
             }))
         });
         symptoms.extend(missed_send);
-        symptoms.extend(affected.lost_message(key, &views));
     }
+    symptoms.extend(affected.lost_message(key, &views));
     let (claim, detail) = affected.headline_parts(&shown_views);
     Some(Anomaly {
         detail: Some(detail),
@@ -274,10 +276,20 @@ impl<'a> AffectedMessages<'a> {
     /// If the anomaly is a message that polls never returned, returns its send and the last poll that asked for it.
     fn lost_message(&self, key: &'a Value, views: &[LogView<'a>]) -> Option<Symptom<'a>> {
         let (records, table) = (self.records, self.records.table);
-        if !["lost-write", "unreached", "unseen"].contains(&&*self.contradiction.anomaly) {
-            return None;
-        }
-        let (name, value) = (key.as_str()?, self.contradiction.values.first()?);
+        let mut values = self.contradiction.values.iter();
+        let polled = views
+            .iter()
+            .filter(|view| !view.is_send)
+            .flat_map(|view| &view.messages);
+        let value = match &*self.contradiction.anomaly {
+            "lost-write" | "unreached" | "unseen" => values.next()?,
+            // Another message may have taken its place.
+            INCONSISTENT_OFFSETS => {
+                values.find(|value| polled.clone().all(|(_, it)| it != value))?
+            }
+            _ => return None,
+        };
+        let name = key.as_str()?;
         let send = views
             .iter()
             .find(|view| view.is_send && view.messages[0].1 == value)?;
@@ -471,6 +483,11 @@ impl<'a> AffectedMessages<'a> {
                     describe_acknowledgment() + suffix,
                 )
             }
+            // The messages were also seen at other offsets, so the sends may not have collided.
+            INCONSISTENT_OFFSETS if self.offsets.len() > 1 => (
+                format!("messages {messages} of key {key} were seen at the same offset"),
+                format!("they appear at offsets {offsets}"),
+            ),
             INCONSISTENT_OFFSETS => {
                 let assignment_phrase = phrase_for_sends(["assigned", "got"]);
                 let claim =

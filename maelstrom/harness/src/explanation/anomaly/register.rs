@@ -196,7 +196,7 @@ impl<'a> Register<'a> {
         let mut other_calls = self.other_calls.iter();
         let failed_write = other_calls.rfind(|call| call.access.written == Some(value));
         self.writers(value).next().is_none().then(|| Pattern {
-            claim: self.describe_observation("had", "found"),
+            claim: self.describe_observation(""),
             witness: failed_write,
             detail: Some(match failed_write {
                 Some(_) => "every operation that wrote it had failed",
@@ -262,7 +262,7 @@ impl<'a> Register<'a> {
         );
         let verb = missed_call.access.written.map_or("read", |_| "written");
         let (observation, new_value) = (
-            self.describe_observation("still had", "still found"),
+            self.describe_observation("still "),
             missed_call.value_after()?.to_prose(),
         );
         Some(Pattern {
@@ -306,12 +306,12 @@ impl<'a> Register<'a> {
             )
         });
         let (observation, other_node, other_value) = (
-            self.describe_observation("had", "found"),
+            self.describe_observation(""),
             node(other_read),
             other_value.to_prose(),
         );
         (both_are_reads && self.proof.len() == 2).then(|| Pattern {
-            claim: format!("{observation}, while {other_node} had value {other_value}"),
+            claim: format!("{observation}, while {other_node} returned value {other_value}"),
             earlier_writes: Vec::from_iter(writer),
             witness: Some(other_read),
             missed_call: writer,
@@ -327,16 +327,21 @@ impl<'a> Register<'a> {
         let mut earlier_writes: Vec<&Call<'_>> = writers.collect();
         earlier_writes.drain(..earlier_writes.len().saturating_sub(MAX_WRITES));
         Pattern {
-            claim: self.describe_observation("had", "found"),
+            claim: self.describe_observation(""),
             earlier_writes,
             detail: Some("no order of the operations on that key explains it"),
             ..Pattern::default()
         }
     }
 
-    /// Describes what `invalid_call` observed, as in `n1 still had value 4 for key 0`. If the node is unknown, the
-    /// sentence names the client instead, and uses `client_verb` in place of `node_verb`.
-    fn describe_observation(&self, node_verb: &str, client_verb: &str) -> String {
+    /// Describes what `invalid_call` observed, as in `n1 still returned value 4 for key 0`. It states the reply, because
+    /// the node may have stored something else. If the node is unknown, the sentence names the client instead.
+    fn describe_observation(&self, adverb: &str) -> String {
+        let verb = match self.invalid_call.access.written {
+            Some(_) => "accepted a compare-and-set from",
+            None => "returned",
+        };
+        let (node_verb, client_verb) = (format!("{adverb}{verb}"), format!("{adverb}found"));
         let value_phrase = excerpt(
             self.invalid_call.access.observed.unwrap_or(&Value::Nil),
             None,
@@ -344,7 +349,7 @@ impl<'a> Register<'a> {
         let invocation = self.invalid_call.invocation;
         let subject_phrase = self
             .records
-            .subject_and_verb(&[invocation], [node_verb, client_verb]);
+            .subject_and_verb(&[invocation], [&node_verb, &client_verb]);
         let value_phrase = if value_phrase == "nothing" {
             "no value".to_owned()
         } else {

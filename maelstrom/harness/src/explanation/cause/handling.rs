@@ -33,10 +33,19 @@ pub(super) fn detect_premature_error<'a>(
             table.rows[row].received_us.is_some() && !records.is_refused(&table.rows[row])
         })
         .find(|&row| scalars(table, row).contains(&value))?;
+    let code = table.body(&table.rows[error]).parse::<Json>().ok()?["code"].take();
+    // The server's refusal may come in an envelope of the program's own.
+    let is_relayed = (message + 1..error).any(|row| {
+        let (sent, returned) = (&table.rows[message], &table.rows[row]);
+        [returned.src, returned.dest] == [sent.dest, sent.src]
+            && scalars(table, row).contains(&code)
+    });
+    if is_relayed {
+        return None;
+    }
     let (mut draft, message) = (draft.clone(), &table.rows[message]);
     let ([from, to], f) = (table.ends(message), &operation.f);
     draft.add_message_with_default_text(message, Tone::Established, f, &records.quote(message));
-    let code = table.body(&table.rows[error]).parse::<Json>().ok()?["code"].take();
     let clause = format!(
         "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
     );

@@ -278,7 +278,7 @@ fn stale_read_is_explained_by_late_replication() {
     let explanation = explain_run(&LinKv, history, &log);
     assert_eq!(
         explanation.headline(),
-        "n1 still had value 7 for key 3, 10 ms after value 8 had been written: n1 answered the read from its own state, and the message with value 8 from n0 arrived 21 ms later."
+        "n1 still returned value 7 for key 3, 10 ms after value 8 had been written: n1 answered the read from its own state, and the message with value 8 from n0 arrived 21 ms later."
     );
     // Explain the same run again, except that n0 replicates the write to n2 instead of n1.
     let log = log.map(|line| line.replace("\"n0\",\"n1\"", "\"n0\",\"n2\""));
@@ -295,7 +295,7 @@ fn read_of_an_unwritten_value_is_not_a_stale_read() {
     let explanation = explain_run(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
     assert_eq!(
         explanation.headline(),
-        "n2 had value 9 for key 3: no client had written it."
+        "n2 returned value 9 for key 3: no client had written it."
     );
 }
 
