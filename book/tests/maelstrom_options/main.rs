@@ -1,8 +1,11 @@
 //! Runs the one-file and the hardened solution of every challenge, without flags, under random choices of Maelstrom's
 //! own options. Each run must be valid, or fall under a limit that the solution states.
 
+#[path = "../../../maelstrom/harness/tests/audit/mod.rs"]
+mod audit;
 mod limits;
 mod options;
+mod sentences;
 #[path = "../solutions/mod.rs"]
 mod solutions;
 mod start;

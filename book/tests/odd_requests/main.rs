@@ -145,7 +145,8 @@ impl Solution {
                 send_to_all(cluster, &spec.request.to_string()).await;
             }
         }
-        sleep(SETTLE_TIME).await;
+        // Without such a request, the nodes first wait 5 s for their cluster.
+        sleep(secs(5) + SETTLE_TIME).await;
     }
 
     /// Checks that every node serves every kind of request, and that its writes reach all nodes. Each check of the

@@ -3,6 +3,7 @@
 use eddy_harness::simulation::explore::{Scope, explore};
 use eddy_harness::simulation::{Load, ms};
 use eddy_harness::workload;
+use glomers::prelude::{Cell, Context, json};
 use raft::Disks;
 
 use crate::cluster::{node_factory, options};
@@ -25,7 +26,15 @@ fn write_and_read_are_linearizable_in_every_schedule() {
         let mut options = options();
         options.raft.election_timeout = ms(30)..ms(60);
         options.raft.heartbeat_interval = ms(10);
-        let nodes = node_factory(&Disks::default(), options);
+        let make_node = node_factory(&Disks::default(), options);
+        let start_count = Cell::new(0);
+        let nodes = move |cx: &Context| {
+            // Any request ends a node's wait for its cluster, so that the election happens during the warm-up.
+            if start_count.replace(start_count.get() + 1) < 3 {
+                cx.send(cx.id(), &json!({"type": "ping"}));
+            }
+            make_node(cx)
+        };
         schedule
             .simulation()
             .nodes(3, nodes)

@@ -1,0 +1,47 @@
+//! Audits what Eddy says about every step of every lesson. Under partitions, most of the early steps fail.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use book::catalog::all;
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::ms;
+
+use crate::audit::assert_truthful;
+use crate::options::Options;
+use crate::solutions::Solution;
+
+#[test]
+#[ignore = "stores and audits each step from several seeds: make mutants"]
+fn sentences_about_every_step_are_true() {
+    let options = Options {
+        nodes: 3,
+        latency: Latency::constant(ms(10)),
+        rate: 30,
+        clients_per_node: 2,
+        topology: None,
+        time_limit_s: 6,
+        partition_interval_s: Some(2),
+    };
+    let mut failures = Vec::new();
+    for challenge in all().iter() {
+        for step in &challenge.steps {
+            let solution = Solution {
+                challenge: challenge.clone(),
+                step: step.clone(),
+                is_hardened: false,
+            };
+            for seed in (1..=3).map(Seed) {
+                let run = options
+                    .simulation(&solution, seed)
+                    .check_convergence()
+                    .record_all_messages()
+                    .run(options.load(&solution));
+                if catch_unwind(AssertUnwindSafe(|| assert_truthful(&run))).is_err() {
+                    failures.push(format!("{}, seed {seed}", solution.name()));
+                }
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{failures:#?}");
+}
