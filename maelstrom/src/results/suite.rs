@@ -321,13 +321,17 @@ impl SuiteResult {
         let run = |metrics: &&[(&str, f64)]| {
             let parse_metric =
                 |&(name, value): &(&str, f64)| (name.to_owned().try_into().unwrap(), value);
-            RunResult::from_metrics(super::Metrics {
+            let run = RunResult::from_metrics(super::Metrics {
                 verdict: crate::check::Verdict::Valid,
                 length: std::time::Duration::ZERO,
                 operations: 0,
                 values: metrics.iter().map(parse_metric).collect(),
                 unmeasured: Default::default(),
-            })
+            });
+            RunResult {
+                recovery_observation: eddy_harness::warning::RecoveryObservation::Worked,
+                ..run
+            }
         };
         let suite = Suite::named(suite).unwrap().remove(0);
         SuiteResult::new(suite, Bench::Eddy, runs.iter().map(run).collect())

@@ -28,4 +28,3 @@ pub use result::{
 };
 pub use shown::run_and_print;
 pub use summary::{ConsoleSummary, bug_line, last_line};
-pub use warnings::shown_warning;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::as_maelstrom;
 use super::console::print;
-use super::warnings::{shown_warning, summarize_by_kind};
+use super::warnings::summarize_by_kind;
 use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
@@ -167,11 +167,8 @@ impl ConsoleSummary<'_> {
     /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
     /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
-        let has_stacks = !self.results.stack_lines(self.stacks).is_empty();
-        let run_warnings = self.run.warnings.iter();
-        let run_warnings = run_warnings.map(|warning| shown_warning(warning, has_stacks));
         let warnings = [
-            summarize_by_kind(&Vec::from_iter(run_warnings)),
+            summarize_by_kind(self.run.warnings),
             self.problems.to_vec(),
             self.results.remarks(),
         ]

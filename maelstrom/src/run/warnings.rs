@@ -7,20 +7,6 @@ use eddy_harness::warning::{Warning, WarningKind, Weight};
 /// The maximum number of node names in one line of the summary.
 const MAX_LISTED_NODES: usize = 3;
 
-/// Returns a warning as the console shows it. A warning about a request lists what its node did next. That is a guess,
-/// which the node's stacks make unnecessary.
-pub fn shown_warning(warning: &Warning, has_stacks: bool) -> Warning {
-    let lists_steps = matches!(
-        warning.kind,
-        WarningKind::UnansweredRequest | WarningKind::CrashedRequest
-    );
-    let mut shown = warning.clone();
-    if let Some(end) = shown.first.find('\n').filter(|_| lists_steps && has_stacks) {
-        shown.first.truncate(end);
-    }
-    shown
-}
-
 /// Returns one line for each kind of warning. The line gives the total count, the affected nodes and a description of
 /// the first occurrence.
 ///

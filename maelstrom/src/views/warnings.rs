@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use eddy_harness::warning::{Warning, WarningKind};
 
 use crate::results::{RunResult, SuiteResult, is_handler_problem};
-use crate::run::shown_warning;
 
 /// The line about one kind of warning in one run.
 pub(super) struct WarningLine<'a> {
@@ -56,7 +55,6 @@ pub(super) fn warning_lines(result: &SuiteResult) -> Vec<WarningLine<'_>> {
 
 /// Describes the warnings of one kind on all nodes of a run.
 fn describe(example: &Warning, run: &RunResult) -> String {
-    let example = shown_warning(example, !run.stacks.is_empty());
     let total: u64 = run
         .warnings
         .iter()
@@ -66,7 +64,7 @@ fn describe(example: &Warning, run: &RunResult) -> String {
     if total == example.count {
         return example.to_string();
     }
-    let place = example.node.map(|node| format!(" on {node}"));
+    let place = example.node.as_ref().map(|node| format!(" on {node}"));
     format!(
         "{}, for example{}: {}",
         example.kind.counted(total),

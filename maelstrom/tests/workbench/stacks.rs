@@ -141,9 +141,11 @@ fn goroutines_are_on_the_console_in_the_report_and_in_the_store_but_not_in_the_l
     project.assert_finds_the_lock(&failure, ["Mutex.Lock", "chan receive"]);
     let row = "goroutines  Mutex.Lock    main.go:19  lock.Lock() // waits";
     assert!(failure.output.contains(row), "{}", failure.output);
-    for noise in ["did next", "No cause found"] {
-        assert!(!failure.output.contains(noise), "{}", failure.output);
-    }
+    assert!(
+        !failure.output.contains("No cause found"),
+        "{}",
+        failure.output
+    );
     assert!(project.read("index.html").contains(row));
     assert!(project.read("stacks/n0.txt").contains("main.generate("));
     assert_eq!(project.read("node-logs/n0.log"), "");

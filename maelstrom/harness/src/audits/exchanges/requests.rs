@@ -16,13 +16,8 @@ use serde_json::Value as Json;
 use super::{IN_REPLY_TO, IdField, MSG_ID};
 use crate::net::{Body, EndpointId, Role};
 use crate::observer::{Endpoint, Event, Observer, Transit};
-use crate::text::is_message_echo;
-use crate::trace::LogLine;
 use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
-
-/// The number of a node's steps that a warning shows after a request. This affects only the text.
-const SHOWN_STEPS: usize = 6;
 
 /// The name of a client, and the `msg_id` of its request.
 type RequestId = (String, u64);
@@ -34,19 +29,6 @@ struct Request {
     body: Body,
     /// The kind of warning that the request causes if nothing else happens to it.
     problem: WarningKind,
-    /// What the node did until the client gave up, for this request or for any other reason.
-    steps: Vec<Step>,
-}
-
-struct Step {
-    at: Duration,
-    action: Action,
-}
-
-enum Action {
-    Sent { dest: String, body: Body },
-    Received { src: String, body: Body },
-    Logged(String),
 }
 
 pub(in crate::audits) struct Requests {
@@ -56,19 +38,18 @@ pub(in crate::audits) struct Requests {
     /// The `msg_id` of each client's latest request.
     latest_ids: BTreeMap<EndpointId, u64>,
     open: BTreeMap<RequestId, Request>,
-    /// For each node, the requests that have room for more steps.
-    recent: Vec<Vec<RequestId>>,
 }
 
 impl Observer for Requests {
     fn observe(&mut self, event: Event<'_>) {
         match event {
-            Event::Sent(sent) if sent.src.role == Role::Node => self.record_sent(sent),
+            Event::Sent(sent) if sent.roles() == (Role::Node, Role::Client) => {
+                self.record_reply(sent.dest.name, sent.body);
+            }
             Event::Delivered(delivered) if delivered.dest.role == Role::Node => {
                 self.record_delivery(delivered);
             }
             Event::SentToGoneClient { client, body } => self.record_reply(client, body),
-            Event::Logged(line) => self.record_log_line(line),
             _ => {}
         }
     }
@@ -116,7 +97,6 @@ impl Requests {
             timeout,
             latest_ids: BTreeMap::new(),
             open: BTreeMap::new(),
-            recent: vec![Vec::new(); node_names.len()],
         }
     }
 
@@ -129,19 +109,13 @@ impl Requests {
             ..
         } = delivered;
         let node = dest.id.index();
-        self.add_step(node, at, client_name(src), || Action::Received {
-            src: src.name.to_owned(),
-            body: body.clone(),
-        });
         if let Some(id) = self.new_request_id(src, body) {
             let request = Request {
                 node,
                 delivered_at: at,
                 body: body.clone(),
                 problem: WarningKind::UnansweredRequest,
-                steps: Vec::new(),
             };
-            self.recent[node].push(id.clone());
             self.open.insert(id, request);
         }
     }
@@ -160,24 +134,6 @@ impl Requests {
         })
     }
 
-    fn record_sent(&mut self, sent: Transit<'_>) {
-        let Transit {
-            at,
-            src,
-            dest,
-            body,
-            ..
-        } = sent;
-        let node = src.id.index();
-        if dest.role == Role::Client {
-            self.record_reply(dest.name, body);
-        }
-        self.add_step(node, at, client_name(dest), || Action::Sent {
-            dest: dest.name.to_owned(),
-            body: body.clone(),
-        });
-    }
-
     /// Records a message to a client. A reply counts even if the client no longer waits for it.
     fn record_reply(&mut self, client: &str, body: &str) {
         let msg_id = IdField::find(body, &IN_REPLY_TO)
@@ -193,77 +149,18 @@ impl Requests {
         }
     }
 
-    fn record_log_line(&mut self, line: &LogLine) {
-        let node = self.node_names.iter().position(|name| *name == line.node);
-        if let Some(node) = node.filter(|node| !self.recent[*node].is_empty())
-            && let Ok(at_us) = line.at_us.try_into()
-            && !line.text.trim().is_empty()
-            && !is_message_echo(&line.text)
-        {
-            let at = Duration::from_micros(at_us);
-            self.add_step(node, at, None, || Action::Logged(line.text.clone()));
-        }
-    }
-
-    /// Adds a step to the node's open requests that have room for it. A message to or from `client` is a step only
-    /// of that client's requests.
-    fn add_step(
-        &mut self,
-        node: usize,
-        at: Duration,
-        client: Option<&str>,
-        action: impl Fn() -> Action,
-    ) {
-        self.recent[node].retain(|id| {
-            self.open.get_mut(id).is_some_and(|request| {
-                if client.is_none_or(|client| client == id.0) {
-                    request.steps.push(Step {
-                        at,
-                        action: action(),
-                    });
-                }
-                request.steps.len() < SHOWN_STEPS && at < request.delivered_at + self.timeout
-            })
-        });
-    }
-
-    /// Describes a request in one line, followed by one line for each of its steps.
     fn describe(&self, request: &Request, has_faults: bool) -> String {
-        let name = &self.node_names[request.node];
         let scope = if has_faults {
             " (requests near a fault are not counted)"
         } else {
             ""
         };
-        let received = format!(
-            "{name} received {} at {}{scope}",
+        format!(
+            "{} received {} at {}{scope}.",
+            self.node_names[request.node],
             short_excerpt(&request.body),
             format_seconds(request.delivered_at)
-        );
-        if request.steps.is_empty() {
-            return received + ".";
-        }
-        let steps: String = request
-            .steps
-            .iter()
-            .map(|step| {
-                format!(
-                    "\n  {}  {}",
-                    format_seconds(step.at),
-                    self.describe_step(request.node, step)
-                )
-            })
-            .collect();
-        format!("{received}.\nWhat {name} did next:{steps}")
-    }
-
-    fn describe_step(&self, node: usize, step: &Step) -> String {
-        let name = &self.node_names[node];
-        match &step.action {
-            Action::Received { src, body } => format!("{src} → {name}  {}", short_excerpt(body)),
-            Action::Logged(text) => format!("{name} logged: {}", short_excerpt(text)),
-            Action::Sent { dest, body } => format!("{name} → {dest}  {}", short_excerpt(body)),
-        }
+        )
     }
 }
 
@@ -274,8 +171,4 @@ fn is_crash(body: &str) -> bool {
             reply["type"] == "error"
                 && reply["code"].as_i64().map(ErrorCode::from) == Some(ErrorCode::Crash)
         })
-}
-
-fn client_name(endpoint: Endpoint<'_>) -> Option<&str> {
-    (endpoint.role == Role::Client).then_some(endpoint.name)
 }
