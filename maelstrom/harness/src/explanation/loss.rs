@@ -140,9 +140,10 @@ impl<'a> Loss<'a> {
         let last = writes
             .iter()
             .rposition(|it| self.copies_in(it) >= self.copies_in(writes[first]))?;
-        // A register or a counter of offsets is meant to be replaced.
+        // A register or a counter of offsets is meant to be replaced, but an entry such as `log/7/12` is not.
         let overwrite = writes.get(last + 1).copied().filter(|it| {
             matches!(self.value, Lost::Offset(_))
+                || self.numbers_in(&it.key).count() > 1
                 || !self.parts(&it.key, &it.value).iter().any(Json::is_number)
         });
         let stored = writes[if overwrite.is_some() { last } else { first }];
@@ -256,21 +257,21 @@ impl<'a> Loss<'a> {
         }
     }
 
+    /// Returns the numbers in a name such as `n1/log/7/12`, without those of nodes. The first is the client's key.
+    fn numbers_in<'n>(&self, name: &'n str) -> impl Iterator<Item = &'n str> {
+        name.split(|c: char| !c.is_alphanumeric())
+            .filter(|word| self.records.endpoint_index(word).is_none())
+            .map(|word| word.trim_matches(char::is_alphabetic))
+            .filter(|number| !number.is_empty())
+    }
+
     /// Returns the parts of `data` that belong to the client's key.
     fn parts(&self, name: &str, data: &Json) -> Vec<Json> {
         // Some nodes store JSON as a string.
         let decoded: Option<Json> = data.as_str().and_then(|text| text.parse().ok());
         let data = decoded.as_ref().unwrap_or(data);
-        // In a name such as `n1/log/7/12`, the key is the first number that is not part of the node's name.
-        let is_named = |key: &str| {
-            name.split(|c: char| !c.is_alphanumeric())
-                .filter(|word| self.records.endpoint_index(word).is_none())
-                .map(|word| word.trim_matches(char::is_alphabetic))
-                .find(|number| !number.is_empty())
-                == Some(key)
-        };
         match &self.key {
-            Some(key) if !is_named(key) => entries(data, key),
+            Some(key) if self.numbers_in(name).next() != Some(key) => entries(data, key),
             _ => vec![data.clone()],
         }
     }

@@ -121,14 +121,25 @@ fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
     if copies.iter().any(|&row| table.rows[row].dest != receiver) {
         return None;
     }
-    copies.into_iter().find(|&row| {
-        table.rows[row].answer.is_some_and(|reply| {
-            let values = scalars(table, reply);
-            let arrived_before_reply = table.rows[reply]
-                .received_us
-                .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
-            arrived_before_reply && reply_values.iter().all(|value| values.contains(value))
+    // A program may wrap the reply in a message of its own, without `in_reply_to`.
+    let reply_type = Json::from(table.kinds[table.rows[reply_row].kind].as_str());
+    let wrapped_reply = |copy: Row| {
+        (copy + 1..reply_row).rfind(|&row| {
+            [table.rows[row].src, table.rows[row].dest] == [receiver, table.rows[copy].src]
+                && scalars(table, row).contains(&reply_type)
         })
+    };
+    copies.into_iter().find(|&row| {
+        table.rows[row]
+            .answer
+            .or_else(|| wrapped_reply(row))
+            .is_some_and(|reply| {
+                let values = scalars(table, reply);
+                let arrived_before_reply = table.rows[reply]
+                    .received_us
+                    .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
+                arrived_before_reply && reply_values.iter().all(|value| values.contains(value))
+            })
     })
 }
 
