@@ -15,7 +15,7 @@ use anyhow::Result;
 use crate::check::{self, Results, Verdict};
 use crate::edn::Value;
 use crate::ending::Ending;
-use crate::explanation::{EXPLAINED_WARNINGS, Replay, WholeRun, paths};
+use crate::explanation::{EXPLAINED_WARNINGS, Replay, Replayer, WholeRun, paths};
 use crate::net::Journal;
 use crate::phases::Outcome;
 use crate::store::{MESSAGES_FILE, RunDirectory, RunRecord, RunSummary};
@@ -109,8 +109,19 @@ impl RunTrace {
     /// Like [`explain`](RunTrace::explain), but replays a deterministic run to confirm a cause that blames a fault. Does
     /// nothing if the messages are incomplete.
     pub fn test_causes(&self, run: &RunSummary<'_>, results: &mut Results, replay: Replay<'_>) {
+        self.test_causes_with(run, results, Replayer::Whole(replay));
+    }
+
+    /// Like [`test_causes`](RunTrace::test_causes), but the replays may be bounded.
+    #[doc(hidden)]
+    pub fn test_causes_with(
+        &self,
+        run: &RunSummary<'_>,
+        results: &mut Results,
+        replayer: Replayer<'_>,
+    ) {
         if self.complete_messages().is_some() {
-            self.diagnose(run, results, Some(replay));
+            self.diagnose(run, results, Some(replayer));
         }
     }
 
@@ -123,7 +134,7 @@ impl RunTrace {
         }
     }
 
-    fn diagnose(&self, run: &RunSummary<'_>, results: &mut Results, replay: Option<Replay<'_>>) {
+    fn diagnose(&self, run: &RunSummary<'_>, results: &mut Results, replay: Option<Replayer<'_>>) {
         results.explain_anomaly(run.workload, run.history, self.complete_messages(), replay);
         let stall = self.recovery.stall.as_ref();
         let has_problem = results.verdict() != Verdict::Valid

@@ -14,11 +14,21 @@ use crate::trace::{LogLine, NodeState, StateReport};
 pub trait Observer {
     /// Handles an event. The default implementation ignores it.
     fn observe(&mut self, _event: Event<'_>) {}
+
+    /// Returns whether the rest of the run is of no interest. The run then aborts before it waits for the next event.
+    #[doc(hidden)]
+    fn has_seen_enough(&self) -> bool {
+        false
+    }
 }
 
 impl<O: Observer + ?Sized> Observer for &mut O {
     fn observe(&mut self, event: Event<'_>) {
         (**self).observe(event);
+    }
+
+    fn has_seen_enough(&self) -> bool {
+        (**self).has_seen_enough()
     }
 }
 
@@ -165,6 +175,13 @@ impl<'a> Observers<'a> {
         let handle: Weak<RefCell<O>> = Rc::downgrade(&observer);
         self.0.push(handle);
         observer
+    }
+
+    pub fn has_any_seen_enough(&self) -> bool {
+        self.0
+            .iter()
+            .filter_map(Weak::upgrade)
+            .any(|observer| observer.borrow().has_seen_enough())
     }
 
     pub fn notify(&self, event: Event<'_>) {

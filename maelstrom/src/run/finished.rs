@@ -10,7 +10,7 @@ use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::spec::own_program_name;
 use crate::workload::AnyWorkload;
 use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
-use eddy_harness::explanation::Replay;
+use eddy_harness::explanation::Replayer;
 use eddy_harness::host::Interrupts;
 use eddy_harness::phases::Recovery;
 use eddy_harness::stacks::Stacks;
@@ -107,7 +107,7 @@ impl CheckedRun {
 
     /// Explains the verdict or the stall. `replay` replays a simulated run with modified faults, which tests
     /// the suspected causes of an anomaly.
-    pub(super) fn explain(&mut self, replay: Option<Replay<'_>>) {
+    pub(super) fn explain(&mut self, replay: Option<Replayer<'_>>) {
         if self.should_skip_messages() {
             return;
         }
@@ -135,7 +135,7 @@ impl CheckedRun {
             && trace.complete_messages().is_some()
         {
             self.console.info("Looking for the cause");
-            trace.test_causes(&run, results, replay);
+            trace.test_causes_with(&run, results, replay);
         }
         trace.explain_with_paths(&run, results);
         self.trace = Some(trace);

@@ -9,7 +9,7 @@ use eddy_harness::store::warnings_for_failed_writes;
 
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
-use super::replay::{fails_only_by_warning, verify_stored_replay};
+use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
 use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
@@ -335,13 +335,8 @@ impl StartedRun<'_> {
             interrupts: self.interrupts,
             console,
         };
-        let replay = |intervention| {
-            let plan = self.plan.replay_plan();
-            plan.faults.borrow_mut().intervene(intervention);
-            self.plan.simulate(plan).ok()?.into_checked_history()
-        };
         if needs_explanation {
-            checked_run.explain(is_simulated.then_some(&replay));
+            explain_with_replays(&mut checked_run, self.plan);
         }
         checked_run.write_verdict();
         checked_run

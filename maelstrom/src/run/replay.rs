@@ -1,22 +1,35 @@
-//! Checks that a failing simulated run replays exactly.
+//! Replays a failing simulated run, to check that it is deterministic and to test the suspected cause of its failure.
 
 use anyhow::{Error, Result};
 
+use super::CheckedRun;
 use super::console::Console;
 use crate::check::{Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunDirectory};
 use crate::seed::Seed;
-use crate::simulation::{Warning, WarningKind, first_differing_message};
-use crate::spec::{RunPlan, TestSpec};
+use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
+use crate::spec::{RunPlan, TestSpec, is_fatal_to_all_runs};
 use eddy_harness::ending::Ending;
+use eddy_harness::explanation::Replayer;
 use eddy_harness::host::Interrupted;
+use eddy_harness::observer::{Event, Observer};
+use eddy_harness::phases;
+
+/// The number of messages that a replay must reproduce. This covers a typical run of challenge 3c, and about three
+/// seconds of challenges 5 and 6. A program that is not deterministic usually differs much earlier, and a complete
+/// replay would double the time to every failure.
+const COMPARED_MESSAGES: u64 = 10_000;
+
+/// The number of messages that all replays together may send to test the causes of one failure. A confirmation takes
+/// one complete replay and often the start of another, and a plain solution to challenge 6c sends 70,000 in a run.
+const EXPERIMENT_MESSAGES: u64 = 100_000;
 
 /// A message that lists the likely reasons why a replay differs from the original run.
 pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \
      file outside $EDDY_DATA_DIR and $TMPDIR, an environment variable, or the CPU's random number generator, so the replay command may give another result.";
 
-/// Replays the run with this seed, and compares the replay's messages with those of the original run. `messages` is the
-/// original run's message log. Returns a description of the first difference, if any.
+/// Replays the run with this seed, and compares its first `COMPARED_MESSAGES` messages with those of the original run.
+/// `messages` is the original run's message log. Returns a description of the first difference, if any.
 ///
 /// # Errors
 ///
@@ -28,11 +41,61 @@ pub fn find_replay_difference(
 ) -> Result<Option<String>> {
     let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
     // `replay_plan` skips the post-run convergence check, because only the messages are needed here.
-    let replay = plan.simulate(plan.replay_plan())?;
+    let replay = Run::perform_observed(
+        plan.replay_plan(),
+        plan.supervised_host(None)?,
+        plan.summary(),
+        &mut ComparedMessages::default(),
+    )
+    .error_if_fatal(is_fatal_to_all_runs)?;
     let replayed_messages = replay
         .message_log()
         .expect("a simulated run logs its messages");
-    first_differing_message(messages, &replayed_messages)
+    first_differing_message(compared_part(messages), compared_part(&replayed_messages))
+}
+
+/// Stops a replay after the messages that are compared.
+#[derive(Default)]
+struct ComparedMessages {
+    are_sent: bool,
+}
+
+impl Observer for ComparedMessages {
+    fn observe(&mut self, event: Event<'_>) {
+        self.are_sent |= matches!(event, Event::Sent(message) if message.id >= COMPARED_MESSAGES);
+    }
+
+    fn has_seen_enough(&self) -> bool {
+        self.are_sent
+    }
+}
+
+/// Returns the lines of a message log that precede the first message that is not compared. The second field of a line
+/// is the ID of a message, and IDs count up from 0.
+fn compared_part(log: &[u8]) -> &[u8] {
+    let end_id = COMPARED_MESSAGES.to_string();
+    let len = log
+        .split_inclusive(|&byte| byte == b'\n')
+        .take_while(|line| line.split(|&byte| byte == b',').nth(1) != Some(end_id.as_bytes()))
+        .map(<[u8]>::len)
+        .sum();
+    &log[..len]
+}
+
+/// Explains a run. If it was simulated, replays of `run_plan` test the causes that blame a fault.
+pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
+    let replay = |intervention, observer: &mut dyn Observer| {
+        let plan = run_plan.replay_plan();
+        plan.faults.borrow_mut().intervene(intervention);
+        let mut host = run_plan.supervised_host(None).ok()?;
+        Some(phases::run(plan, &mut host, observer))
+    };
+    let replayer = Replayer::Bounded {
+        run: &replay,
+        workload: &*run_plan.test.workload,
+        messages_left: EXPERIMENT_MESSAGES,
+    };
+    run.explain(run_plan.test.config.is_simulated().then_some(replayer));
 }
 
 /// Replays a stored run. If the replay fails or differs from the stored run, prints a warning and also returns it. The
@@ -44,7 +107,7 @@ pub fn verify_stored_replay(
     directory: &RunDirectory,
     console: &mut Console,
 ) -> Option<Warning> {
-    console.info("Replaying the seed, to check that it gives the same messages");
+    console.info("Replaying the seed, to check that it starts with the same messages");
     let difference = std::fs::read(directory.file(MESSAGES_FILE))
         .map_err(anyhow::Error::from)
         .and_then(|messages| find_replay_difference(spec, seed, &messages));

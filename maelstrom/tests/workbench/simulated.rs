@@ -246,6 +246,21 @@ fn nondeterministic_replay_reports_the_first_differing_message() {
 }
 
 #[test]
+fn long_run_is_replayed_only_in_part_and_does_not_differ() {
+    let Some(eddy) = python_fixture() else { return };
+    // For each request, the node sends 3,000 messages and appends a byte to a file.
+    eddy.run("test --simulate -w echo --bin ./node --node-count 1 --time-limit 2 --rate 4 --seed 1 -- chatter")
+        .expect(1, &["Replaying the seed"]);
+    assert!(!read_stored_file(&eddy, "results.json").contains("replay-differs"));
+    let requests = read_stored_file(&eddy, "history.edn")
+        .matches(":invoke")
+        .count();
+    let replayed_requests = fs::read(eddy.path("requests")).unwrap().len() - requests;
+    assert!(requests > 4, "{requests}");
+    assert_eq!(replayed_requests, 4);
+}
+
+#[test]
 fn crash_is_reported_with_the_last_output_and_a_replay_command() {
     let Some(eddy) = python_fixture() else { return };
     eddy.run("test --simulate -w echo --bin ./node --node-count 1 --seed 3 -- crash")

@@ -14,9 +14,10 @@ use std::time::Duration;
 use super::Evidence;
 use super::anomaly::{Anomaly, Symptom};
 use super::records::Records;
+use super::replayer::{Replayed, Replayer, Unconfirmed};
 use crate::check::counter::CounterAnalysis;
 use crate::check::{Results, Verdict};
-use crate::history::{History, Kind, Operation};
+use crate::history::{Kind, Operation};
 use crate::net::Intervention;
 
 /// The maximum number of replays per run, not counting the replay without faults. The limit is low because the user is
@@ -25,72 +26,97 @@ const REPLAYS_MAX: usize = 4;
 
 const NO_FAULTS: Intervention = Intervention::SuspendFaults(Duration::ZERO, Duration::MAX);
 
-/// A function that replays a run with one intervention. It returns the replay's results and history, or `None` if the
-/// replay aborted.
-pub type Replay<'a> = &'a dyn Fn(Intervention) -> Option<(Results, History)>;
+/// How long a replay continues after the time of the anomaly's last operation. An intervention shifts later events, and
+/// a checker may need later reads to order the writes. A second costs a twentieth of a challenge's run.
+const HORIZON_MARGIN: Duration = Duration::from_secs(1);
 
 /// Performs the replays of one run, and caches their outcomes.
 pub(super) struct Experiments<'a> {
     records: &'a Records<'a>,
-    replay: Replay<'a>,
-    outcomes: Vec<(Intervention, Option<(Results, History)>)>,
+    replayer: Replayer<'a>,
+    outcomes: Vec<(Intervention, Result<Replayed, Unconfirmed>)>,
+    /// Whether the replay without faults passed, once it has run.
+    without_faults: Option<Result<(), Unconfirmed>>,
 }
 
 impl<'a> Experiments<'a> {
-    pub fn new(records: &'a Records<'_>, replay: Replay<'a>) -> Self {
+    pub fn new(records: &'a Records<'_>, replayer: Replayer<'a>) -> Self {
         Experiments {
             records,
-            replay,
+            replayer,
             outcomes: Vec::new(),
+            without_faults: None,
         }
     }
 
-    /// Returns the evidence that `intervention` prevents the anomaly. Returns `None` if the replay refutes that or aborts,
-    /// or if `REPLAYS_MAX` replays have already run.
+    /// Returns the evidence that `intervention` prevents the anomaly.
     pub fn confirm(
         &mut self,
         anomaly: &Anomaly<'_>,
         intervention: Intervention,
-    ) -> Option<Evidence> {
+    ) -> Result<Evidence, Unconfirmed> {
+        // Once the run is known to fail without any fault, no fault can be its cause.
+        if let Some(Err(reason)) = self.without_faults {
+            return Err(reason);
+        }
         let records = self.records;
-        let (results, history) = self.replay_cached(intervention)?;
+        let Replayed {
+            results, history, ..
+        } = self.replay_cached(intervention, horizon(anomaly))?;
         if is_valid(results) {
-            return Some(Evidence::ReplayPasses(intervention));
+            return Ok(Evidence::ReplayPasses(intervention));
         }
         let replay = Records::new(records.workload, results, history, None);
         if anomaly_recurs(&replay, records, anomaly) {
-            return None;
+            return Err(Unconfirmed::Rejected);
         }
-        is_valid(&self.replay_cached(NO_FAULTS)?.0).then_some(Evidence::ReplayCures(intervention))
+        let without_faults = self.without_faults.get_or_insert_with(|| {
+            let replay = self.replayer.replay(records, NO_FAULTS, Duration::ZERO)?;
+            is_valid(&replay.results)
+                .then_some(())
+                .ok_or(Unconfirmed::Rejected)
+        });
+        without_faults.map(|()| Evidence::ReplayCures(intervention))
     }
 
-    /// Returns the outcome of the replay with `intervention`, and runs that replay unless it is cached. Returns `None`
-    /// if the replay aborted, or if running it would exceed `REPLAYS_MAX`.
-    fn replay_cached(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
-        // Once the run is known to fail without any fault, no fault can be its cause.
-        if self.outcomes.iter().any(|(past, outcome)| {
-            *past == NO_FAULTS && outcome.as_ref().is_none_or(|it| !is_valid(&it.0))
-        }) {
-            return None;
+    /// Returns a replay with `intervention` that reaches `horizon`. Runs it unless it is cached or would exceed
+    /// `REPLAYS_MAX`.
+    fn replay_cached(
+        &mut self,
+        intervention: Intervention,
+        horizon: Duration,
+    ) -> Result<&Replayed, Unconfirmed> {
+        let cached = self.outcomes.iter().position(|(past, outcome)| {
+            *past == intervention
+                && !outcome
+                    .as_ref()
+                    .is_ok_and(|replay| replay.horizon < horizon)
+        });
+        let index = cached.unwrap_or(self.outcomes.len());
+        if index == REPLAYS_MAX {
+            return Err(Unconfirmed::Rejected);
         }
-        let is_new = self
-            .outcomes
-            .iter()
-            .all(|(past_intervention, _)| *past_intervention != intervention);
-        let replays_used = self
-            .outcomes
-            .iter()
-            .filter(|(past_intervention, _)| *past_intervention != NO_FAULTS)
-            .count();
-        if is_new && (replays_used < REPLAYS_MAX || intervention == NO_FAULTS) {
-            self.outcomes
-                .push((intervention, (self.replay)(intervention)));
+        if cached.is_none() {
+            let outcome = self.replayer.replay(self.records, intervention, horizon);
+            self.outcomes.push((intervention, outcome));
         }
-        self.outcomes
+        self.outcomes[index].1.as_ref().map_err(|reason| *reason)
+    }
+}
+
+/// Returns the time until which `anomaly_recurs` needs the history of a replay.
+fn horizon(anomaly: &Anomaly<'_>) -> Duration {
+    match anomaly.symptoms.first() {
+        // Only the final reads decide these.
+        Some(Symptom::MissingElement(_) | Symptom::WrongSum { .. }) => Duration::MAX,
+        _ => anomaly
+            .draft
+            .records
+            .operations(&anomaly.draft.operation_indices())
             .iter()
-            .find(|(past_intervention, _)| *past_intervention == intervention)?
-            .1
-            .as_ref()
+            .map(|operation| operation.time + HORIZON_MARGIN)
+            .max()
+            .unwrap_or(Duration::MAX),
     }
 }
 

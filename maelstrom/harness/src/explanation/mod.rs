@@ -27,6 +27,7 @@ mod logs;
 mod loss;
 mod phrases;
 mod records;
+mod replayer;
 mod results;
 mod spread;
 mod stall;
@@ -43,8 +44,10 @@ pub use crate::check::explanation::picture::{
 };
 pub use crate::check::explanation::{Event, Evidence, Explanation, Record};
 pub use crate::values::{ValueFields, ValueKind, element, entry};
-pub use experiment::Replay;
 pub use phrases::value_in_words;
+pub use replayer::Replay;
+#[doc(hidden)]
+pub use replayer::Replayer;
 pub(crate) use results::{EXPLAINED_WARNINGS, WholeRun};
 pub use spread::{Receipt, Spread};
 pub use stall::MISSING_VALUE_ANOMALIES;
@@ -52,6 +55,7 @@ pub use stall::MISSING_VALUE_ANOMALIES;
 use self::experiment::Experiments;
 use self::finding::{Cause, Finding};
 use self::records::Records;
+use self::replayer::Unconfirmed;
 use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
@@ -87,7 +91,13 @@ impl Explanation {
         messages: &MessageTable,
         replay: Replay<'_>,
     ) -> Option<Explanation> {
-        Explanation::explain(workload, results, history, Some(messages), Some(replay))
+        Explanation::explain(
+            workload,
+            results,
+            history,
+            Some(messages),
+            Some(Replayer::Whole(replay)),
+        )
     }
 
     fn explain(
@@ -95,7 +105,7 @@ impl Explanation {
         results: &Results,
         history: &History,
         messages: Option<&MessageTable>,
-        replay: Option<Replay<'_>>,
+        replay: Option<Replayer<'_>>,
     ) -> Option<Explanation> {
         if !results.has_workload_anomaly() {
             return None;
@@ -111,9 +121,17 @@ impl Explanation {
                 if let Some((experiments, intervention)) =
                     experiments.as_mut().zip(finding.intervention)
                 {
-                    let evidence = experiments.confirm(example, intervention);
-                    is_refuted |= evidence.is_none();
-                    finding.evidence = Some(evidence?);
+                    finding.evidence = match experiments.confirm(example, intervention) {
+                        Ok(evidence) => Some(evidence),
+                        // The records alone suffice, as in real time, unless they have already misled once.
+                        Err(Unconfirmed::OverBudget) if !is_refuted => {
+                            Some(Evidence::ReplayTooLong)
+                        }
+                        Err(_) => {
+                            is_refuted = true;
+                            return None;
+                        }
+                    };
                 }
                 Some((finding, example))
             })

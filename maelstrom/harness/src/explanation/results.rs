@@ -1,7 +1,7 @@
 //! Explains why a run failed, and stores the `Explanation` in the `diagnosis` field of the run's results.
 
 use super::records::Records;
-use super::{Evidence, Explanation, MISSING_VALUE_ANOMALIES, Replay, commit, conflict, stall};
+use super::{Evidence, Explanation, MISSING_VALUE_ANOMALIES, Replayer, commit, conflict, stall};
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::store::RunSummary;
@@ -47,7 +47,7 @@ impl Results {
         workload: Decoder<'_>,
         history: &History,
         messages: Option<&MessageTable>,
-        replay: Option<Replay<'_>>,
+        replay: Option<Replayer<'_>>,
     ) {
         let replay = replay.filter(|_| !self.is_interrupted());
         // `uses_workload_findings` is false if the run was interrupted and the checker proved no anomaly.

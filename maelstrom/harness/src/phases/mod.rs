@@ -148,6 +148,10 @@ impl Observer for Caller<'_> {
             self.observer.observe(event);
         }
     }
+
+    fn has_seen_enough(&self) -> bool {
+        self.observer.has_seen_enough()
+    }
 }
 
 /// What a phase leaves for the later phases and for the outcome.

@@ -25,7 +25,7 @@ use std::future::poll_fn;
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
 use crate::edn::Value;
 use crate::generator::{Invocation, Threads};
@@ -159,6 +159,10 @@ impl<'a> Runner<'a> {
     /// Waits for the next event and handles it. `until` is an optional deadline, measured from the start of the
     /// history.
     pub async fn wait_for_event(&mut self, until: Option<Duration>) -> Result<()> {
+        ensure!(
+            !self.observers.has_any_seen_enough(),
+            "an observer stopped the run"
+        );
         let until = until.map(|until| until.saturating_add(self.origin));
         let until = earliest([until, self.net.next_wake(), self.calls.next_deadline()]);
         let event = poll_fn(|_| self.host.poll_wait(until)).await;

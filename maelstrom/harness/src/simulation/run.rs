@@ -13,7 +13,7 @@ use crate::evaluation::{self, DrawPages, RunTrace, RunWriter, needs_explanation}
 use crate::history::{History, Kind};
 use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MemoryLog, MessageLog};
-use crate::observer::NoopObserver;
+use crate::observer::{NoopObserver, Observer};
 use crate::panics;
 use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
@@ -86,9 +86,20 @@ impl Run {
     /// Executes a plan and checks the outcome. `host` is the environment that runs the nodes. All messages are kept in
     /// memory.
     #[doc(hidden)]
-    pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
+    pub fn perform(plan: Plan, host: impl Host, description: String) -> Run {
+        Run::perform_observed(plan, host, description, &mut NoopObserver)
+    }
+
+    /// Like [`perform`](Run::perform), but reports the run's events to `observer`.
+    #[doc(hidden)]
+    pub fn perform_observed(
+        mut plan: Plan,
+        mut host: impl Host,
+        description: String,
+        observer: &mut dyn Observer,
+    ) -> Run {
         let check_outcome = Run::prepare(&mut plan, description, true);
-        let outcome = phases::run(plan, &mut host, &mut NoopObserver);
+        let outcome = phases::run(plan, &mut host, observer);
         let virtual_time = host.now();
         host.suspend();
         let run = check_outcome(outcome, virtual_time);

@@ -28,6 +28,12 @@ def echo(body):
         while True:
             print(note, flush=True)
             time.sleep(0.001)
+    if MODE == "chatter":
+        with open("requests", "a") as requests:
+            requests.write("x")
+        note = json.dumps({"src": me, "dest": me, "body": {"type": "note"}})
+        sys.stdout.write(f"{note}\n" * 3_000)
+        return {"type": "echo_ok", "echo": "wrong"}
     # A file outside the data directory makes each run differ from the one before.
     with open("runs", "a") as runs:
         runs.write("x" if body["msg_id"] == 1 else "")

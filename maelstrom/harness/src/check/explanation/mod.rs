@@ -85,6 +85,9 @@ pub enum Evidence {
     NeedsNoFaults,
     /// No cause is known: a stall shows none, or replays did not confirm the suspected one.
     NoCause,
+    /// The records show the cause, but replays could neither confirm nor refute it within their budget.
+    #[doc(hidden)]
+    ReplayTooLong,
 }
 
 impl Evidence {
@@ -107,6 +110,9 @@ impl Evidence {
                     "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
                     describe_intervention(intervention)
                 )
+            }
+            Evidence::ReplayTooLong => {
+                "Not tested by replay: the run has too many messages. Try a lower --time-limit or --rate.".to_owned()
             }
             Evidence::NoCause => "No cause found.".to_owned(),
             Evidence::NeedsFaults => {

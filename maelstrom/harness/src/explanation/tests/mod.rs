@@ -6,6 +6,7 @@
 //! client operation that caused the message, or `null` if unknown. The log gets `[microseconds, id]` when the message
 //! arrives, or `[microseconds, id, reason]` when it is dropped.
 
+mod bounded_replays;
 mod causes;
 mod experiments;
 mod handling;
