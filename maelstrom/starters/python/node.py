@@ -7,8 +7,10 @@ import asyncio
 import itertools
 import json
 import os
+import stat
 import sys
 import traceback
+from typing import AsyncIterator
 
 node_id, node_ids = "", []  # this node, and all nodes; known before the first request
 
@@ -73,10 +75,21 @@ async def answer(src, request):
         send(src, {**reply, "in_reply_to": msg_id})
 
 
+async def stdin_lines() -> AsyncIterator[bytes]:
+    loop = asyncio.get_running_loop()
+    if os.name == "posix" and stat.S_ISFIFO(os.fstat(0).st_mode):
+        pipe = asyncio.StreamReader(limit=sys.maxsize)
+        await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(pipe), sys.stdin)
+        while line := await pipe.readline():
+            yield line
+    else:  # a file or a terminal is read in a second thread, which is slower
+        while line := await loop.run_in_executor(None, sys.stdin.buffer.readline):
+            yield line
+
+
 async def main():
     global node_id, node_ids
-    loop = asyncio.get_running_loop()
-    while line := await loop.run_in_executor(None, sys.stdin.readline):
+    async for line in stdin_lines():
         message = json.loads(line)
         src, body = message["src"], message["body"]
         if "in_reply_to" in body:
