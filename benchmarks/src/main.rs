@@ -11,6 +11,7 @@
 )]
 
 mod analyze;
+mod answers;
 mod calls;
 mod check;
 mod echo;
@@ -37,7 +38,7 @@ use metrics::Table;
 #[derive(Parser)]
 #[command(about = "Measures the runtime and the test harness")]
 struct Options {
-    /// Parts to run [default: all but the slow ones: `analyze`, `check`, `saturate`, `simulate`, `swarm`, `first-run`]
+    /// Parts to run [default: all but the slow ones: `analyze`, `check`, `saturate`, `simulate`, `answers`, `swarm`, `first-run`]
     #[arg(value_enum)]
     parts: Vec<Part>,
 
@@ -105,6 +106,8 @@ enum Part {
     Saturate,
     /// `eddy test --simulate` on Go and Python nodes, compared with the same tests in real time
     Simulate,
+    /// The last rows of `simulate`: time to a pass and to a failure on challenges 5c and 6c
+    Answers,
     /// `eddy test --swarm` (randomized runs) on flawed and correct programs
     Swarm,
     /// Duration of `make test-broadcast` on a fresh clone, compared with the build time of the node alone
@@ -122,11 +125,12 @@ impl Part {
                     | Part::Check
                     | Part::Saturate
                     | Part::Simulate
+                    | Part::Answers
                     | Part::Swarm
                     | Part::FirstRun
             )
         } else {
-            parts.contains(&self)
+            parts.contains(&self) || self == Part::Answers && parts.contains(&Part::Simulate)
         }
     }
 }
@@ -165,6 +169,7 @@ fn measure(options: &Options) -> Result<bool> {
             Part::Simulated => simulated::measure(&mut table, options.rounds)?,
             Part::Parity => parity::measure(&mut table, options.rounds)?,
             Part::Simulate => simulate::measure(&mut table, options.rounds)?,
+            Part::Answers => answers::measure(&mut table, options.rounds)?,
             Part::Swarm => swarm::measure(&mut table, &options.programs, options.seeds)?,
             Part::FirstRun => first_run::measure(&mut table, options.rounds)?,
             Part::Memory => memory::measure(&mut table, options.messages)?,

@@ -16,7 +16,7 @@ pub fn source_path(file: &str) -> PathBuf {
         .join(file)
 }
 
-/// Builds a Go file in `nodes/`, and returns the path of the program.
+/// Builds a Go file or package in `nodes/`, and returns the path of the program.
 pub fn build_go(file: &str) -> Result<PathBuf> {
     let node = executable_directory()?
         .join("go")
@@ -24,8 +24,9 @@ pub fn build_go(file: &str) -> Result<PathBuf> {
         .with_extension("");
     run_command(
         Command::new("go")
-            .args(["build", "-o"])
-            .args([&node, &source_path(file)]),
+            .args(["build", "-buildvcs=false", "-o"])
+            .args([&node, &Path::new(".").join(file)])
+            .current_dir(source_path("")),
     )
     .context("this benchmark needs Go")?;
     Ok(node)
