@@ -7,11 +7,10 @@ use glomers::prelude::{Cell, Context, Duration, Node, RefCell, Result, Value as 
 use super::*;
 use crate::host::{NodeFactory, SimulatedHost};
 use crate::nemesis::{Fault, Kill, Nemesis};
-use crate::net::Intervention;
-use crate::observer::Observer;
+use crate::net::{Intervention, MemoryLog, MessageLog};
+use crate::observer::{NoopObserver, Observer};
 use crate::phases::{self, Plan};
 use crate::seed::Seed;
-use crate::simulation::{Run, secs};
 
 /// Hands out consecutive IDs. It starts over after a restart, and after `period` IDs.
 struct Counter {
@@ -47,7 +46,7 @@ fn explain_kills(period: u64, budget: u64) -> (Explanation, Vec<Extent>) {
         ..Settings::new(&UniqueIds, vec!["n0".to_owned()])
     };
     let plan = || Plan {
-        nemesis: Nemesis::new(vec![Kill::one().every(secs(3))]),
+        nemesis: Nemesis::new(vec![Kill::one().every(Duration::from_secs(3))]),
         ..Plan::new(Arc::new(UniqueIds), settings.clone(), seed)
     };
     let host = || {
@@ -68,12 +67,18 @@ fn explain_kills(period: u64, budget: u64) -> (Explanation, Vec<Extent>) {
         });
         Some(outcome)
     };
-    let run = Run::perform(plan(), host(), String::new());
+    let log = MemoryLog::default();
+    let logged_plan = Plan {
+        message_log: Some(MessageLog::new(log.clone())),
+        ..plan()
+    };
+    let history = phases::run(logged_plan, &mut host(), &mut NoopObserver).history;
+    let messages = MessageTable::read(&log.0.borrow()[..]).unwrap();
     let explanation = Explanation::explain(
         Decoder::of(&UniqueIds),
-        run.results(),
-        run.history(),
-        Some(&run.message_table()),
+        &check::check(&history, &UniqueIds, &settings, None),
+        &history,
+        Some(&messages),
         Some(Replayer::Bounded {
             run: &replay,
             workload: &UniqueIds,
@@ -95,7 +100,10 @@ fn failing_replay_stops_early_and_passing_replay_runs_to_its_end() {
         (anomaly_at..TIME_LIMIT / 2).contains(&replays[0].time),
         "{replays:?}"
     );
-    assert!(replays[1].time > TIME_LIMIT - secs(1), "{replays:?}");
+    assert!(
+        replays[1].time > TIME_LIMIT - Duration::from_secs(1),
+        "{replays:?}"
+    );
 }
 
 #[test]
