@@ -9,3 +9,4 @@
 mod v0_1;
 mod v0_2;
 mod v0_2_1;
+mod v0_2_2;
