@@ -131,6 +131,12 @@ impl Ending {
         )
     }
 
+    /// Returns whether a run that was interrupted with this ending would have failed in any case.
+    #[doc(hidden)]
+    pub fn holds_for_partial_history(self) -> bool {
+        matches!(self, Ending::Anomaly | Ending::ProvenBug)
+    }
+
     /// Returns what this ending says about the program.
     pub fn conclusion(self) -> Conclusion {
         match self {

@@ -103,6 +103,21 @@ pub enum Event<'a> {
         /// The body as JSON.
         body: &'a str,
     },
+    /// The run began a phase, or its time has advanced noticeably.
+    #[doc(hidden)]
+    Reached(Position),
+}
+
+/// How far a run has come.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Position {
+    /// The name of the phase.
+    pub phase: &'static str,
+    /// The time on the run's clock.
+    pub time: Duration,
+    /// The planned length of the history, once it has begun. The final reads and the recovery check follow it.
+    pub total: Option<Duration>,
 }
 
 /// The end of an operation.

@@ -148,6 +148,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         .copied();
     let preferences = RunPreferences {
         may_take_minutes: true,
+        prints_each_result: true,
         ..options.harness.run_preferences(benches)
     };
     let mut harness = HarnessChoice::choose(&tasks, preferences, workbench)?;

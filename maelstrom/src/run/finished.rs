@@ -72,6 +72,11 @@ impl FinishedRun {
 
     /// Writes the result files, and records any errors in `write_errors`.
     fn write_results(&mut self, directory: &RunDirectory) {
+        let write_errors = self.try_write_results(directory);
+        self.write_errors.extend(write_errors);
+    }
+
+    fn try_write_results(&self, directory: &RunDirectory) -> Vec<String> {
         let writer = RunWriter {
             directory,
             run: &self.summary(),
@@ -79,8 +84,7 @@ impl FinishedRun {
             // The results name the report only if it exists or is still to come.
             draw_pages: self.page().map(|_| report::write_pages as DrawPages),
         };
-        let write_errors = writer.write_results(&self.results);
-        self.write_errors.extend(write_errors);
+        writer.write_results(&self.results)
     }
 }
 
@@ -135,10 +139,24 @@ impl CheckedRun {
             && trace.complete_messages().is_some()
         {
             self.console.info("Looking for the cause");
-            trace.test_causes_with(&run, results, replay);
+            let mut tested_results = results.clone();
+            trace.test_causes_with(&run, &mut tested_results, replay);
+            // A replay that the user has interrupted refutes nothing.
+            if !self.interrupts.arrived() {
+                *results = tested_results;
+            }
         }
         trace.explain_with_paths(&run, results);
         self.trace = Some(trace);
+    }
+
+    /// Stores an invalid verdict at once, so that it survives if the user quits during the explanation.
+    pub(super) fn write_unexplained_failure(&self) {
+        if self.finished.results.verdict() == Verdict::Invalid {
+            // `write_verdict` writes the same files, and reports the errors.
+            self.interrupts
+                .run_uninterrupted(|| self.finished.try_write_results(&self.directory));
+        }
     }
 
     /// Writes the results, the log and the `latest` links. Scripts expect these files to exist once the verdict has

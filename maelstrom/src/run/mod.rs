@@ -20,7 +20,7 @@ mod warnings;
 pub use changed_program::find_failing_variation;
 pub use finished::{CheckedRun, FinishedRun};
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
-pub use real_time_check::explain_simulation_only_failure;
+pub use real_time_check::{explain_simulation_only_failure, simulator_symptom};
 pub use replay::WHY_REPLAYS_DIFFER;
 pub use result::{
     result_from_error, result_from_in_memory_run, run_and_store, run_in_memory,

@@ -10,20 +10,21 @@ use eddy_harness::store::warnings_for_failed_writes;
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
+use super::result::publish_check;
 use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
-use crate::results::{MachineLoad, Metrics, first_statement, format_against_limits};
+use crate::results::{MachineLoad, Metrics, RunResult, first_statement, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{
-    Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, is_fatal_to_all_runs,
+    Monitor, Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, is_fatal_to_all_runs,
     own_program_name, with_flag,
 };
 use crate::steering::InteractiveSteering;
 use eddy_harness::evaluation;
 use eddy_harness::host::{Hang, Host, Interrupted, Interrupts};
-use eddy_harness::phases::{self, Outcome, Plan, RecordedPrefix, StormPolicy};
+use eddy_harness::phases::{Outcome, Plan, RecordedPrefix, StormPolicy};
 use eddy_harness::stacks::Stacks;
 use eddy_supervised_host::SupervisedHost;
 
@@ -80,7 +81,9 @@ impl std::error::Error for Crashed {}
 ///
 /// Returns the same errors as [`run_and_check`].
 pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<FinishedRun> {
-    run_and_check(spec, seed, verbosity, Output::Summary, None).map(CheckedRun::write_files)
+    let checked_run = run_and_check(spec, seed, verbosity, Output::Summary, None)?;
+    spec.monitor.begin("writing the report");
+    Ok(checked_run.write_files())
 }
 
 /// Performs one run and checks it. If `session` is given, users can watch and control the run. When this function
@@ -94,7 +97,7 @@ pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<
 ///
 /// Returns an error if the node program cannot be run, a node crashes or fails to initialize, or the run's directory
 /// cannot be created. The partial data of an aborted run is still stored. The error is [`Interrupted`] if the user
-/// interrupted this process before the run began.
+/// interrupted this process before the run began, or if `--watch` canceled the run.
 pub fn run_and_check(
     spec: &TestSpec,
     seed: Seed,
@@ -140,6 +143,12 @@ pub fn run_and_check(
     // Until the run ends, a user who quits has interrupted it.
     run.install_exit_hook(true);
     let (Ended { mut outcome, host }, mut console) = run.execute(session, verbosity)?;
+    if run.interrupts.is_canceled() {
+        run.interrupts.run_uninterrupted(|| {
+            unchecked::write_unknown_verdict(&run.directory, &run.record, true)
+        });
+        return Err(Interrupted.into());
+    }
     let is_interrupted = outcome
         .failure
         .take_if(|error| error.is::<Interrupted>())
@@ -151,6 +160,9 @@ pub fn run_and_check(
     });
     if outcome.failure.is_none() {
         return Ok(run.check(Ended { outcome, host }, is_interrupted, console));
+    }
+    if let Some(crash) = (outcome.failure.as_ref()).filter(|it| !is_fatal_to_all_runs(it)) {
+        spec.monitor.status().checked = Some(RunResult::aborted(format!("{crash:#}")));
     }
     let stacks = run.stop_nodes(host, &outcome, None);
     let failure = outcome.failure.take().expect("the run has aborted");
@@ -298,7 +310,9 @@ impl StartedRun<'_> {
             unchecked::write_unknown_verdict(&self.directory, &self.record, true);
         }
         console.begin_analysis(outcome.history.len());
+        self.spec.monitor.begin("checking");
         let results = check_history(self.plan, &outcome, is_interrupted);
+        publish_check(self.spec, &results, &outcome.history, &outcome.warnings);
         let stacks = self.stop_nodes(host, &outcome, Some(&results));
         let is_simulated = self.spec.config.is_simulated();
         if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {
@@ -336,6 +350,8 @@ impl StartedRun<'_> {
             console,
         };
         if needs_explanation {
+            checked_run.write_unexplained_failure();
+            self.spec.monitor.begin("looking for the cause");
             explain_with_replays(&mut checked_run, self.plan);
         }
         checked_run.write_verdict();
@@ -364,7 +380,9 @@ fn run_cluster(
     session: Option<LiveSession<'_>>,
     recorder: &mut Recorder,
 ) -> Result<Ended> {
-    let config = &run_plan.test.config;
+    let TestSpec {
+        config, monitor, ..
+    } = run_plan.test;
     let log_dir = directory.file("node-logs");
     let mut runner_plan = Plan {
         message_log: recorder.take_message_log(),
@@ -374,7 +392,7 @@ fn run_cluster(
         let host = run_plan
             .supervised_host(Some(&log_dir))?
             .echo_stderr(config.log_stderr);
-        return Ok(run_on(Box::new(host), runner_plan, recorder));
+        return Ok(run_on(Box::new(host), runner_plan, monitor, recorder));
     }
     let mut host = run_plan
         .process_host(&log_dir)?
@@ -389,11 +407,16 @@ fn run_cluster(
         runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
         runner_plan.steering = Some(Box::new(session.commands));
     }
-    Ok(run_on(Box::new(host), runner_plan, recorder))
+    Ok(run_on(Box::new(host), runner_plan, monitor, recorder))
 }
 
-fn run_on(mut host: Box<dyn Host>, plan: Plan, recorder: &mut Recorder) -> Ended {
-    let outcome = phases::run(plan, &mut *host, recorder);
+fn run_on(
+    mut host: Box<dyn Host>,
+    plan: Plan,
+    monitor: &Monitor,
+    recorder: &mut Recorder,
+) -> Ended {
+    let outcome = monitor.run(plan, &mut *host, recorder);
     host.suspend();
     Ended { outcome, host }
 }

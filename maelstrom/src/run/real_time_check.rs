@@ -33,19 +33,10 @@ pub fn explain_simulation_only_failure(
     seed: Seed,
     result: &RunResult,
 ) -> Option<String> {
-    let has_stalled = result.verdict() != Some(Verdict::Valid)
-        && result.warning(WarningKind::SilentNode).is_some()
-        // Nodes that wait for each other do so under any clock.
-        && result.warning(WarningKind::Deadlock).is_none();
-    let symptom = match result.termination {
-        // A storm is the nodes' doing, and takes seconds to simulate again.
-        _ if result.warning(WarningKind::Storm).is_some() => return None,
-        RunTermination::Aborted => "aborts",
-        RunTermination::Checked(_) if has_stalled => "stalls",
-        _ => return None,
-    };
+    let symptom = simulator_symptom(result)?;
+    spec.monitor.begin("comparing with real time");
     let mut short_test = shortened_test(spec)?;
-    if has_stalled {
+    if has_stalled(result) {
         // A stall that needs a fault is the node's doing.
         (short_test.config.nemesis, short_test.commands) = (None, None);
     }
@@ -66,6 +57,24 @@ pub fn explain_simulation_only_failure(
         "The run {symptom} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
         passed_test.settings.time_limit.as_secs()
     ))
+}
+
+/// Returns `aborts` or `stalls` if a simulated run failed in a way that the simulator can cause.
+pub fn simulator_symptom(result: &RunResult) -> Option<&'static str> {
+    match result.termination {
+        // A storm is the nodes' doing, and takes seconds to simulate again.
+        _ if result.warning(WarningKind::Storm).is_some() => None,
+        RunTermination::Aborted => Some("aborts"),
+        RunTermination::Checked(_) if has_stalled(result) => Some("stalls"),
+        _ => None,
+    }
+}
+
+fn has_stalled(result: &RunResult) -> bool {
+    result.verdict() != Some(Verdict::Valid)
+        && result.warning(WarningKind::SilentNode).is_some()
+        // Nodes that wait for each other do so under any clock.
+        && result.warning(WarningKind::Deadlock).is_none()
 }
 
 /// What running a test with both clocks has shown.

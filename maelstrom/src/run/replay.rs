@@ -13,7 +13,6 @@ use eddy_harness::ending::Ending;
 use eddy_harness::explanation::Replayer;
 use eddy_harness::host::Interrupted;
 use eddy_harness::observer::{Event, Observer};
-use eddy_harness::phases;
 
 /// The number of messages that a replay must reproduce. This covers a typical run of challenge 3c, and about three
 /// seconds of challenges 5 and 6. A program that is not deterministic usually differs much earlier, and a complete
@@ -40,12 +39,16 @@ pub fn find_replay_difference(
     messages: &[u8],
 ) -> Result<Option<String>> {
     let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
+    spec.monitor.begin("checking the replay");
     // `replay_plan` skips the post-run convergence check, because only the messages are needed here.
-    let replay = Run::perform_observed(
+    let replay = Run::perform_with(
         plan.replay_plan(),
         plan.supervised_host(None)?,
         plan.summary(),
-        &mut ComparedMessages::default(),
+        |plan, host| {
+            spec.monitor
+                .run(plan, host, &mut ComparedMessages::default())
+        },
     )
     .error_if_fatal(is_fatal_to_all_runs)?;
     let replayed_messages = replay
@@ -88,7 +91,7 @@ pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
         let plan = run_plan.replay_plan();
         plan.faults.borrow_mut().intervene(intervention);
         let mut host = run_plan.supervised_host(None).ok()?;
-        Some(phases::run(plan, &mut host, observer))
+        Some(run_plan.test.monitor.run(plan, &mut host, observer))
     };
     let replayer = Replayer::Bounded {
         run: &replay,

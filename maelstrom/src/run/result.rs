@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use eddy_harness::explanation::Explanation;
-use eddy_harness::host::{Hang, Interrupted};
+use eddy_harness::host::{Hang, Interrupted, Interrupts};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
@@ -31,8 +31,8 @@ const DETAIL_LINES_MAX: usize = 17;
 ///
 /// # Errors
 ///
-/// Returns the same errors as [`perform_run`]. The caller can convert such an error to a `RunResult` with
-/// [`result_from_error`].
+/// Returns the same errors as [`perform_run`], or [`Interrupted`] if the user ended the run before it showed a bug. The
+/// caller can convert an error to a `RunResult` with [`result_from_error`].
 pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let finished_run = perform_run(spec, seed, Verbosity::Quiet)?;
     for problem in &finished_run.write_errors {
@@ -41,11 +41,12 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
             finished_run.directory.display()
         ));
     }
-    if finished_run.is_interrupted {
+    let result = finished_run.to_result();
+    if finished_run.is_interrupted && !result.ending().holds_for_partial_history() {
         return Err(Interrupted.into());
     }
     Ok(with_bytes_if_assessed(
-        finished_run.to_result(),
+        result,
         spec,
         &finished_run.history,
         || report::read_messages(&finished_run.directory, &finished_run.history).ok()?,
@@ -58,11 +59,30 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    let run = spec.simulate(seed)?;
+    let run = spec.simulate_for_verdict(seed)?;
+    // Only in a named test do the checkers have the last word. A search may still excuse the run.
+    if !spec.suite_tags.is_empty() && run.failure().is_none() {
+        publish_check(spec, run.results(), run.history(), run.warnings());
+    }
     let result = result_from_in_memory_run(spec, seed, &run);
     Ok(with_bytes_if_assessed(result, spec, run.history(), || {
         Some(run.message_table())
     }))
+}
+
+/// Gives the test's monitor the result of a run that has just been checked. An interrupted run is left out, because it
+/// may fail only for being incomplete.
+pub(super) fn publish_check(
+    spec: &TestSpec,
+    results: &Results,
+    history: &History,
+    warnings: &[Warning],
+) {
+    if Interrupts::watch().is_ok_and(|interrupts| !interrupts.arrived()) {
+        let (stacks, denies_warnings) = (Stacks::default(), spec.config.deny_warnings);
+        let result = result_from_checkers(results, history, warnings, &stacks, denies_warnings);
+        spec.monitor.status().checked = Some(result);
+    }
 }
 
 /// Adds the bytes per operation to the result of a named test. A search for bugs saves the time to read the messages.
@@ -86,10 +106,14 @@ fn with_bytes_if_assessed(
 ///
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
-    let run = spec.simulate(seed)?;
+    let run = spec.simulate_for_verdict(seed)?;
     let mut result = result_from_in_memory_run(spec, seed, &run);
     if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
-        let difference = find_replay_difference(spec, seed, &messages)?;
+        spec.monitor.status().checked = Some(result.clone());
+        let difference = match find_replay_difference(spec, seed, &messages) {
+            Err(error) if error.is::<Interrupted>() => None,
+            difference => difference?,
+        };
         result
             .warnings
             .extend(difference.map(replay_differs_warning));

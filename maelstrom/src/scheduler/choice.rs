@@ -26,8 +26,10 @@ pub struct RunPreferences {
     /// If this is true and the user has set up Maelstrom, Maelstrom is the default harness. If this is false, Eddy
     /// saves time by aborting any simulated run that far exceeds the challenge's message limit.
     pub may_take_minutes: bool,
-    /// Whether to hide the progress bar.
+    /// Whether to hide the progress, and the announcement of the first failure.
     pub is_quiet: bool,
+    /// Whether the subcommand prints each job's result as soon as the job ends.
+    pub prints_each_result: bool,
 }
 
 /// The harnesses that were chosen for a set of tasks, with everything that is needed to run those tasks.

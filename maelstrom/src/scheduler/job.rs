@@ -6,9 +6,11 @@
 //! determines the cluster, the load and the faults.
 
 use std::path::Path;
+use std::slice;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
+use eddy_harness::ending::Ending;
 use eddy_harness::host::{Interrupted, Interrupts};
 use serde_json::json;
 
@@ -16,13 +18,15 @@ use super::maelstrom::{self, Maelstrom};
 use super::{Purpose, RunPreferences, SeedList, Storage, Task, purpose};
 use crate::Workbench;
 use crate::report::{Measurement, RunRecord, append_to_metrics_log};
-use crate::results::{Bench, MachineLoad, Metric, RunResult, RunTermination, SuiteResult};
+use crate::results::{
+    Assessment, Bench, MachineLoad, Metric, RunResult, RunTermination, SuiteResult,
+};
 use crate::run;
 use crate::seed::Seed;
-use crate::simulation::ShardResult;
+use crate::simulation::{ShardResult, WarningKind};
 use crate::spec::{
-    RunPlan, Seeds, SuiteTag, TestConfig, TestSpec, build_record, command_line_without_seed,
-    with_flag,
+    Monitor, RunPlan, Seeds, SuiteTag, TestConfig, TestSpec, build_record,
+    command_line_without_seed, with_flag,
 };
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
@@ -201,15 +205,24 @@ impl Job {
         }
     }
 
-    /// Performs one run. Returns `None` if the user interrupts it.
+    /// Returns a name such as `broadcast-3c, seed 6`.
+    pub(super) fn run_name(&self, seed: Seed) -> String {
+        format!("{}, seed {seed}", self.suite.name)
+    }
+
+    /// Performs one run. Returns `None` if the user interrupts it, unless it has already failed.
     pub(super) fn perform(
         &self,
         seed: Seed,
         is_first_run: bool,
+        monitor: Monitor,
         maelstrom: Option<&Maelstrom>,
         interrupts: &Interrupts,
     ) -> Option<RunResult> {
-        let spec = &self.test_for_seed(seed);
+        let spec = &TestSpec {
+            monitor,
+            ..self.test_for_seed(seed)
+        };
         // The record must precede the run, because the program may be rebuilt meanwhile.
         let record = self.record_for_metrics_log(seed);
         let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
@@ -218,12 +231,7 @@ impl Job {
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
-            // A run ends with a check that the cluster has recovered. If an interrupt cuts this check short, a slow
-            // cluster seems to have lost values. Therefore, discard the result of an interrupted run. `Purpose::Show`
-            // is an exception: it has already printed the result, and the exit code must agree with that output.
-            Ok(_) if interrupts.arrived() && !matches!(self.purpose, Purpose::Show(..)) => {
-                return None;
-            }
+            Ok(result) if interrupts.arrived() && !self.outlasts_interrupt(&result) => return None,
             Err(error) if self.bench == Bench::Maelstrom => RunResult {
                 termination: RunTermination::HarnessError,
                 ..RunResult::aborted(format!("{error:#}"))
@@ -246,13 +254,30 @@ impl Job {
             result.main_reason = None;
             result.termination = RunTermination::NotSimulated;
         }
-        if let Some(record) = record {
+        // The metrics of an interrupted run may be partial.
+        if let Some(record) = record.filter(|_| !interrupts.arrived()) {
             let measurement =
                 Measurement::new(&result, self.bench, record, spec.suite_tags.clone());
             // Errors are ignored, because the first run has already reported a store that is not writable.
             let _ = append_to_metrics_log(Path::new("store"), &measurement);
         }
         Some(result)
+    }
+
+    /// Returns whether the result of a run counts although the user has interrupted the command.
+    fn outlasts_interrupt(&self, result: &RunResult) -> bool {
+        // A run that is shown has already printed its result, and the exit code must agree with that output.
+        if let Purpose::Show(..) = self.purpose {
+            return true;
+        }
+        // The interrupt itself causes this warning.
+        if result.ending() == Ending::DeniedWarning
+            && result.warning(WarningKind::UnfinishedCheck).is_some()
+        {
+            return false;
+        }
+        let assessment = Assessment::from_runs(&self.suite, slice::from_ref(result));
+        matches!(assessment, Assessment::NotSolved(_))
     }
 
     /// Returns the record of the run with `seed`, or `None` if this job does not log its metrics.
@@ -264,14 +289,13 @@ impl Job {
         Some(build_record(&plan, &self.spec.config.command().ok()?))
     }
 
-    /// Writes the output files of a simulated run, by simulating the run again. Does nothing if the run is already
-    /// stored or was not simulated.
-    pub(super) fn store_run(&self, run: &mut RunResult) {
-        if let (Bench::Simulated, Some(seed), None) =
-            (self.bench, run.seed.map(Seed), &run.directory)
-        {
-            purpose::replay_and_store(&self.test_for_seed(seed), seed, run);
-        }
+    /// Writes the output files of a simulated run, by simulating the run again.
+    pub(super) fn store_run(&self, seed: Seed, monitor: Monitor, run: &mut RunResult) {
+        let spec = TestSpec {
+            monitor,
+            ..self.test_for_seed(seed)
+        };
+        purpose::replay_and_store(&spec, seed, run);
     }
 
     /// Appends this shard's result to the file named by `EDDY_RESULTS`. A *shard* is the subset of the seeds that one

@@ -5,8 +5,10 @@
 //! run the test: Eddy's simulator, Eddy's real-time runner, or Maelstrom. [`HarnessChoice::run`] then executes the runs
 //! and returns a [`SuiteResult`](crate::results::SuiteResult) for each task.
 
+mod board;
 mod challenge;
 mod choice;
+mod early_failure;
 mod job;
 mod maelstrom;
 mod overload;

@@ -16,17 +16,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use eddy_harness::host::{Interrupts, raise_file_limit};
-use eddy_harness::progress;
-use eddy_harness::stderr::eprint_line;
-use eddy_harness::text::{counted, shortened};
-use indicatif::ProgressBar;
+use eddy_harness::host::{Interrupted, Interrupts, raise_file_limit};
 
+use super::board::{Board, RunKey};
 use super::job::Job;
 use super::maelstrom::Estimate;
 use super::{HarnessChoice, Purpose, overload};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
+use crate::spec::Monitor;
 
 /// The number of operations per second that one core can handle in real-time runs. Operations are weighted by cluster
 /// size (see `WORK_PER_NODE`). With this value, a two-core machine runs all broadcast test suites at once, or two
@@ -54,24 +52,19 @@ const NODES_PER_CORE: usize = 100;
 /// permits.
 const NODES_MAX: usize = 1500;
 
-/// The time between two lines of progress, which replace the progress bar if stderr is not a terminal.
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
-
-/// The maximum length of a failure's reason in the line that precedes its replay.
-const PREVIEW_CHARS_MAX: usize = 80;
-
 /// The stack size of the thread that performs a run. The checkers recurse into the values that nodes return, and those
 /// values can be deeply nested. Each run therefore gets as much stack as the main thread.
 const STACK_BYTES: usize = 8 << 20;
 
 impl HarnessChoice {
     /// Performs all runs, and returns one result per job, in job order. After an interrupt, the results contain only
-    /// the runs that had finished.
+    /// the runs that had finished or failed.
     ///
     /// # Errors
     ///
     /// Returns an error if signal handlers cannot be installed or a thread cannot be started. If the seeds are sharded
-    /// across machines, also returns an error if this machine's result cannot be written.
+    /// across machines, also returns an error if this machine's result cannot be written. The error is
+    /// [`Interrupted`] if `--watch` has canceled the runs.
     pub fn run(&self) -> Result<Vec<SuiteResult>> {
         self.run_each(|_, _| {})
     }
@@ -92,10 +85,8 @@ impl HarnessChoice {
         raise_file_limit(nodes_max(cores));
         let series = self.group_into_series();
         let run_counts = series.iter().map(|series| series.job.seeds.count());
-        let bar = match run_counts.fold(0, u64::saturating_add) {
-            u64::MAX => progress::counter("runs", self.preferences.is_quiet),
-            total => progress::bar(total, "runs", self.preferences.is_quiet),
-        };
+        let total = Some(run_counts.fold(0, u64::saturating_add)).filter(|total| *total < u64::MAX);
+        let board = &Board::new(total, &self.preferences);
         let has_real_time_swarm = series.iter().any(|series| series.job.is_real_time_swarm());
         let load_gauge = has_real_time_swarm.then(overload::LoadGauge::calibrate);
         let (sender, receiver) = mpsc::channel();
@@ -105,13 +96,16 @@ impl HarnessChoice {
             cores: cores as f64,
             running: BTreeMap::new(),
             receiver,
-            bar,
-            start_time,
-            progress_line_count: 0,
+            board,
             time_estimate: Estimate::default(),
             on_finished: &mut on_finished,
         };
         thread::scope(|threads| {
+            // The board's thread ends when this closure drops the sender.
+            let (_board_sender, board_end) = mpsc::channel();
+            thread::Builder::new()
+                .spawn_scoped(threads, move || board.refresh_until(&board_end))
+                .context("cannot start the thread that shows progress")?;
             for series_index in 0..scheduler.series.len() {
                 let (job, mut run_index) = (scheduler.series[series_index].job, 0);
                 for seed in job.seeds() {
@@ -141,9 +135,15 @@ impl HarnessChoice {
                         break;
                     }
                     let (sender, interrupts) = (sender.clone(), &interrupts);
+                    let key = (series_index, run_index);
+                    let monitor = scheduler.report_run_start(key, seed);
                     let perform_and_report = move || {
                         let perform = || {
-                            job.perform(seed, run_index == 0, self.maelstrom.as_ref(), interrupts)
+                            let maelstrom = self.maelstrom.as_ref();
+                            let result =
+                                job.perform(seed, run_index == 0, monitor, maelstrom, interrupts);
+                            board.finish(key, result.as_ref().filter(|_| !interrupts.arrived()));
+                            result
                         };
                         let result = catch_unwind(AssertUnwindSafe(perform));
                         // Ignore a failed send. The receiver is gone if another run has panicked.
@@ -151,16 +151,14 @@ impl HarnessChoice {
                             series_index,
                             run_index,
                             result,
+                            is_interrupted: interrupts.arrived(),
                         });
                     };
                     thread::Builder::new()
                         .stack_size(STACK_BYTES)
                         .spawn_scoped(threads, perform_and_report)
                         .context("cannot start the thread of a run")?;
-                    scheduler
-                        .running
-                        .insert((series_index, run_index), needed_cores);
-                    scheduler.report_run_start(series_index, run_index);
+                    scheduler.running.insert(key, needed_cores);
                     run_index += 1;
                     if job.bench == Bench::Eddy {
                         thread::sleep(STARTUP_TIME_PER_NODE * job.spec.settings.nodes.len() as u32);
@@ -173,6 +171,9 @@ impl HarnessChoice {
             scheduler.wait_for_capacity(f64::INFINITY);
             anyhow::Ok(())
         })?;
+        if interrupts.is_canceled() {
+            return Err(Interrupted.into());
+        }
         let mut results = BTreeMap::new();
         for series in &scheduler.series {
             for &job_index in &series.job_indices {
@@ -201,6 +202,7 @@ impl HarnessChoice {
                     out_of_order: BTreeMap::new(),
                     total_runs: None,
                     is_finished: false,
+                    is_interrupted: false,
                     skip_reason: None,
                 }),
             }
@@ -226,6 +228,8 @@ struct Series<'a> {
     /// The total number of runs. It is `None` until the last run has started.
     total_runs: Option<usize>,
     is_finished: bool,
+    /// Whether one of the runs counts although the user interrupted it.
+    is_interrupted: bool,
     /// Why the series was skipped because of an earlier series' result, if it was.
     skip_reason: Option<String>,
 }
@@ -244,7 +248,7 @@ impl Series<'_> {
         }
         SuiteResult {
             skip_reason: job.skip_reason.clone().or(self.skip_reason.clone()),
-            is_interrupted: !self.is_finished && job.skip_reason.is_none(),
+            is_interrupted: (self.is_interrupted || !self.is_finished) && job.skip_reason.is_none(),
             has_custom_options: job.overrides_official_options(),
             settings: Some(job.spec.settings.clone()),
             ..SuiteResult::new(job.suite.clone(), job.bench, runs)
@@ -256,26 +260,25 @@ impl Series<'_> {
 struct RunCompletion {
     series_index: usize,
     run_index: usize,
-    /// `Err` if the run panicked, and `Ok(None)` if the user interrupted it.
+    /// `Err` if the run panicked, and `Ok(None)` if the user interrupted it before it failed.
     result: thread::Result<Option<RunResult>>,
+    is_interrupted: bool,
 }
 
-struct Scheduler<'a> {
+struct Scheduler<'a, 'b> {
     harness: &'a HarnessChoice,
     series: Vec<Series<'a>>,
     cores: f64,
     /// The number of cores reserved for each active run, keyed by series index and run index.
-    running: BTreeMap<(usize, usize), f64>,
+    running: BTreeMap<RunKey, f64>,
     receiver: mpsc::Receiver<RunCompletion>,
-    bar: ProgressBar,
-    start_time: Instant,
-    progress_line_count: u32,
+    board: &'b Board<'a>,
     /// Estimates how long the remaining Maelstrom runs will take.
     time_estimate: Estimate,
-    on_finished: &'a mut dyn FnMut(usize, &SuiteResult),
+    on_finished: &'b mut dyn FnMut(usize, &SuiteResult),
 }
 
-impl Scheduler<'_> {
+impl Scheduler<'_, '_> {
     /// Skips a series if its program has already failed to start, and returns whether it did. Maelstrom would need
     /// many seconds to report the same error again.
     fn skip_if_program_cannot_start(&mut self, series_index: usize) -> bool {
@@ -289,12 +292,12 @@ impl Scheduler<'_> {
         self.series[series_index].skip_reason.is_some()
     }
 
-    /// Shows in the progress bar that a run has started. For a Maelstrom run, the message includes the estimated time
-    /// left. If the bar is hidden because there is no terminal, that message goes to stderr instead.
-    fn report_run_start(&mut self, series_index: usize, run_index: usize) {
-        let job = self.series[series_index].job;
-        let mut message = job.suite.name.clone();
-        if job.bench == Bench::Maelstrom {
+    /// Puts a run on the board. A Maelstrom run reports no progress, so its name includes the estimated time left. If
+    /// there is no terminal, that name is printed.
+    fn report_run_start(&mut self, (series_index, run_index): RunKey, seed: Seed) -> Monitor {
+        let series = &self.series[series_index];
+        let mut name = series.job.run_name(seed);
+        if series.job.bench == Bench::Maelstrom {
             let jobs: Vec<&Job> = self.series[series_index..]
                 .iter()
                 .map(|series| series.job)
@@ -302,12 +305,13 @@ impl Scheduler<'_> {
             let time_left = self
                 .time_estimate
                 .record_run_start(&jobs, run_index, Instant::now());
-            message = format!("{message}, {time_left}");
-            if self.bar.is_hidden() && !self.harness.preferences.is_quiet {
-                eprint_line(format_args!("Running {message}."));
-            }
+            name = format!("{}, {time_left}", series.job.suite.name);
+            self.board.print_if_hidden(&format!("Running {name}."));
         }
-        self.bar.set_message(message);
+        let jobs = series.job_indices.iter();
+        let jobs = jobs.map(|&index| &self.harness.jobs[index]).collect();
+        self.board
+            .start((series_index, run_index), jobs, seed, name)
     }
 
     /// Collects the results of runs as they finish. Returns once `needed_cores` cores are free or no run is active.
@@ -323,17 +327,20 @@ impl Scheduler<'_> {
             let completion = if has_capacity {
                 self.receiver.try_recv().ok()
             } else {
-                self.wait_for_completion()
+                self.receiver.recv().ok()
             };
             let Some(completion) = completion else { return };
             self.running
                 .remove(&(completion.series_index, completion.run_index));
-            self.bar.inc(1);
             if let Some(run) = completion
                 .result
                 .unwrap_or_else(|panic| resume_unwind(panic))
             {
                 let series = &mut self.series[completion.series_index];
+                // A run that is shown reports its own interruption.
+                series.is_interrupted |= completion.is_interrupted
+                    && !series.is_finished
+                    && !matches!(series.job.purpose, Purpose::Show(..));
                 // In a real-time search for bugs, take the runs in completion order, so that a bug is reported without
                 // waiting for earlier seeds. Such a search is not reproducible anyway.
                 let run_index = match (&series.job.purpose, series.job.bench) {
@@ -343,38 +350,6 @@ impl Scheduler<'_> {
                 series.out_of_order.insert(run_index, run);
                 self.advance_series(completion.series_index);
             }
-        }
-    }
-
-    /// Waits until a run ends. If the progress bar is hidden because there is no terminal, prints progress meanwhile.
-    fn wait_for_completion(&mut self) -> Option<RunCompletion> {
-        // Maelstrom's runs announce themselves, and a run that is shown prints its own log.
-        let is_silent = |&(index, _): &(usize, usize)| {
-            let job = self.series[index].job;
-            job.bench != Bench::Maelstrom && !matches!(job.purpose, Purpose::Show(..))
-        };
-        if !self.bar.is_hidden()
-            || self.harness.preferences.is_quiet
-            || !self.running.keys().any(is_silent)
-        {
-            return self.receiver.recv().ok();
-        }
-        loop {
-            let due = PROGRESS_INTERVAL * (self.progress_line_count + 1);
-            match self
-                .receiver
-                .recv_timeout(due.saturating_sub(self.start_time.elapsed()))
-            {
-                Err(mpsc::RecvTimeoutError::Timeout) => {}
-                completion => return completion.ok(),
-            }
-            let elapsed = self.start_time.elapsed();
-            self.progress_line_count = elapsed.div_duration_f64(PROGRESS_INTERVAL) as u32;
-            let runs = counted(self.bar.position() as usize, "run");
-            eprint_line(format_args!(
-                "Still running after {} s, with {runs} finished.",
-                elapsed.as_secs()
-            ));
         }
     }
 
@@ -403,22 +378,15 @@ impl Scheduler<'_> {
             let job = &self.harness.jobs[job_index];
             for run_index in job.purpose.failures_to_store(&series.result(job)) {
                 let run = &mut series.runs[run_index];
-                // The replay that stores the run can take long, so say first what was found.
-                if let (Some(seed), Some(reason), None) =
-                    (run.seed, run.bug_reason(), &run.directory)
-                    && job.bench == Bench::Simulated
-                    && !self.harness.preferences.is_quiet
+                if let (Bench::Simulated, Some(seed), None) =
+                    (job.bench, run.seed.map(Seed), &run.directory)
                 {
-                    let reason = shortened(&reason, PREVIEW_CHARS_MAX);
-                    self.bar.suspend(|| {
-                        eprint_line(format_args!(
-                            "Replaying seed {seed} for its report. {reason}"
-                        ))
-                    });
+                    let replay = |monitor| job.store_run(seed, monitor, run);
+                    self.board
+                        .show_replay((series_index, run_index), job, seed, replay);
                 }
-                job.store_run(run);
             }
-            self.bar
+            self.board
                 .suspend(|| (self.on_finished)(job_index, &series.result(job)));
         }
     }

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_harness::host::Interrupted;
+use eddy_harness::host::{Interrupted, Interrupts};
 use eddy_harness::stderr::eprint_line;
 
 use super::{Purpose, Task, overload, purpose};
@@ -162,9 +162,14 @@ impl Strategies {
         }
         let sampled_settings = RunPlan::new(spec, seed).map_err(Error::msg)?.settings;
         let mut control = self.control.clone();
+        spec.monitor.begin("running without faults");
         control.settings.nodes = sampled_settings.nodes;
         control.settings.concurrency = sampled_settings.concurrency;
         let mut control_run = self.run_once(&control, seed)?;
+        // If its recovery check was cut short, a slow cluster seems to have lost values.
+        if Interrupts::watch()?.arrived() {
+            return Err(Interrupted.into());
+        }
         if control_run.is_discarded() {
             return Ok(control_run);
         }

@@ -7,6 +7,7 @@
 pub mod args;
 mod command_line;
 mod config;
+mod monitor;
 mod node_names;
 mod official;
 mod partitions;
@@ -28,6 +29,7 @@ pub use command_line::{
     command_line, command_line_without_seed, own_program_name, shell_quote, with_flag,
 };
 pub use config::TestConfig;
+pub use monitor::Monitor;
 pub use official::{Conditions, OfficialTest, applicable_options, official_tests};
 pub use record::build_record;
 pub use reporting::{Output, Reporting, Verbosity};
@@ -75,6 +77,8 @@ pub struct TestSpec {
     pub message_limit: Option<u64>,
     /// Whether a real-time run continues in a message storm, because it must end with the verdict that Maelstrom gives.
     pub outlasts_storms: bool,
+    /// Where a run of this test reports its progress.
+    pub monitor: Monitor,
 }
 
 impl TestSpec {
@@ -196,6 +200,7 @@ impl TestConfig {
         let spec = TestSpec {
             message_limit: None,
             outlasts_storms: false,
+            monitor: Monitor::default(),
             workload,
             faults,
             settings,

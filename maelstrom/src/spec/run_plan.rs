@@ -28,6 +28,7 @@ use crate::suite::Suite;
 use crate::workload::Settings;
 use eddy_harness::generator::PinnedOperation;
 use eddy_harness::host::{Host, Interrupted, ProcessHost, scratch_directory};
+use eddy_harness::observer::NoopObserver;
 use eddy_harness::phases::{Plan, StormPolicy};
 use eddy_harness::text::counted;
 use eddy_supervised_host::{CannotSimulate, SupervisedHost};
@@ -68,6 +69,15 @@ impl TestSpec {
     pub fn simulate(&self, seed: Seed) -> Result<Run> {
         let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
         run_plan.simulate(run_plan.runner_plan())
+    }
+
+    /// Like [`TestSpec::simulate`], but an interrupted run is no error if it has already shown a bug.
+    pub fn simulate_for_verdict(&self, seed: Seed) -> Result<Run> {
+        let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
+        run_plan
+            .run_in_memory(run_plan.runner_plan(), run_plan.supervised_host(None)?)
+            .keep_proven_bug()
+            .error_if_fatal(is_fatal_to_all_runs)
     }
 }
 
@@ -217,6 +227,7 @@ impl RunPlan<'_> {
     /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
     pub fn simulate(&self, plan: Plan) -> Result<Run> {
         self.run_in_memory(plan, self.supervised_host(None)?)
+            .error_if_fatal(is_fatal_to_all_runs)
     }
 
     /// Performs `plan` in real time without storing it. Setting `is_canceled` to true has the same effect as Ctrl-C.
@@ -224,11 +235,14 @@ impl RunPlan<'_> {
         let scratch = scratch_directory()?;
         let host = self.process_host(&scratch.path().join("node-logs"))?;
         self.run_in_memory(plan, host.cancel_on(is_canceled))
+            .error_if_fatal(is_fatal_to_all_runs)
     }
 
-    fn run_in_memory(&self, mut plan: Plan, host: impl Host) -> Result<Run> {
+    fn run_in_memory(&self, mut plan: Plan, host: impl Host) -> Run {
         plan.keeps_states = true;
-        Run::perform(plan, host, self.summary()).error_if_fatal(is_fatal_to_all_runs)
+        Run::perform_with(plan, host, self.summary(), |plan, host| {
+            self.test.monitor.run(plan, host, &mut NoopObserver)
+        })
     }
 
     /// Returns the host that runs the nodes in virtual time. The host writes the nodes' logs to `log_dir`, if it is

@@ -18,6 +18,7 @@ mod maelstrom;
 mod maelstrom_scripts;
 mod manual;
 mod processes;
+mod progress;
 mod recovery;
 mod reference;
 mod replays;

@@ -14,6 +14,7 @@ mod load;
 mod operations;
 mod outcome;
 mod plan;
+mod progress;
 mod recovery;
 mod resume;
 mod setup;
@@ -36,11 +37,14 @@ use crate::runner::Runner;
 use crate::seed::ChaCha8Rng;
 
 use load::Commands;
+use progress::ProgressReporter;
 use recovery::{EarlierPhases, TrafficCounts};
 use storm::StormWatch;
 
 pub use outcome::Outcome;
 pub use plan::Plan;
+#[doc(hidden)]
+pub use progress::Progress;
 pub use recovery::{Failover, Outage, Recovery};
 pub use resume::RecordedPrefix;
 pub use storm::{Storm, StormPolicy};
@@ -55,7 +59,18 @@ pub use storm::{Storm, StormPolicy};
 ///
 /// Panics if the host's [`poll_wait`](Host::poll_wait) returns `Poll::Pending`.
 pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
-    poll_once(run_async(plan, host, observer))
+    run_with_progress(plan, host, observer, &mut |_| {})
+}
+
+/// Like [`run`], and calls `on_progress` whenever a phase begins or time advances.
+#[doc(hidden)]
+pub fn run_with_progress(
+    plan: Plan,
+    host: &mut dyn Host,
+    observer: &mut dyn Observer,
+    on_progress: &mut dyn FnMut(Progress<'_>),
+) -> Outcome {
+    poll_once(run_async(plan, host, observer, on_progress))
 }
 
 /// The async version of [`run`]. The future is pending while the host's [`poll_wait`](Host::poll_wait) is pending.
@@ -63,6 +78,7 @@ pub(crate) async fn run_async(
     mut plan: Plan,
     host: &mut dyn Host,
     observer: &mut dyn Observer,
+    on_progress: &mut dyn FnMut(Progress<'_>),
 ) -> Outcome {
     // A user can keep intervening, so an interactive run might never recover.
     let is_interactive = plan
@@ -87,6 +103,10 @@ pub(crate) async fn run_async(
     let traffic = runner.observers.attach(traffic);
     let storms = StormWatch::new(plan.storms, plan.settings.nodes.len(), runner.alarm.clone());
     let storms = runner.observers.attach(storms);
+    let _reporter = runner.observers.attach(ProgressReporter {
+        on_progress,
+        storms: storms.clone(),
+    });
 
     let mut state = SharedState {
         generator_rng: plan.seed.stream("generator"),
@@ -107,6 +127,7 @@ pub(crate) async fn run_async(
     match recovery::model_to_check(&runner, &outcome) {
         Ok(model) => {
             runner.announce("Checking that the cluster recovers...");
+            runner.begin_phase("recovery check");
             caller.borrow_mut().is_history_over = true;
             if plan.storms == StormPolicy::Warn {
                 // The verdict no longer depends on the run.
@@ -176,6 +197,7 @@ async fn record_history(
     mut commands: Option<&mut Commands>,
 ) -> Result<()> {
     let is_resumed = plan.prefix.is_some();
+    runner.begin_phase("setup");
     match plan.prefix.take() {
         Some(prefix) => resume::run(runner, &mut plan.nemesis, prefix)?,
         None => setup::run(runner).await?,
@@ -191,10 +213,15 @@ async fn record_history(
         resume::skip_prefix(runner, &mut *generators.main, &mut state.generator_rng);
         start = Duration::ZERO;
     }
+    let heal_time = heal::RECOVERY_PERIOD * u32::from(state.has_final_reads);
+    runner.position.total = Some(plan.settings.time_limit.saturating_add(heal_time));
+    runner.begin_phase("load");
     load::run(runner, plan, state, commands, generators.main, start).await?;
 
     if let Some(final_phase) = generators.last {
+        runner.begin_phase("healing");
         state.healed_at = Some(heal::run(runner, &mut plan.nemesis).await?);
+        runner.begin_phase("final reads");
         final_reads::run(runner, final_phase, &mut state.generator_rng).await?;
     }
     Ok(())

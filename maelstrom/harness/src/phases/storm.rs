@@ -6,7 +6,7 @@
 //! Replies take tokens too. Two messages count as the same if they differ only in `msg_id` and `in_reply_to`.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque, vec_deque};
 use std::fmt;
 use std::time::Duration;
 
@@ -32,6 +32,15 @@ const MESSAGES_PER_REQUEST: u64 = 100;
 
 /// The explanation examines the latest messages, up to this total size.
 const RECENT_BYTES_MAX: usize = 1 << 20;
+
+/// A note on a run in progress examines this many of the latest messages.
+const SAMPLE_MESSAGES: usize = 1_000;
+
+/// A flow is said to repeat if it has at least this many messages in the sample, per second and per client request.
+/// Heartbeats and the forwarding of requests stay below one of the three.
+const REPEATS_MIN: u64 = 20;
+const REPEATS_PER_SECOND_MIN: f64 = 100.0;
+const REPEATS_PER_REQUEST_MIN: u64 = 3;
 
 const LISTED_FLOWS_MAX: usize = 5;
 
@@ -70,6 +79,15 @@ impl std::error::Error for Storm {}
 /// The node that wrote a message, and the message's receiver.
 type Link = [EndpointId; 2];
 
+/// A message that a node wrote.
+struct Written {
+    link: Link,
+    body: Body,
+    at: Duration,
+    /// The number of client requests that preceded the message.
+    request_count: u64,
+}
+
 /// Charges the nodes' messages to the budget, and raises an alarm when it is exhausted.
 pub(super) struct StormWatch {
     pub policy: StormPolicy,
@@ -77,7 +95,8 @@ pub(super) struct StormWatch {
     refill_per_second: u64,
     tokens: f64,
     refilled_at: Duration,
-    recent: VecDeque<(Link, Body)>,
+    request_count: u64,
+    recent: VecDeque<Written>,
     recent_bytes: usize,
     /// The names of the endpoints that have appeared in `recent`, by their index.
     names: Vec<Option<String>>,
@@ -95,10 +114,13 @@ impl Observer for StormWatch {
         self.refilled_at = sent.at;
         self.refill(elapsed.as_secs_f64() * self.refill_per_second as f64);
         match sent.author.role {
-            Role::Client => self.refill(MESSAGES_PER_REQUEST as f64),
+            Role::Client => {
+                self.request_count += 1;
+                self.refill(MESSAGES_PER_REQUEST as f64);
+            }
             Role::Service => {}
             Role::Node => {
-                self.remember([sent.author, sent.dest], sent.body);
+                self.remember([sent.author, sent.dest], sent.body, sent.at);
                 self.tokens -= 1.0;
                 if self.tokens < 0.0 {
                     self.raise_alarm(sent.at);
@@ -117,6 +139,7 @@ impl StormWatch {
             refill_per_second,
             tokens: (RESERVE + refill_per_second) as f64,
             refilled_at: Duration::ZERO,
+            request_count: 0,
             recent: VecDeque::new(),
             recent_bytes: 0,
             names: Vec::new(),
@@ -131,20 +154,59 @@ impl StormWatch {
         self.tokens = (self.tokens + tokens).min(self.capacity() as f64);
     }
 
-    fn remember(&mut self, ends: [Endpoint<'_>; 2], body: &Body) {
+    fn remember(&mut self, ends: [Endpoint<'_>; 2], body: &Body, at: Duration) {
         for end in ends {
             let index = end.id.index();
             self.names.resize(self.names.len().max(index + 1), None);
             self.names[index].get_or_insert_with(|| end.name.to_owned());
         }
         while self.recent_bytes + body.len() > RECENT_BYTES_MAX
-            && let Some((_, oldest)) = self.recent.pop_front()
+            && let Some(oldest) = self.recent.pop_front()
         {
-            self.recent_bytes -= oldest.len();
+            self.recent_bytes -= oldest.body.len();
         }
         self.recent_bytes += body.len();
-        self.recent
-            .push_back((ends.map(|end| end.id), body.clone()));
+        self.recent.push_back(Written {
+            link: ends.map(|end| end.id),
+            body: body.clone(),
+            at,
+            request_count: self.request_count,
+        });
+    }
+
+    fn name(&self, id: EndpointId) -> &str {
+        self.names[id.index()].as_deref().unwrap_or_default()
+    }
+
+    /// Returns the names of a link's ends, as the subject and the object of a sentence.
+    fn parties(&self, [sender, receiver]: Link) -> [&str; 2] {
+        if sender == receiver {
+            [self.name(sender), "itself"]
+        } else {
+            [self.name(sender), self.name(receiver)]
+        }
+    }
+
+    /// Describes the largest flow among the latest messages, if it repeats.
+    pub fn repeating_message(&self, now: Duration) -> Option<String> {
+        let start = self.recent.len().saturating_sub(SAMPLE_MESSAGES);
+        let oldest = self.recent.get(start)?;
+        let flows = Flow::most_frequent(self.recent.range(start..));
+        let busiest = flows.first()?;
+        let span = now.saturating_sub(oldest.at);
+        let request_count = self.request_count - oldest.request_count;
+        if busiest.count < REPEATS_MIN.max(REPEATS_PER_REQUEST_MIN * request_count)
+            || (busiest.count as f64) < REPEATS_PER_SECOND_MIN * span.as_secs_f64()
+        {
+            return None;
+        }
+        let [sender, receiver] = self.parties(busiest.link);
+        Some(format!(
+            "Within {} ms, {sender} sent {receiver} {} messages like this: {}",
+            span.as_millis() + 1,
+            Limit::Count(busiest.count),
+            shortened(busiest.latest, BODY_CHARS_MAX)
+        ))
     }
 
     fn raise_alarm(&mut self, at: Duration) {
@@ -166,26 +228,19 @@ impl StormWatch {
     /// Adds the most frequent of the latest messages to a statement about too many messages. Returns `None` if no
     /// message was observed.
     pub fn explain(&self, statement: &str) -> Option<Storm> {
-        let flows = Flow::most_frequent(&self.recent);
-        let name = |id: EndpointId| self.names[id.index()].as_deref().unwrap_or_default();
+        let flows = Flow::most_frequent(self.recent.iter());
         let busiest = flows.first()?;
-        let [sender, receiver] = busiest.link;
+        let [sender, receiver] = self.parties(busiest.link);
         let what = match busiest.most_copies() {
             1 => format!("{} different messages", Limit::Count(busiest.count)),
             copies => format!("the same message {} times", Limit::Count(copies)),
         };
         let statement = format!(
-            "{statement} Among the last {}, {} sent {} {what}.",
+            "{statement} Among the last {}, {sender} sent {receiver} {what}.",
             Limit::Count(self.recent.len() as u64),
-            name(sender),
-            if sender == receiver {
-                "itself"
-            } else {
-                name(receiver)
-            }
         );
         let describe = |flow: &Flow<'_>| {
-            let [from, to] = flow.link.map(name);
+            let [from, to] = flow.link.map(|id| self.name(id));
             let unit = if flow.copies.len() == 1 {
                 "times"
             } else {
@@ -213,9 +268,9 @@ struct Flow<'a> {
 
 impl<'a> Flow<'a> {
     /// Returns the largest flows first. Omits bystanders, which have less than half of the average size.
-    fn most_frequent(messages: &'a VecDeque<(Link, Body)>) -> Vec<Flow<'a>> {
+    fn most_frequent(messages: vec_deque::Iter<'a, Written>) -> Vec<Flow<'a>> {
         let mut flows = BTreeMap::new();
-        for (link, body) in messages.iter().rev() {
+        for Written { link, body, .. } in messages.clone().rev() {
             let mut content: Json = body.parse().unwrap_or_default();
             if let Some(fields) = content.as_object_mut() {
                 fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
@@ -240,5 +295,39 @@ impl<'a> Flow<'a> {
 
     fn most_copies(&self) -> u64 {
         self.copies.values().copied().max().unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::observer::Transit;
+
+    /// Lets `node_count` nodes send 2,000 messages in turn, and asks for the repeating message after `silence`.
+    fn repeats(node_count: u32, gap_ms: u64, messages_per_request: u32, silence: Duration) -> bool {
+        let mut watch = StormWatch::new(StormPolicy::Abort, 1, AlarmSlot::default());
+        let (body, gap) = (
+            Body::from(r#"{"type":"read"}"#),
+            Duration::from_millis(gap_ms),
+        );
+        for index in 0..2_000 {
+            let node = (Role::Node, (index % node_count) as usize);
+            let mut send =
+                |ends| watch.observe(Event::Sent(Transit::between(ends, gap * index, &body)));
+            if index % messages_per_request == 0 {
+                send([(Role::Client, 200), node]);
+            }
+            send([node, (Role::Service, 201)]);
+        }
+        watch.repeating_message(gap * 2_000 + silence).is_some()
+    }
+
+    #[test]
+    fn only_a_fast_and_dominant_flow_without_requests_repeats() {
+        assert!(repeats(2, 1, 100, Duration::ZERO));
+        assert!(!repeats(2, 1, 2, Duration::ZERO), "forwarded requests");
+        assert!(!repeats(2, 50, 100, Duration::ZERO), "heartbeats");
+        assert!(!repeats(100, 0, 2_000, Duration::ZERO), "no flow dominates");
+        assert!(!repeats(2, 1, 100, Duration::from_secs(5)), "a past burst");
     }
 }

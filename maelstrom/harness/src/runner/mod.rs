@@ -33,7 +33,7 @@ use crate::history::{History, Kind, Operation, Process};
 use crate::host::{self, Host};
 use crate::nemesis::kill_and_restart;
 use crate::net::{Net, Role};
-use crate::observer::{Event, Observers};
+use crate::observer::{Event, Observers, Position};
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::service::ServiceOptions;
 use crate::warning::{WarningKind, Warnings};
@@ -47,6 +47,9 @@ use workers::Workers;
 
 pub(crate) use calls::CallOutcome;
 pub(crate) use workers::Task;
+
+/// The least time between two reports of the position within a phase.
+const POSITION_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The parts of a run's plan that concern the runner.
 pub(crate) struct Config {
@@ -89,6 +92,8 @@ pub(crate) struct Runner<'a> {
     pub warnings: Warnings,
     pub stderr: StderrRecorder,
     pub alarm: AlarmSlot,
+    /// The position that the observers saw last.
+    pub position: Position,
     /// The time on the host's clock when the history began.
     origin: Duration,
 }
@@ -118,6 +123,7 @@ impl<'a> Runner<'a> {
             warnings: Warnings::default(),
             stderr: StderrRecorder::new(&settings.nodes, config.keeps_states, config.keeps_log),
             alarm: AlarmSlot::default(),
+            position: Position::default(),
             origin: Duration::ZERO,
             workload,
             settings,
@@ -167,6 +173,9 @@ impl<'a> Runner<'a> {
         let until = earliest([until, self.net.next_wake(), self.calls.next_deadline()]);
         let event = poll_fn(|_| self.host.poll_wait(until)).await;
         self.collect_stderr();
+        if self.now().saturating_sub(self.position.time) >= POSITION_INTERVAL {
+            self.report_position();
+        }
         match event.map_err(|error| self.with_last_message(error))? {
             host::Event::Line { node, line } => {
                 self.handle_line(node, &line);
@@ -238,6 +247,16 @@ impl<'a> Runner<'a> {
         if self.nodes.is_setup_complete {
             self.stderr.record(self.origin, &self.observers);
         }
+    }
+
+    pub fn begin_phase(&mut self, name: &'static str) {
+        self.position.phase = name;
+        self.report_position();
+    }
+
+    fn report_position(&mut self) {
+        self.position.time = self.now();
+        self.observers.notify(Event::Reached(self.position));
     }
 
     pub fn announce(&self, milestone: &str) {

@@ -461,7 +461,7 @@ impl<L> Builder<L> {
     #[doc(hidden)]
     pub async fn run_on_async_host<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
         let (plan, check_outcome) = self.node_count(count).into_plan(load);
-        let outcome = phases::run_async(plan, host, &mut NoopObserver).await;
+        let outcome = phases::run_async(plan, host, &mut NoopObserver, &mut |_| {}).await;
         check_outcome(outcome, host.now())
     }
 

@@ -11,9 +11,9 @@ use crate::check::{Analysis, Availability, Results, Verdict};
 use crate::ending::{Conclusion, Ending};
 use crate::evaluation::{self, DrawPages, RunTrace, RunWriter, needs_explanation};
 use crate::history::{History, Kind};
-use crate::host::Host;
+use crate::host::{Host, Interrupted};
 use crate::net::{FaultCounts, Journal, MemoryLog, MessageLog};
-use crate::observer::{NoopObserver, Observer};
+use crate::observer::NoopObserver;
 use crate::panics;
 use crate::phases::{self, Outcome, Plan, Recovery};
 use crate::seed::Seed;
@@ -87,19 +87,21 @@ impl Run {
     /// memory.
     #[doc(hidden)]
     pub fn perform(plan: Plan, host: impl Host, description: String) -> Run {
-        Run::perform_observed(plan, host, description, &mut NoopObserver)
+        Run::perform_with(plan, host, description, |plan, host| {
+            phases::run(plan, host, &mut NoopObserver)
+        })
     }
 
-    /// Like [`perform`](Run::perform), but reports the run's events to `observer`.
+    /// Like [`Run::perform`], with `execute` in place of [`phases::run`].
     #[doc(hidden)]
-    pub fn perform_observed(
+    pub fn perform_with(
         mut plan: Plan,
         mut host: impl Host,
         description: String,
-        observer: &mut dyn Observer,
+        execute: impl FnOnce(Plan, &mut dyn Host) -> Outcome,
     ) -> Run {
         let check_outcome = Run::prepare(&mut plan, description, true);
-        let outcome = phases::run(plan, &mut host, observer);
+        let outcome = execute(plan, &mut host);
         let virtual_time = host.now();
         host.suspend();
         let run = check_outcome(outcome, virtual_time);
@@ -129,6 +131,19 @@ impl Run {
         let headline = format!("seed {}: {}", self.seed, self.description);
         let lines = [vec![headline, problem], self.stacks.lines()].concat();
         panic!("{}", lines.join("\n"));
+    }
+
+    /// If the user interrupted a run that had already shown a bug, returns it as a run that failed and did not abort.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keep_proven_bug(mut self) -> Run {
+        if self.failure().is_some_and(|it| it.is::<Interrupted>()) {
+            self.results.interrupt(self.outcome.ended_at);
+            if Ending::of(&self.results, self.warnings()).holds_for_partial_history() {
+                self.outcome.failure = None;
+            }
+        }
+        self
     }
 
     /// If a fatal error aborted the run, returns that error. Otherwise returns the run unchanged. `is_fatal` decides

@@ -27,6 +27,8 @@ struct Handlers {
     /// Whether a signal arrived. The signal handler sets this flag directly, so that the flag is already set when an
     /// interrupted system call returns.
     was_signaled: Arc<AtomicBool>,
+    /// See `Interrupts::set_canceled`.
+    is_canceled: AtomicBool,
     state: Mutex<State>,
 }
 
@@ -69,7 +71,7 @@ impl Interrupts {
     #[expect(clippy::disallowed_methods, reason = "signals come in real time")]
     pub fn arrived(&self) -> bool {
         if !self.0.was_signaled.load(Ordering::SeqCst) {
-            return false;
+            return self.is_canceled();
         }
         let mut state = self.0.state();
         // The caller may drop its guard before the signal thread gets to `Handlers::handle`. Begin the request here, so
@@ -78,6 +80,18 @@ impl Interrupts {
         // If the latest request has been handled, ignore any further signals within its debounce window.
         let handled_request_time = state.requested_at.filter(|_| state.is_handled);
         handled_request_time.is_none_or(|time| time.elapsed() >= DEBOUNCE_WINDOW)
+    }
+
+    /// Asks all work of this process to stop as after a signal, or withdraws that request.
+    #[doc(hidden)]
+    pub fn set_canceled(&self, is_canceled: bool) {
+        self.0.is_canceled.store(is_canceled, Ordering::SeqCst);
+    }
+
+    /// Returns whether the work was canceled, in which case nobody wants its results.
+    #[doc(hidden)]
+    pub fn is_canceled(&self) -> bool {
+        self.0.is_canceled.load(Ordering::SeqCst)
     }
 
     /// Sets a callback that runs just before a second shutdown request terminates this process.
@@ -118,6 +132,7 @@ impl Handlers {
         let mut signals = Signals::new([SIGINT, SIGTERM])?;
         let handlers = HANDLERS.get_or_init(|| Handlers {
             was_signaled,
+            is_canceled: AtomicBool::new(false),
             state: Mutex::default(),
         });
         thread::spawn(move || signals.forever().for_each(|signal| handlers.handle(signal)));

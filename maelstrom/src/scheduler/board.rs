@@ -1,0 +1,263 @@
+//! Tells the user about runs that are under way: their progress, an endless exchange, and the first failure.
+//!
+//! All of this goes to stderr, depends on real time, and decides nothing.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "progress is shown in real time, and affects no result"
+)]
+
+use std::collections::BTreeMap;
+use std::io::{self, IsTerminal};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use eddy_harness::progress;
+use eddy_harness::text::counted;
+use indicatif::ProgressBar;
+
+use super::early_failure::failure_line;
+use super::{Job, Purpose, RunPreferences};
+use crate::results::{Bench, RunResult};
+use crate::seed::Seed;
+use crate::spec::Monitor;
+
+const REFRESH_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The time between two lines of progress, which replace the bar if stderr is not a terminal.
+const LINE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How long a message must repeat to get a note. A shorter burst costs the user little time.
+const REPETITION_TIME_MIN: Duration = Duration::from_secs(8);
+
+/// How long a failure waits for the checks of earlier seeds. The report describes the earliest seed that fails, so the
+/// announcement should name that seed too.
+const WAIT_FOR_EARLIER_SEEDS: Duration = Duration::from_secs(1);
+
+/// The resolution of the bar.
+const STEPS_PER_RUN: u64 = 100;
+
+/// The index of a series, and the index of a run in that series.
+pub(super) type RunKey = (usize, usize);
+
+/// The display of a command's runs. It needs a thread of its own, because the scheduler also replays runs.
+pub(super) struct Board<'a>(Mutex<State<'a>>);
+
+struct State<'a> {
+    bar: ProgressBar,
+    preferences: &'a RunPreferences,
+    /// The number of runs, unless a time limit ends them.
+    total: Option<u64>,
+    finished_count: u64,
+    active: BTreeMap<RunKey, ActiveRun<'a>>,
+    /// The announcement of each failed run, and when the failure became known.
+    failures: BTreeMap<RunKey, (String, Instant)>,
+    has_announced_failure: bool,
+    has_noted_repetition: bool,
+    start_time: Instant,
+    next_line_at: Instant,
+}
+
+struct ActiveRun<'a> {
+    /// The jobs that share the run.
+    jobs: Vec<&'a Job>,
+    seed: Seed,
+    monitor: Monitor,
+    is_checked: bool,
+    /// Whether the run repeats a finished one, in order to store it.
+    is_replay: bool,
+}
+
+impl<'a> Board<'a> {
+    pub fn new(total: Option<u64>, preferences: &'a RunPreferences) -> Board<'a> {
+        let steps = total.map(|total| total.saturating_mul(STEPS_PER_RUN));
+        Board(Mutex::new(State {
+            bar: progress::gauge(steps, preferences.is_quiet),
+            preferences,
+            total,
+            finished_count: 0,
+            active: BTreeMap::new(),
+            failures: BTreeMap::new(),
+            has_announced_failure: false,
+            has_noted_repetition: false,
+            start_time: Instant::now(),
+            next_line_at: Instant::now() + LINE_INTERVAL,
+        }))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State<'a>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Keeps the display up to date until the sender of `end` is dropped.
+    pub fn refresh_until(&self, end: &Receiver<()>) {
+        while end.recv_timeout(REFRESH_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            let mut state = self.state();
+            state.announce_failure();
+            state.note_repetition();
+            state.show_progress();
+        }
+    }
+
+    /// Adds a run that `jobs` share, and returns the monitor to which the run must report.
+    pub fn start(&self, key: RunKey, jobs: Vec<&'a Job>, seed: Seed, name: String) -> Monitor {
+        let monitor = Monitor::named(name);
+        let run = ActiveRun {
+            jobs,
+            seed,
+            monitor: monitor.clone(),
+            is_checked: false,
+            is_replay: false,
+        };
+        self.state().active.insert(key, run);
+        monitor
+    }
+
+    /// Removes a run. `result` is `None` if the user has interrupted it.
+    pub fn finish(&self, key: RunKey, result: Option<&RunResult>) {
+        let mut state = self.state();
+        if let Some(run) = state.active.get(&key).filter(|run| !run.is_checked) {
+            // Not every run reports its check to the monitor.
+            let checked = &mut run.monitor.status().checked;
+            *checked = checked.take().or_else(|| result.cloned());
+        }
+        state.announce_failure();
+        state.active.remove(&key);
+        state.finished_count += 1;
+    }
+
+    /// Shows the progress of `replay`, which repeats a finished run in order to store it.
+    pub fn show_replay(&self, key: RunKey, job: &'a Job, seed: Seed, replay: impl FnOnce(Monitor)) {
+        let monitor = Monitor::named(job.run_name(seed));
+        monitor.begin("replaying for the report");
+        let run = ActiveRun {
+            jobs: vec![job],
+            seed,
+            monitor: monitor.clone(),
+            is_checked: true,
+            is_replay: true,
+        };
+        self.state().active.insert(key, run);
+        replay(monitor);
+        self.state().active.remove(&key);
+    }
+
+    /// Prints a line in place of the bar, if there is no terminal.
+    pub fn print_if_hidden(&self, line: &str) {
+        let state = self.state();
+        if state.bar.is_hidden() && !state.preferences.is_quiet {
+            progress::print_above(line);
+        }
+    }
+
+    /// Hides the bar while `print` runs.
+    pub fn suspend(&self, print: impl FnOnce()) {
+        self.state().bar.suspend(print);
+    }
+}
+
+impl State<'_> {
+    /// Prints the first failure of the command.
+    fn announce_failure(&mut self) {
+        if self.preferences.is_quiet || self.has_announced_failure {
+            return;
+        }
+        for (key, run) in self.active.iter_mut().filter(|(_, run)| !run.is_checked) {
+            let Some(result) = run.monitor.status().checked.take() else {
+                continue;
+            };
+            run.is_checked = true;
+            let mut jobs = run.jobs.iter();
+            if let Some(line) =
+                jobs.find_map(|job| failure_line(job, run.seed, &result, self.preferences))
+            {
+                self.failures.insert(*key, (line, Instant::now()));
+            }
+        }
+        if let Some((key, (line, known_at))) = self.failures.first_key_value()
+            && (self.active.range(..key).all(|(_, run)| run.is_checked)
+                || known_at.elapsed() >= WAIT_FOR_EARLIER_SEEDS)
+        {
+            progress::print_above(line);
+            self.has_announced_failure = true;
+        }
+    }
+
+    /// Prints a note on the first run in which a message keeps repeating.
+    fn note_repetition(&mut self) {
+        if self.has_noted_repetition {
+            return;
+        }
+        let note = self.visible_runs().find_map(|run| {
+            let status = run.monitor.status();
+            let (name, repetition) = (status.name.as_ref()?, status.repetition.as_ref()?);
+            (repetition.since.elapsed() >= REPETITION_TIME_MIN).then(|| {
+                format!(
+                    "note: {name} may be in an endless exchange ({}). {}",
+                    status.activity(),
+                    repetition.description
+                )
+            })
+        });
+        if let Some(note) = note {
+            progress::print_above(note);
+            self.has_noted_repetition = true;
+        }
+    }
+
+    /// Describes the earliest active run. The bar's length includes the others.
+    fn show_progress(&mut self) {
+        let Some(run) = self.visible_runs().next() else {
+            return;
+        };
+        let (job, description) = (run.jobs[0], run.describe());
+        let finished_count = self.finished_count;
+        let finished = match self.total {
+            Some(total) => format!("{finished_count} of {}", counted(total as usize, "run")),
+            None => counted(finished_count as usize, "run"),
+        };
+        let unfinished_runs = self.active.values().filter(|run| !run.is_replay);
+        let fractions = unfinished_runs.map(|run| run.monitor.status().fraction());
+        let steps = (finished_count as f64 + fractions.sum::<f64>()) * STEPS_PER_RUN as f64;
+        self.bar.set_position(steps as u64);
+        self.bar
+            .set_message(format!("{description}; {finished} finished"));
+
+        let has_own_progress = match job.purpose {
+            // The console has a bar for a terminal, and the log of a real-time run follows the clock.
+            Purpose::Show(..) => job.bench != Bench::Simulated || io::stderr().is_terminal(),
+            _ => job.bench == Bench::Maelstrom,
+        };
+        if self.bar.is_hidden() && !has_own_progress && Instant::now() >= self.next_line_at {
+            self.next_line_at = Instant::now() + LINE_INTERVAL;
+            progress::print_above(format_args!(
+                "Still running after {} s: {description}; {finished} finished.",
+                self.start_time.elapsed().as_secs()
+            ));
+        }
+    }
+
+    fn visible_runs(&self) -> impl Iterator<Item = &ActiveRun<'_>> {
+        self.active
+            .values()
+            .filter(|run| match &run.jobs[0].purpose {
+                // A run that is shown logs its later steps itself, and its verdict must be the last line.
+                Purpose::Show(reporting, _) => {
+                    !reporting.quiet && run.monitor.status().step.is_none()
+                }
+                _ => !self.preferences.is_quiet,
+            })
+    }
+}
+
+impl ActiveRun<'_> {
+    fn describe(&self) -> String {
+        let status = self.monitor.status();
+        let name = status.name.clone().unwrap_or_default();
+        match self.jobs[0].bench {
+            Bench::Maelstrom => name,
+            _ => format!("{name} ({})", status.activity()),
+        }
+    }
+}

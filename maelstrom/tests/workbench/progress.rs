@@ -1,0 +1,137 @@
+//! Tests what Eddy says before a test has ended. The tests here would run for hours, so none depends on timing.
+
+use std::fs;
+
+use crate::comparing::can_simulate;
+use crate::processes::{Eddy, EddyProcess, misbehaving_node_path, wait_for};
+use crate::simulated::python_path;
+
+/// An echo node. With the argument `reread`, it reads from seq-kv forever. With the path of a file, it gives wrong
+/// answers, and creates that file after ten of them.
+const NODE: &str = r#"
+import json, sys
+for count, message in enumerate(map(json.loads, sys.stdin)):
+    def send(dest, **body):
+        print(json.dumps({"src": message["dest"], "dest": dest, "body": body}), flush=True)
+    body = message["body"]
+    if body["type"] == "init":
+        send(message["src"], type="init_ok", in_reply_to=body["msg_id"])
+    elif sys.argv[1] != "reread":
+        send(message["src"], type="echo_ok", in_reply_to=body["msg_id"], echo="wrong")
+        if count == 10:
+            open(sys.argv[1], "w").close()
+    elif count == 1 or message["src"] == "seq-kv":
+        send("seq-kv", type="read", key="sum", msg_id=count)
+"#;
+
+/// Starts a simulated test of [`NODE`], or returns `None` if this machine cannot run it.
+fn start_python_node(eddy: &Eddy, test: &str, argument: &str) -> Option<EddyProcess> {
+    let Some(python) = python_path() else {
+        eddy_harness::skip::skipped("python3");
+        return None;
+    };
+    fs::write(eddy.path("node.py"), NODE).unwrap();
+    let arguments = format!("test {test} --time-limit 80000 --bin {python} -- node.py {argument}");
+    can_simulate().then(|| EddyProcess::start(eddy, &arguments))
+}
+
+fn wait_for_output(eddy: &Eddy, text: &str) {
+    wait_for(text, || {
+        let output = fs::read_to_string(eddy.path("output.txt")).ok()?;
+        output.contains(text).then_some(())
+    });
+}
+
+#[test]
+fn failure_is_printed_once_before_the_other_seeds_finish() {
+    if !can_simulate() {
+        return;
+    }
+    let eddy = Eddy::new();
+    let arguments = "test 3a --bin NODE --seeds 1..1000000 -- forget";
+    let mut process = EddyProcess::start(&eddy, arguments);
+    wait_for_output(&eddy, "3a is NOT SOLVED: seed ");
+    process.send_signal("-TERM");
+    let output = process.wait();
+    output.expect(255, &["3a broadcast: NOT SOLVED"]);
+    assert_eq!(output.text.matches("is NOT SOLVED").count(), 1);
+}
+
+#[test]
+fn interrupted_run_that_has_shown_a_bug_is_reported_as_failed() {
+    // The first test stores its run, and the second keeps it in memory.
+    for (test, code, texts) in [
+        ("1 --seed 1", 255, ["1 echo: NOT SOLVED", "wrong"]),
+        ("-w echo --seeds 1", 1, ["1 of 1 seed failed", "wrong"]),
+    ] {
+        let eddy = Eddy::new();
+        let marker = eddy.path("answered");
+        let Some(mut process) = start_python_node(&eddy, test, marker.to_str().unwrap()) else {
+            return;
+        };
+        wait_for("ten answers", || marker.exists().then_some(()));
+        process.send_signal("-INT");
+        let output = process.wait();
+        output.expect(code, &texts);
+        output.expect(code, &[", seed 1 (load, ", " of 80000 s)."]);
+    }
+}
+
+#[test]
+fn interrupted_run_without_answers_is_inconclusive() {
+    let eddy = Eddy::new();
+    let arguments = "test 1 --bench eddy --time-limit 80000 --bin NODE -- mute";
+    let mut process = EddyProcess::start(&eddy, arguments);
+    wait_for("a request", || {
+        let history = fs::read(eddy.path("store/current/history.edn")).ok()?;
+        (!history.is_empty()).then_some(())
+    });
+    process.send_signal("-INT");
+    let output = process.wait();
+    output.expect(255, &["Interrupted echo, seed 1 (load, ", "INCONCLUSIVE"]);
+    assert!(!output.text.contains("NOT SOLVED"), "{}", output.text);
+}
+
+#[test]
+#[ignore = "takes ten seconds of CPU time; `make ci` runs it"]
+fn endless_exchange_is_named_in_a_note_and_after_an_interrupt() {
+    let eddy = Eddy::new();
+    let Some(mut process) = start_python_node(&eddy, "1 --seed 1", "reread") else {
+        return;
+    };
+    wait_for_output(&eddy, "note: echo, seed 1 may be in an endless exchange");
+    wait_for_output(&eddy, " of 80000 s); 0 of 1 run finished.");
+    process.send_signal("-INT");
+    let output = process.wait();
+    for start in ["note: ", "Interrupted echo, seed 1"] {
+        let line = output.text.lines().find(|line| line.starts_with(start));
+        assert!(
+            line.is_some_and(|line| line.contains("n0 sent seq-kv") && line.contains("\"sum\"")),
+            "{}",
+            output.text
+        );
+    }
+}
+
+#[test]
+fn new_build_cancels_a_watched_test() {
+    for test in ["1 --bench eddy", "-w echo --node-count 1"] {
+        let eddy = Eddy::new();
+        let node = misbehaving_node_path();
+        let script = format!(": > started\nexec '{}'\n", node.display());
+        fs::write(eddy.path("node.sh"), script).unwrap();
+        let arguments = format!("test {test} --time-limit 80000 --watch --bin /bin/sh -- node.sh");
+        let mut process = EddyProcess::start(&eddy, &arguments);
+        wait_for("the node", || eddy.path("started").exists().then_some(()));
+        fs::write(eddy.path("new.sh"), "echo new build >&2\nexit 3\n").unwrap();
+        fs::rename(eddy.path("new.sh"), eddy.path("node.sh")).unwrap();
+        wait_for_output(&eddy, "Watching");
+        process.send_signal("-INT");
+        let output = process.wait().text;
+        let (before, after) = output.split_once("its test was canceled").expect(&output);
+        assert!(after.contains("new build"), "{output}");
+        for verdict in ["INCONCLUSIVE", "UNKNOWN"] {
+            assert!(!before.contains(verdict), "{output}");
+        }
+    }
+}
