@@ -16,7 +16,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use eddy_harness::host::{Interrupted, Interrupts};
-use eddy_harness::stderr::eprint_line;
+use eddy_harness::progress::print_above;
 
 use super::run_in_memory;
 use crate::report::{RunDirectory, find_runs};
@@ -49,8 +49,13 @@ pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Redu
     }
     let interrupts = Interrupts::watch()?;
     // The caller performs the run again, and reports whatever is wrong with it.
-    if !passes(spec, seed) {
-        return Ok(None);
+    match find_bug(spec, seed) {
+        Ok(None) => spec.monitor.begin("trying variations"),
+        Ok(Some(reason)) => {
+            print_above(format_args!("Seed {seed} still fails. {reason}"));
+            return Ok(None);
+        }
+        Err(_) => return Ok(None),
     }
     let notice = match earlier_run {
         Some(run) => {
@@ -58,7 +63,7 @@ pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Redu
         }
         None => format!("Seed {seed} passes, which does not show that a bug is gone."),
     };
-    eprint_line(format_args!(
+    print_above(format_args!(
         "{notice}\nAny change can shift the nodes' random numbers and thread order, so Eddy tries the same requests \
          and faults with {VARIATION_COUNT} others."
     ));
@@ -68,30 +73,31 @@ pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Redu
             variation: number,
             ..spec.config.shrunk.clone().unwrap_or_default()
         };
-        (!passes(&spec.reduced(&reduction), seed)).then_some(reduction)
+        let passes = matches!(find_bug(&spec.reduced(&reduction), seed), Ok(None));
+        (!passes).then_some(reduction)
     });
     if interrupts.arrived() {
         return Err(Interrupted.into());
     }
     match &first_failing {
-        Some(Reduction { variation, .. }) => eprint_line(format_args!(
+        Some(Reduction { variation, .. }) => print_above(format_args!(
             "The bug is still there: variation {variation} fails. This is its run.\n"
         )),
-        None => eprint_line("None of them fails, so the bug is probably gone.\n"),
+        None => print_above("None of them fails, so the bug is probably gone.\n"),
     }
     Ok(first_failing)
 }
 
-/// Returns whether a run can be simulated and shows no bug.
-fn passes(spec: &TestSpec, seed: Seed) -> bool {
-    run_in_memory(spec, seed).is_ok_and(|result| {
+/// Simulates a run, and describes the bug that it shows, if any.
+fn find_bug(spec: &TestSpec, seed: Seed) -> Result<Option<String>> {
+    run_in_memory(spec, seed).map(|result| {
         let result = RunResult {
             is_swarm_run: spec.config.swarm,
             // `--deny-warnings` also rejects harmless warnings.
             denied_warnings: None,
             ..result
         };
-        result.bug_reason().is_none()
+        result.bug_reason()
     })
 }
 

@@ -9,10 +9,12 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal};
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::{self, Scope};
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result};
 use eddy_harness::progress;
 use eddy_harness::text::counted;
 use indicatif::ProgressBar;
@@ -65,7 +67,7 @@ struct ActiveRun<'a> {
     seed: Seed,
     monitor: Monitor,
     is_checked: bool,
-    /// Whether the run repeats a finished one, in order to store it.
+    /// Whether the run is an extra one, such as the replay that stores a finished run.
     is_replay: bool,
 }
 
@@ -90,14 +92,21 @@ impl<'a> Board<'a> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps the display up to date until the sender of `end` is dropped.
-    pub fn refresh_until(&self, end: &Receiver<()>) {
-        while end.recv_timeout(REFRESH_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            let mut state = self.state();
-            state.announce_failure();
-            state.note_repetition();
-            state.show_progress();
-        }
+    /// Starts a thread that keeps the display up to date until the returned sender is dropped.
+    pub fn display<'scope>(&'scope self, threads: &'scope Scope<'scope, '_>) -> Result<Sender<()>> {
+        let (sender, end) = mpsc::channel();
+        let refresh = move || {
+            while end.recv_timeout(REFRESH_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                let mut state = self.state();
+                state.announce_failure();
+                state.note_repetition();
+                state.show_progress();
+            }
+        };
+        thread::Builder::new()
+            .spawn_scoped(threads, refresh)
+            .context("cannot start the thread that shows progress")?;
+        Ok(sender)
     }
 
     /// Adds a run that `jobs` share, and returns the monitor to which the run must report.
@@ -127,10 +136,15 @@ impl<'a> Board<'a> {
         state.finished_count += 1;
     }
 
-    /// Shows the progress of `replay`, which repeats a finished run in order to store it.
-    pub fn show_replay(&self, key: RunKey, job: &'a Job, seed: Seed, replay: impl FnOnce(Monitor)) {
+    /// Shows the progress of `replay`, which does not count as one of the runs.
+    pub fn show_replay<T>(
+        &self,
+        key: RunKey,
+        job: &'a Job,
+        seed: Seed,
+        replay: impl FnOnce(Monitor) -> T,
+    ) -> T {
         let monitor = Monitor::named(job.run_name(seed));
-        monitor.begin("replaying for the report");
         let run = ActiveRun {
             jobs: vec![job],
             seed,
@@ -139,8 +153,9 @@ impl<'a> Board<'a> {
             is_replay: true,
         };
         self.state().active.insert(key, run);
-        replay(monitor);
+        let result = replay(monitor);
         self.state().active.remove(&key);
+        result
     }
 
     /// Prints a line in place of the bar, if there is no terminal.

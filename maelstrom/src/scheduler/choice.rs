@@ -135,7 +135,9 @@ impl HarnessChoice {
     ///
     /// Returns an error if the user interrupts a search.
     pub fn vary_replays(&mut self) -> Result<()> {
-        self.jobs.iter_mut().try_for_each(Job::vary_replay)
+        self.jobs
+            .iter_mut()
+            .try_for_each(|job| job.vary_replay(&self.preferences))
     }
 
     /// Returns a warning for each option that all of the jobs ignore.

@@ -7,6 +7,7 @@
 
 use std::path::Path;
 use std::slice;
+use std::thread;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
@@ -14,6 +15,7 @@ use eddy_harness::ending::Ending;
 use eddy_harness::host::{Interrupted, Interrupts};
 use serde_json::json;
 
+use super::board::Board;
 use super::maelstrom::{self, Maelstrom};
 use super::{Purpose, RunPreferences, SeedList, Storage, Task, purpose};
 use crate::Workbench;
@@ -23,7 +25,7 @@ use crate::results::{
 };
 use crate::run;
 use crate::seed::Seed;
-use crate::simulation::{ShardResult, WarningKind};
+use crate::simulation::{Reduction, ShardResult, WarningKind};
 use crate::spec::{
     Monitor, RunPlan, Seeds, SuiteTag, TestConfig, TestSpec, build_record,
     command_line_without_seed, with_flag,
@@ -177,17 +179,38 @@ impl Job {
 
     /// If the job replays a failure that a change to the program has merely hidden, replaces the job's run with a
     /// [variation](run::find_failing_variation) that still fails.
-    pub(super) fn vary_replay(&mut self) -> Result<()> {
+    pub(super) fn vary_replay(&mut self, preferences: &RunPreferences) -> Result<()> {
         let Some(seed) = self.seeds().next().filter(|_| self.seeds.count() == 1) else {
             return Ok(());
         };
-        if let Some(reduction) = run::find_failing_variation(&self.test_for_seed(seed), seed)? {
+        if let Some(reduction) = self.find_failing_variation(seed, preferences)? {
             self.spec = self.spec.reduced(&reduction);
             if let Purpose::Search(strategies) = &mut self.purpose {
                 strategies.reduce(&reduction);
             }
         }
         Ok(())
+    }
+
+    fn find_failing_variation(
+        &self,
+        seed: Seed,
+        preferences: &RunPreferences,
+    ) -> Result<Option<Reduction>> {
+        let board = Board::new(None, preferences);
+        thread::scope(|threads| {
+            let _display = board.display(threads)?;
+            board.show_replay((0, 0), self, seed, |monitor| {
+                run::find_failing_variation(&self.monitored_test(seed, monitor), seed)
+            })
+        })
+    }
+
+    fn monitored_test(&self, seed: Seed, monitor: Monitor) -> TestSpec {
+        TestSpec {
+            monitor,
+            ..self.test_for_seed(seed)
+        }
     }
 
     /// Adds `--vary` to the replay command of a simulated failure that is not stored. Without the stored run, the
@@ -219,10 +242,7 @@ impl Job {
         maelstrom: Option<&Maelstrom>,
         interrupts: &Interrupts,
     ) -> Option<RunResult> {
-        let spec = &TestSpec {
-            monitor,
-            ..self.test_for_seed(seed)
-        };
+        let spec = &self.monitored_test(seed, monitor);
         // The record must precede the run, because the program may be rebuilt meanwhile.
         let record = self.record_for_metrics_log(seed);
         let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
@@ -291,11 +311,8 @@ impl Job {
 
     /// Writes the output files of a simulated run, by simulating the run again.
     pub(super) fn store_run(&self, seed: Seed, monitor: Monitor, run: &mut RunResult) {
-        let spec = TestSpec {
-            monitor,
-            ..self.test_for_seed(seed)
-        };
-        purpose::replay_and_store(&spec, seed, run);
+        monitor.begin("replaying for the report");
+        purpose::replay_and_store(&self.monitored_test(seed, monitor), seed, run);
     }
 
     /// Appends this shard's result to the file named by `EDDY_RESULTS`. A *shard* is the subset of the seeds that one

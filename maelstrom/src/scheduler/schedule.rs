@@ -101,11 +101,7 @@ impl HarnessChoice {
             on_finished: &mut on_finished,
         };
         thread::scope(|threads| {
-            // The board's thread ends when this closure drops the sender.
-            let (_board_sender, board_end) = mpsc::channel();
-            thread::Builder::new()
-                .spawn_scoped(threads, move || board.refresh_until(&board_end))
-                .context("cannot start the thread that shows progress")?;
+            let _display = board.display(threads)?;
             for series_index in 0..scheduler.series.len() {
                 let (job, mut run_index) = (scheduler.series[series_index].job, 0);
                 for seed in job.seeds() {

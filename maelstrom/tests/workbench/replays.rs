@@ -89,6 +89,23 @@ fn every_replay_command_finds_a_bug_that_a_change_has_hidden() {
 }
 
 #[test]
+fn replay_says_at_once_that_a_changed_program_still_fails() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    let replay = hide_failure(&dir, WORKLOAD_TEST, FAILURES[0]);
+    write_node(&dir, FAILURES[0]);
+    let (code, output) = run(&dir, &replay);
+    let (before_stored_run, _) = output.split_once("launching").expect(&output);
+    assert!(
+        before_stored_run.contains("Seed 1 still fails. Invalid: "),
+        "{output}"
+    );
+    assert_eq!(code, 1, "{output}");
+}
+
+#[test]
 fn replay_passes_after_a_real_fix() {
     if !can_simulate() {
         return;
