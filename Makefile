@@ -38,7 +38,7 @@ help: ## Lists the targets
 	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
 
 TESTS := $(CARGO) test --locked --workspace --test
-# The ignored tests whose reason ends with "`make ci` runs it". They need a browser, WebAssembly or a linter.
+# The ignored tests whose reason ends with "`make ci` runs it". They are slow, or need a browser, WebAssembly or a linter.
 CI_TESTS = $(or $(shell scripts/ci-tests),$(error scripts/ci-tests failed))
 SKIPS := target/skipped-tests.txt
 LIST_SKIPS = scripts/list-skips $(SKIPS) $(if $(NO_SKIPS),--deny)
@@ -56,7 +56,7 @@ test: ## Runs the tests; with NO_SKIPS=1 a missing tool is a failure
 	@$(LIST_SKIPS)
 
 .PHONY: ci
-ci: lint ## Checks format and lints, and runs the tests that need a browser or WebAssembly
+ci: lint ## Checks format, lints and generated files, and runs the tests that need a browser or WebAssembly
 	@mkdir -p target && : > $(SKIPS)
 	$(CARGO) test --workspace --no-fail-fast --locked --tests -- --ignored $(CI_TESTS)
 	@$(LIST_SKIPS)
@@ -121,7 +121,7 @@ compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcas
 # The chart is drawn by an eddy that has the new results compiled in, so it takes a second build.
 .PHONY: reference
 reference: ## Regenerates the results of our steps that ship with eddy, and docs/broadcast.svg
-	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::
+	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::all_seeds
 	UPDATE_EXPECT=1 $(TESTS) workbench -- reference::chart
 	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored lesson_tables::
 
@@ -156,7 +156,7 @@ fuzz: ## Fuzzes the runtime (needs a nightly toolchain and `cargo install cargo-
 
 .PHONY: pictures
 pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadcast for one
-	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --nocapture --skip downloaded_programs
+	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --include-ignored --nocapture lesson_pictures lesson_code
 
 .PHONY: results
 results: ## Regenerates the tables of README.md and docs/ from the stored results

@@ -47,7 +47,7 @@ jobs:
       - run: scripts/test-outside
       - name: Every seed of every step gives its shipped reference result
         run: |
-          cargo test --locked --workspace --test workbench -- --ignored reference::
+          cargo test --locked --workspace --test workbench -- --ignored reference::all_seeds
       - name: The swarm finds each flaw of the extended Raft at the seed that `make test` replays
         if: ${{ !cancelled() }}
         run: |

@@ -39,6 +39,7 @@ fn challenge_folders() -> Vec<PathBuf> {
 /// `Lesson::of` regenerates a lesson. It also runs each `make lesson-NAME` command that the lesson shows, and checks
 /// the result against the claims in `lesson.toml`.
 #[test]
+#[ignore = "regenerates every lesson; `make ci` runs it"]
 fn lesson_pictures_and_metrics_match_their_runs() {
     let lessons = Mutex::new(BTreeMap::new());
     find_on_all_cores(challenge_folders().into_iter(), |folder| {

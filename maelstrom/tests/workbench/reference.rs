@@ -104,12 +104,13 @@ fn reference_programs() -> Vec<Program> {
     lists.into_iter().flatten().collect()
 }
 
-/// The challenges with 20,000 operations per run. Simulating all of their lesson steps would make `make test` too slow.
-/// For these challenges, `make test` simulates only two steps: the final solution and the one-file solution
+/// The challenges with 20,000 operations per run. Simulating all of their lesson steps would make `make ci` too slow.
+/// For these challenges, `make ci` simulates only two steps: the final solution and the one-file solution
 /// (`--strategy simple`).
 const LARGE_CHALLENGES: [&str; 4] = ["2", "5b", "6b", "6c"];
 
 #[test]
+#[ignore = "regenerates stored results; `make ci` runs it"]
 fn first_seed_matches_the_reference_results() {
     let expected: Vec<Reference> =
         serde_json::from_str(include_str!("../../reference.json")).unwrap();
