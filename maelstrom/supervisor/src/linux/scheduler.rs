@@ -88,7 +88,7 @@ impl Guest {
         let initial_output_len = self.streams.buffered_output_len();
         for switches in 0.. {
             let mut runnable = self
-                .runnable_threads()
+                .runnable_threads(switches > 0)
                 .map_err(system_error("poll descriptors"))?;
             if runnable.is_empty() || self.exit_status.is_some() {
                 self.consecutive_suspensions = 0;
@@ -119,26 +119,39 @@ impl Guest {
         Ok(())
     }
 
-    /// Transfers pending input and output, and returns the threads that can run now.
-    fn runnable_threads(&mut self) -> io::Result<Vec<(Id, Resume)>> {
+    /// Transfers pending input and output, and returns the threads that can run now. `has_run` says whether a thread has
+    /// run since the last call. If not, there is no new output.
+    fn runnable_threads(&mut self, has_run: bool) -> io::Result<Vec<(Id, Resume)>> {
         self.streams.feed_stdin();
-        let unblocked_thread_ids = self.poll_descriptors()?;
-        let id_if_timed_out = |(id, thread): (&Id, &Thread)| {
-            let deadline = self.wait_deadline(*id, thread)?;
-            self.clock.has_expired(deadline).then_some(*id)
-        };
-        let timed_out_thread_ids: Vec<Id> =
-            self.threads.iter().filter_map(id_if_timed_out).collect();
-        let mut runnable = Vec::new();
-        for (id, thread) in &mut self.threads {
-            let resume = match &thread.state {
-                State::Ready(resume) => Some(*resume),
-                State::Waiting(wait) if unblocked_thread_ids.contains(id) => Some(wait.on_event),
-                State::Waiting(wait) if timed_out_thread_ids.contains(id) => Some(wait.on_timeout),
-                State::Waiting(_) => thread.check_signal_interruption(),
-            };
-            runnable.extend(resume.map(|resume| (*id, resume)));
+        let mut runnable = self.poll_descriptors(has_run)?;
+        let is_listed =
+            |runnable: &[(Id, Resume)], id| runnable.iter().any(|(other, _)| *other == id);
+        let mut may_have_signals = false;
+        for (&id, thread) in &self.threads {
+            match &thread.state {
+                State::Ready(resume) => runnable.push((id, *resume)),
+                State::Waiting(wait)
+                    if self.has_timed_out(id, thread) && !is_listed(&runnable, id) =>
+                {
+                    runnable.push((id, wait.on_timeout));
+                }
+                State::Waiting(_) => {
+                    may_have_signals |= thread.pending_signals == PendingSignals::Possible
+                }
+            }
         }
+        if may_have_signals {
+            for (&id, thread) in &mut self.threads {
+                if !is_listed(&runnable, id) {
+                    runnable.extend(
+                        thread
+                            .check_signal_interruption()
+                            .map(|resume| (id, resume)),
+                    );
+                }
+            }
+        }
+        runnable.sort_unstable_by_key(|(id, _)| *id);
         // Linux delivers a process-directed signal to the main thread if possible, and Python relies on that. Under the
         // supervisor, the signal goes to whichever thread runs next. So if a process has a new signal, run its main
         // thread first. The main thread has the same ID as the process.
@@ -152,54 +165,52 @@ impl Guest {
         Ok(runnable)
     }
 
-    /// Collects the guest's output, and polls the descriptors that blocked threads are waiting for. Returns the threads
-    /// whose descriptors are ready.
-    fn poll_descriptors(&mut self) -> io::Result<Vec<Id>> {
-        let outputs = &self.streams.outputs;
+    fn has_timed_out(&self, id: Id, thread: &Thread) -> bool {
+        self.wait_deadline(id, thread)
+            .is_some_and(|deadline| self.clock.has_expired(deadline))
+    }
+
+    /// Polls the descriptors that blocked threads are waiting for, and returns the threads whose descriptors are ready.
+    /// With `collects_output`, also drains the guest's output pipes.
+    fn poll_descriptors(&mut self, collects_output: bool) -> io::Result<Vec<(Id, Resume)>> {
         let mut files = Vec::with_capacity(8);
-        files.extend(
-            outputs
-                .iter()
-                .map(|output| PollFd::new(&output.pipe, PollFlags::IN)),
-        );
-        let mut waiter_ids = Vec::new();
-        for (id, thread) in &self.threads {
-            if let Some(Event::Files(awaited_files)) = thread.current_wait().map(|wait| &wait.event)
-            {
-                files.extend(
-                    awaited_files
-                        .iter()
-                        .map(|(file, events)| PollFd::new(file, *events)),
-                );
-                waiter_ids.extend(awaited_files.iter().map(|_| *id));
-            }
+        let mut awaited_events = PollFlags::empty();
+        for (file, events) in self.threads.values().flat_map(Thread::awaited_files) {
+            files.push(PollFd::new(file, *events));
+            awaited_events |= *events;
+        }
+        let awaited_count = files.len();
+        if collects_output {
+            let outputs = self.streams.outputs.iter();
+            files.extend(outputs.map(|output| PollFd::new(&output.pipe, PollFlags::IN)));
         }
         poll_now(&mut files)?;
 
-        let has_output = [0, 1].map(|index| files[index].revents().contains(PollFlags::IN));
-        let mut results = files[outputs.len()..].iter();
-        waiter_ids.retain(|_| {
-            results
-                .next()
-                .is_some_and(|file| !file.revents().is_empty())
+        let (mut results, output_results) = files.split_at(awaited_count);
+        let is_ready = |file: &PollFd<'_>| !file.revents().is_empty();
+        let mut unblocked = Vec::new();
+        if results.iter().any(is_ready) {
+            for (id, thread) in &self.threads {
+                let (own_results, rest) = results.split_at(thread.awaited_files().len());
+                results = rest;
+                if own_results.iter().any(is_ready) {
+                    unblocked.extend(thread.current_wait().map(|wait| (*id, wait.on_event)));
+                }
+            }
+        }
+        let has_output = [0, 1].map(|index| {
+            collects_output && output_results[index].revents().contains(PollFlags::IN)
         });
-        let mut was_drained = false;
         for (output, has_output) in self.streams.outputs.iter_mut().zip(has_output) {
             if has_output {
                 output.drain();
-                was_drained = true;
             }
         }
         // Poll again, because draining may have unblocked a thread that waits to write.
-        if was_drained
-            && self
-                .threads
-                .values()
-                .any(|thread| thread.is_waiting_to_write())
-        {
-            return self.poll_descriptors();
+        if awaited_events.contains(PollFlags::OUT) && has_output.contains(&true) {
+            return self.poll_descriptors(false);
         }
-        Ok(waiter_ids)
+        Ok(unblocked)
     }
 
     /// Runs a thread until it yields, blocks or exits.
@@ -417,7 +428,7 @@ impl Guest {
                     time_slice.has_filled_pipe = !self.was_signaled || written > MAX_OUTPUT_BYTES;
                     return Ok(Outcome::PROCEED);
                 }
-                let event = Event::Files(vec![(pipe, PollFlags::OUT)]);
+                let event = Event::Files([(pipe, PollFlags::OUT)].into());
                 Ok(Outcome::Wait(Wait::new(event, Resume::Proceed)))
             }
             _ => Ok(Outcome::PROCEED),

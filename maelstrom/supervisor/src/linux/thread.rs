@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::os::fd::OwnedFd;
 use std::process::ExitStatus;
+use std::rc::Rc;
 use std::time::Duration;
 
 use rustix::event::PollFlags;
@@ -83,10 +84,12 @@ impl Thread {
         }
     }
 
-    /// Returns whether the thread is waiting for a descriptor to become writable.
-    pub fn is_waiting_to_write(&self) -> bool {
-        matches!(self.current_wait().map(|wait| &wait.event), Some(Event::Files(files))
-            if files.iter().any(|(_, events)| events.contains(PollFlags::OUT)))
+    /// Returns the descriptors that the thread is waiting for, each with its events.
+    pub fn awaited_files(&self) -> &[(Descriptor, PollFlags)] {
+        match self.current_wait().map(|wait| &wait.event) {
+            Some(Event::Files(files)) => files,
+            _ => &[],
+        }
     }
 
     /// Marks the thread as ready to run. Call this when the event that the thread is waiting for has occurred.
@@ -204,7 +207,7 @@ pub enum Event {
     Never,
     Futex(Futex),
     /// One of the descriptors is ready.
-    Files(Vec<(Descriptor, PollFlags)>),
+    Files(AwaitedFiles),
     /// One of the signals in this set is pending. Blocked signals count too.
     Signals(u64),
     /// Another thread opens the other end of a named pipe.
@@ -215,6 +218,9 @@ pub enum Event {
     /// The `vfork` child with this ID calls `execve` or exits.
     VforkDone(Id),
 }
+
+/// Descriptors, each with the events to wait for. Several waits can share the list.
+pub type AwaitedFiles = Rc<[(Descriptor, PollFlags)]>;
 
 pub struct FifoEnd {
     pub inode: Inode,

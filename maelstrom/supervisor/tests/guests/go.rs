@@ -94,6 +94,7 @@ fn non_blocking_stdin_is_invisible_to_the_guest() {
     for name in [
         "raw",
         "polling",
+        "own-epoll",
         "new-file",
         "new-non-blocking-file",
         "blocking-later",

@@ -115,7 +115,7 @@ impl Guest {
             let events = file.poll(PollFlags::OUT)?;
             if events.is_empty() {
                 self.thread(id).bytes_written = bytes_written;
-                let event = Event::Files(vec![(file, PollFlags::OUT)]);
+                let event = Event::Files([(file, PollFlags::OUT)].into());
                 let on_signal = (bytes_written == 0).then_some(Resume::Proceed);
                 return self.block_thread(
                     id,
@@ -157,7 +157,7 @@ impl Guest {
         events: PollFlags,
     ) -> HandlerResult {
         if may_block(&file, call, self.tracee_and_arguments(id).1)? {
-            let event = Event::Files(vec![(file, events)]);
+            let event = Event::Files([(file, events)].into());
             return self.block_thread(id, Wait::new(event, Resume::Proceed));
         }
         self.handle_nonblocking_call(id, file, events)
@@ -174,7 +174,7 @@ impl Guest {
         let Some(delay) = self.record_idle_poll(id) else {
             return Ok(Outcome::PROCEED);
         };
-        let wait = Wait::new(Event::Files(vec![(file, events)]), Resume::Proceed)
+        let wait = Wait::new(Event::Files([(file, events)].into()), Resume::Proceed)
             .until(Some(self.clock.deadline_after(delay)), Resume::Proceed);
         Ok(Outcome::Wait(wait))
     }

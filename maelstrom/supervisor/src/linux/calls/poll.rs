@@ -55,7 +55,10 @@ impl Guest {
         let mask = read_mask(tracee, mask)?;
         self.await_files(id, timeout, |guest| {
             // An epoll descriptor becomes readable when it has events to report, so wait until it is readable.
-            let event = Event::Files(vec![(guest.descriptor(id, fd)?, PollFlags::IN)]);
+            let event = Event::Files(match guest.runtime_epoll(fd) {
+                Some(epoll) => epoll.duplicate.clone(),
+                None => [(guest.descriptor(id, fd)?, PollFlags::IN)].into(),
+            });
             // The call returns 0 if it times out. The deadline is `None` here, because `await_files` fills it in.
             Ok(Wait::new(event, Resume::Proceed)
                 .until(None, Resume::Return(0))
@@ -96,7 +99,8 @@ impl Guest {
                 }
             }
             tracee.write(address, entries.as_flattened())?;
-            let wait = Wait::new(Event::Files(files), Resume::Proceed).with_signal_mask(mask);
+            let wait =
+                Wait::new(Event::Files(files.into()), Resume::Proceed).with_signal_mask(mask);
             Ok(if has_invalid_fd {
                 // Let the kernel execute the call right away. It reports `POLLNVAL` without blocking.
                 wait.until(

@@ -62,10 +62,10 @@ impl Guest {
 /// Returns whether a thread is waiting for work, judging by its last system call. An idle thread of Go's runtime blocks
 /// either in `epoll_pwait` or on a futex.
 fn is_waiting_for_work(thread: &Thread) -> bool {
-    let futex_operation = thread.registers.arguments()[1] as i32;
+    let futex_operation = || thread.registers.arguments()[1] as i32;
     match thread.registers.call() {
         Some(Sysno::epoll_pwait) => true,
-        Some(Sysno::futex) => futex_operation == libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG,
+        Some(Sysno::futex) => futex_operation() == libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG,
         _ => false,
     }
 }

@@ -13,16 +13,18 @@
 use std::io;
 use std::time::Duration;
 
+use rustix::event::PollFlags;
 use syscalls::Sysno;
 
 use super::monitor::Monitor;
 use super::symbols::Function;
 use crate::platform::arch::Registers;
+use crate::platform::descriptor::Descriptor;
 use crate::platform::filter::Filter;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::system_error;
-use crate::platform::thread::{Abort, Id};
+use crate::platform::thread::{Abort, AwaitedFiles, Id};
 
 /// The state of this optimization for one *guest* (a supervised program). The optimization stays active as long as the
 /// guest is a single Go process and reads its input only through `os.Stdin`.
@@ -33,9 +35,17 @@ pub struct Poller {
     read_function: Function,
     stage: Stage,
     /// The Go runtime's epoll descriptor, or `None` until `os.Stdin` has been registered with the poller.
-    epoll: Option<u64>,
+    epoll: Option<RuntimeEpoll>,
     /// The state of a related optimization, which keeps the runtime's monitor thread (`sysmon`) asleep.
     pub(super) monitor: Monitor,
+}
+
+/// The epoll descriptor of Go's runtime.
+pub struct RuntimeEpoll {
+    fd: u64,
+    /// The runtime never closes the descriptor, so all waits can use one duplicate. That saves three of the supervisor's
+    /// ten system calls per message.
+    pub duplicate: AwaitedFiles,
 }
 
 #[derive(Clone, Copy)]
@@ -101,8 +111,14 @@ impl Guest {
             (Sysno::fcntl, _) if arg0 == 0 && accesses_flags => {
                 !poller.stdin_constructor.is_on_call_stack(tracee, registers)
             }
-            (Sysno::epoll_ctl, Stage::Created) if arg2 == 0 => {
-                poller.epoll = Some(arg0);
+            // Only the first registration is the runtime's. The program may have an epoll descriptor of its own.
+            (Sysno::epoll_ctl, Stage::Created) if arg2 == 0 && poller.epoll.is_none() => {
+                let file =
+                    Descriptor::duplicate(&self.processes[&thread.process].pidfd, arg0 as i32)?;
+                poller.epoll = Some(RuntimeEpoll {
+                    fd: arg0,
+                    duplicate: [(file, PollFlags::IN)].into(),
+                });
                 false
             }
             (Sysno::read, Stage::Created) if arg0 == 0 => {
@@ -127,6 +143,15 @@ impl Guest {
         Ok(must_leave_poller)
     }
 
+    /// Returns the epoll descriptor of Go's runtime, if its number is `fd`.
+    pub(in crate::platform) fn runtime_epoll(&self, fd: u64) -> Option<&RuntimeEpoll> {
+        self.poller
+            .as_ref()?
+            .epoll
+            .as_ref()
+            .filter(|epoll| epoll.fd == fd)
+    }
+
     /// Returns the timeout to use when the guest calls `epoll_pwait` on the descriptor `epoll`.
     ///
     /// The Go runtime sets `timeout` to the time until its next timer, rounded down to whole milliseconds. It therefore
@@ -134,11 +159,7 @@ impl Guest {
     /// single wait is enough.
     pub(in crate::platform) fn poller_timeout(&self, epoll: u64, timeout: Duration) -> Duration {
         const ROUNDING: Duration = Duration::from_millis(1);
-        let is_runtime_poller = self
-            .poller
-            .as_ref()
-            .is_some_and(|poller| poller.epoll == Some(epoll));
-        if is_runtime_poller && timeout > ROUNDING {
+        if self.runtime_epoll(epoll).is_some() && timeout > ROUNDING {
             timeout + ROUNDING
         } else {
             timeout
@@ -166,7 +187,7 @@ impl Guest {
             ..
         }) = poller
         {
-            let arguments = [epoll, libc::EPOLL_CTL_DEL as u64, 0, 0];
+            let arguments = [epoll.fd, libc::EPOLL_CTL_DEL as u64, 0, 0];
             self.execute_extra_call(id, Sysno::epoll_ctl, &arguments)?;
         }
         Ok(())

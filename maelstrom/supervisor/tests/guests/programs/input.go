@@ -34,6 +34,18 @@ func (pollingInput) Read(buffer []byte) (int, error) {
 	}
 }
 
+// epollInput waits on an epoll descriptor of its own before each read.
+type epollInput int
+
+func (epoll epollInput) Read(buffer []byte) (int, error) {
+	for {
+		if _, err := syscall.EpollWait(int(epoll), make([]syscall.EpollEvent, 1), -1); err != syscall.EINTR {
+			check(err)
+			return syscall.Read(0, buffer)
+		}
+	}
+}
+
 func check(err error) {
 	if err != nil {
 		panic(err)
@@ -74,6 +86,13 @@ func main() {
 	case "polling":
 		check(syscall.SetNonblock(0, true))
 		input = pollingInput{}
+	case "own-epoll":
+		epoll, err := syscall.EpollCreate1(0)
+		check(err)
+		check(syscall.EpollCtl(epoll, syscall.EPOLL_CTL_ADD, 0, &syscall.EpollEvent{Events: syscall.EPOLLIN}))
+		// Let the tick happen before this thread blocks.
+		time.Sleep(2 * time.Millisecond)
+		input = epollInput(epoll)
 	case "new-file":
 		input = os.NewFile(0, "input")
 	case "new-non-blocking-file":
