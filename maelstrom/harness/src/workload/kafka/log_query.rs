@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::Kafka;
+use crate::edn::Value;
 use crate::history::Operation;
 use crate::warning::Warning;
-use crate::workload::Workload;
 use crate::workload::read_back::{KeyWrites, Query, describe_holder, parse_integer};
 
 /// An entry of the key's log, as an `(offset, message)` pair.
@@ -94,14 +93,18 @@ impl Query for LogQuery {
         if poll.f != "poll" {
             return;
         }
-        let mut messages = Kafka.effects(poll);
-        messages.retain(|message| message.key.as_str() == Some(&self.key));
+        // A final poll returns every key, and every key has a query, so look only at this key's records.
+        let key = Value::from(self.key.as_str());
+        let micro_ops = poll.value.as_seq().unwrap_or_default().iter();
+        let logs = micro_ops
+            .filter_map(|micro_op| micro_op.as_seq()?.get(1)?.as_map()?.get(&key)?.as_seq());
         let progress = self.progress_mut(node);
-        for entry in messages
-            .iter()
-            .filter_map(|message| message.offset.zip(message.value.as_int()))
-        {
-            progress.missing.remove(&entry);
+        for record in logs.flatten() {
+            if let Some([offset, message]) = record.as_seq()
+                && let Some(entry) = offset.as_int().zip(message.as_int())
+            {
+                progress.missing.remove(&entry);
+            }
         }
     }
 
