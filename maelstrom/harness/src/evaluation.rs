@@ -263,6 +263,17 @@ impl RunWriter<'_> {
         trace: impl FnOnce(&mut Vec<String>) -> RunTrace,
         results: &mut Results,
     ) -> Vec<String> {
+        self.write_history_and_report_keeping_trace(trace, results)
+            .1
+    }
+
+    /// Like [`write_history_and_report`](Self::write_history_and_report), but also returns the trace.
+    #[doc(hidden)]
+    pub fn write_history_and_report_keeping_trace(
+        &self,
+        trace: impl FnOnce(&mut Vec<String>) -> RunTrace,
+        results: &mut Results,
+    ) -> (RunTrace, Vec<String>) {
         let (directory, history) = (self.directory, self.run.history);
         let mut history_files = vec!["history.txt"];
         history_files.extend((!directory.omits_json_history()).then_some("history.jsonl"));
@@ -276,7 +287,7 @@ impl RunWriter<'_> {
                     .join()
                     .expect("writing a history does not panic"),
             );
-            problems
+            (trace, problems)
         })
     }
 

@@ -31,6 +31,24 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
 /// every message, so such lines would fill a log excerpt and hide the node's own output. An error line that quotes a
 /// message does not count as an echo.
 pub(crate) fn is_message_echo(line: &str) -> bool {
+    let Some((prefix, message)) = line.split_once('{') else {
+        return false;
+    };
+    // Go prints a struct without the names of its fields: `{c1 n0 {"type":"read"}}`.
+    let is_go_struct = || {
+        message
+            .splitn(3, ' ')
+            .nth(2)
+            .is_some_and(|body| body.starts_with("{\""))
+    };
+    let has_envelope =
+        || message.contains("src") && message.contains("dest") && message.contains("body");
+    has_echo_prefix(prefix) && (is_go_struct() || has_envelope())
+}
+
+/// Returns whether the text before a logged message either has no words or ends in a phrase such as "sent" or "received
+/// message". The text must not mention an error.
+fn has_echo_prefix(prefix: &str) -> bool {
     const VERBS: [&str; 7] = [
         "received",
         "receiving",
@@ -40,38 +58,36 @@ pub(crate) fn is_message_echo(line: &str) -> bool {
         "sending",
         "send",
     ];
-    let Some((prefix, message)) = line.split_once('{') else {
-        return false;
-    };
-    let prefix = prefix.to_lowercase();
-    let last_word = prefix
+    let is_verb = |word: &str| VERBS.iter().any(|verb| word.eq_ignore_ascii_case(verb));
+    // Maelstrom's libraries write only a timestamp and a verb.
+    let words = prefix.trim_matches(|c: char| !c.is_alphabetic());
+    if is_verb(words) {
+        return true;
+    }
+    let words = words.to_lowercase();
+    let last_word = words
         .rsplit(|c: char| !c.is_alphabetic())
         .find(|word| !["", "message", "msg"].contains(word));
-    // In an echo, the text before the message either has no words or ends in a phrase such as "sent" or "received
-    // message". That text also does not mention an error.
-    let has_echo_prefix = last_word.is_none_or(|word| VERBS.contains(&word))
+    last_word.is_none_or(is_verb)
         && !["error", "fail", "panic"]
             .iter()
-            .any(|word| prefix.contains(word));
-    let has_envelope = ["src", "dest", "body"]
-        .iter()
-        .all(|field| message.contains(field));
-    // Go prints a struct without the names of its fields: `{c1 n0 {"type":"read"}}`.
-    let is_go_struct = message
-        .splitn(3, ' ')
-        .nth(2)
-        .is_some_and(|body| body.starts_with("{\""));
-    has_echo_prefix && (has_envelope || is_go_struct)
+            .any(|word| words.contains(word))
 }
 
 /// Keeps the first `max_chars` characters of a line. If the line was longer, appends a space and an ellipsis. The
 /// result can therefore exceed `max_chars`, whereas the result of `shortened` cannot.
 pub fn cut_off(line: &str, max_chars: usize) -> String {
+    let mut text = String::new();
+    push_cut_off(line, max_chars, &mut text);
+    text
+}
+
+/// Appends the result of [`cut_off`] to `out`.
+pub(crate) fn push_cut_off(line: &str, max_chars: usize, out: &mut String) {
     let prefix = first_chars(line, max_chars);
+    out.push_str(prefix);
     if prefix.len() < line.len() {
-        format!("{prefix} …")
-    } else {
-        line.to_owned()
+        out.push_str(" …");
     }
 }
 

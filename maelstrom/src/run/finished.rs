@@ -6,7 +6,7 @@ use super::console::Console;
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::net::Journal;
-use crate::report::{self, RunDirectory, RunRecord, RunSummary};
+use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunSummary};
 use crate::spec::own_program_name;
 use crate::workload::AnyWorkload;
 use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
@@ -48,6 +48,8 @@ pub struct FinishedRun {
     pub denies_warnings: bool,
     /// Whether the report pages have yet to be written.
     pub(super) is_report_pending: bool,
+    /// The messages that the report has read from the message log, if all files were written.
+    pub(super) messages: Option<MessageTable>,
 }
 
 impl FinishedRun {
@@ -226,8 +228,10 @@ impl CheckedRun {
             }
             None => report::read_trace(directory.path(), &run, problems),
         };
-        let write_errors = writer.write_history_and_report(read_trace, &mut finished.results);
+        let (trace, write_errors) =
+            writer.write_history_and_report_keeping_trace(read_trace, &mut finished.results);
         finished.write_errors.extend(write_errors);
+        finished.messages = trace.messages.filter(|_| finished.write_errors.is_empty());
         finished.is_report_pending = false;
         interrupts.run_uninterrupted(|| finished.write_results(&directory));
         console.clear_progress();

@@ -342,6 +342,7 @@ impl StartedRun<'_> {
                 is_interrupted,
                 denies_warnings: self.spec.config.deny_warnings,
                 is_report_pending: true,
+                messages: None,
             },
             directory: self.directory,
             journal: outcome.journal,

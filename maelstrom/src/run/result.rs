@@ -49,7 +49,11 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         result,
         spec,
         &finished_run.history,
-        || report::read_messages(&finished_run.directory, &finished_run.history).ok()?,
+        || {
+            finished_run.messages.or_else(|| {
+                report::read_messages(&finished_run.directory, &finished_run.history).ok()?
+            })
+        },
     ))
 }
 

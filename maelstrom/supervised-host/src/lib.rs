@@ -44,6 +44,10 @@ pub use refusal::CannotSimulate;
 /// exhaust the budget of a storm first, which gives the better explanation.
 const MAX_LINES_PER_SECOND: u64 = 500_000;
 
+/// The virtual time between flushes of the nodes' logs. If Eddy is killed, the logs lack at most this period. A shorter
+/// interval costs more system calls.
+const LOG_FLUSH_INTERVAL: Duration = Duration::from_millis(100);
+
 /// Runs one process for each node, in virtual time. The thread that creates this host is pinned to one core until the
 /// host is dropped.
 pub struct SupervisedHost {
@@ -60,6 +64,7 @@ pub struct SupervisedHost {
     /// The run aborts when `message_count` exceeds this limit.
     message_limit: Option<u64>,
     outputs: Outputs,
+    next_log_flush: Duration,
     interrupts: Interrupts,
     /// This field is declared last so that it is dropped last. The processes are then killed before the sandbox removes
     /// their temporary files.
@@ -129,6 +134,8 @@ impl SupervisedHost {
         // for the nodes of all those runs.
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(names.len() * cores);
+        let mut outputs = Outputs::create(names, log_dir)?;
+        outputs.buffers_logs = true;
         Ok(SupervisedHost {
             command,
             seed: seed.derive("nodes"),
@@ -138,7 +145,8 @@ impl SupervisedHost {
             overloaded_node: None,
             message_count: 0,
             message_limit: None,
-            outputs: Outputs::create(names, log_dir)?,
+            outputs,
+            next_log_flush: Duration::ZERO,
             interrupts,
             sandbox: Sandbox::new(data_dir.as_deref(), &file_names)?,
         })
@@ -329,6 +337,10 @@ impl Host for SupervisedHost {
             if self.interrupts.arrived() {
                 return Err(Interrupted.into());
             }
+            if self.now >= self.next_log_flush {
+                self.outputs.flush_logs();
+                self.next_log_flush = self.now + LOG_FLUSH_INTERVAL;
+            }
             let due = self.earliest_wakeup();
             let due = due.filter(|(at, _)| until.is_none_or(|until| *at <= until));
             match (due, until) {
@@ -391,6 +403,7 @@ impl Host for SupervisedHost {
     }
 
     fn suspend(&mut self) {
+        self.outputs.flush_logs();
         self.sandbox.supervisor.unpin();
     }
 

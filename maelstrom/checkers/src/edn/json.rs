@@ -6,7 +6,6 @@
 //! the object back to an integer.
 
 use std::borrow::Cow;
-use std::fmt::Write;
 
 use serde_json::{Map, Value as Json};
 
@@ -37,9 +36,14 @@ pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
 
 /// Returns whether `text` contains a sequence of digits that might not fit into 64 bits.
 fn has_long_number(text: &str) -> bool {
-    text.as_bytes()
-        .split(|byte| !matches!(byte, b'0'..=b'9' | b'-'))
-        .any(|number| number.len() > MAX_SAFE_INTEGER_LENGTH)
+    let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'-');
+    // Such a sequence covers a whole chunk of half its length. One or two bytes rule out most chunks.
+    let mut chunks = text
+        .as_bytes()
+        .chunks_exact(MAX_SAFE_INTEGER_LENGTH.div_ceil(2));
+    let mut numbers = text.as_bytes().split(|byte| !is_digit(byte));
+    chunks.any(|chunk| chunk.iter().all(is_digit))
+        && numbers.any(|number| number.len() > MAX_SAFE_INTEGER_LENGTH)
 }
 
 /// Serializes a JSON value that came from [`parse_json`] or [`Value::to_json`](super::Value::to_json). Integers beyond
@@ -86,7 +90,12 @@ fn write_json(json: &Json, out: &mut String) {
             Some(digits) => out.push_str(digits),
             None => write_fields(fields, out),
         },
-        atom => out.push_str(&atom.to_string()),
+        Json::Null => out.push_str("null"),
+        Json::String(text) if !text.bytes().any(needs_escape) => out.extend(["\"", text, "\""]),
+        atom => match atom.as_i64() {
+            Some(n) => out.push_str(itoa::Buffer::new().format(n)),
+            None => out.push_str(&atom.to_string()),
+        },
     }
 }
 
@@ -107,9 +116,12 @@ pub fn write_fields<'a>(
     out.push('}');
 }
 
+fn needs_escape(byte: u8) -> bool {
+    matches!(byte, b'"' | b'\\' | 0..=0x1f)
+}
+
 /// Appends `text` to `out` as a quoted and escaped JSON string.
 pub(crate) fn write_json_string(text: &str, out: &mut String) {
-    let needs_escape = |byte: u8| matches!(byte, b'"' | b'\\' | 0..=0x1f);
     let mut rest = text;
     out.push('"');
     while let Some(index) = rest.bytes().position(needs_escape) {
@@ -194,7 +206,8 @@ impl Value {
             Value::Str(word) | Value::Keyword(word) | Value::Symbol(word) if is_word(word) => {
                 out.push_str(word);
             }
-            Value::Int(n) => _ = write!(out, "{n}"),
+            Value::Nil => out.push_str("null"),
+            Value::Int(n) => out.push_str(itoa::Buffer::new().format(n.get())),
             atom => *out += &atom.to_plain_json().to_string(),
         }
     }
@@ -214,6 +227,16 @@ fn is_word_char(c: char) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn shortest_big_integer_is_exact_at_any_position() {
+        for padding in 0..20 {
+            for number in ["18446744073709551616", "-9223372036854775809"] {
+                let json = parse_json(&(" ".repeat(padding) + number)).unwrap();
+                assert_eq!(json_text(&json), number);
+            }
+        }
+    }
 
     #[test]
     fn big_integers_round_trip_exactly() {

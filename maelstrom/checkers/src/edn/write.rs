@@ -76,7 +76,7 @@ fn write_value(
         Value::Bool(b) => write!(out, "{b}"),
         // Fast path: most integers fit into an `i64`, which formats twice as fast as an `i128`.
         Value::Int(n) => match i64::try_from(n.get()) {
-            Ok(n) => write!(out, "{n}"),
+            Ok(n) => out.write_str(itoa::Buffer::new().format(n)),
             Err(_) => write!(out, "{n}N"),
         },
         Value::BigInt(n) => write!(out, "{n}N"),

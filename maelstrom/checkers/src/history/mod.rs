@@ -127,6 +127,11 @@ impl Operation {
 /// deduplication cache would cost more memory than the values themselves.
 const DEDUPLICATION_THRESHOLD: usize = 1000;
 
+/// The history of a run stores this many values, including nested ones, before it starts to deduplicate. At 24 bytes
+/// each, they take little memory, and they cover Fly.io's challenges at 1,000 ops/s. Deduplicating them would take
+/// about 4% of Eddy's CPU time.
+const UNSHARED_VALUES_PER_RUN: usize = 1_000_000;
+
 /// The invocations and completions of a run, in order. An *entry* is one invocation or one completion, and has the type
 /// `Operation`.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -165,6 +170,14 @@ impl History {
     pub fn short_lived() -> History {
         let mut history = History::default();
         history.value_cache.is_disabled = true;
+        history
+    }
+
+    /// Creates an empty history for a run in progress. It deduplicates values only once it is large.
+    #[doc(hidden)]
+    pub fn for_run() -> History {
+        let mut history = History::default();
+        history.value_cache.values_to_skip = UNSHARED_VALUES_PER_RUN;
         history
     }
 

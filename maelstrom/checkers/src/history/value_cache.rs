@@ -22,6 +22,8 @@ pub struct ValueCache {
     slots: Vec<Value>,
     /// Whether deduplication is disabled. This is set for temporary histories, which are dropped too soon to benefit.
     pub is_disabled: bool,
+    /// How many more values, including nested ones, are left as they are before deduplication starts.
+    pub values_to_skip: usize,
 }
 
 impl PartialEq for ValueCache {
@@ -36,6 +38,10 @@ impl ValueCache {
     /// `value`, and then adds `value` to the cache.
     pub fn deduplicate(&mut self, value: &mut Value) {
         if self.is_disabled || !is_shareable(value) {
+            return;
+        }
+        if self.values_to_skip > 0 {
+            self.values_to_skip = self.values_to_skip.saturating_sub(count_values(value));
             return;
         }
         if self.slots.is_empty() {
@@ -54,6 +60,15 @@ impl ValueCache {
     }
 }
 
+/// Counts a value and the values nested in it.
+fn count_values(value: &Value) -> usize {
+    1 + match value {
+        Value::List(items) | Value::Vector(items) => items.iter().map(count_values).sum(),
+        Value::Map(entries) => entries.len() + entries.values().map(count_values).sum::<usize>(),
+        _ => 0,
+    }
+}
+
 /// Returns whether a value has heap data that it can share with its clones.
 fn is_shareable(value: &Value) -> bool {
     match value {
@@ -61,5 +76,24 @@ fn is_shareable(value: &Value) -> bool {
         Value::List(items) | Value::Vector(items) => !items.is_empty(),
         Value::Map(entries) => !entries.is_empty(),
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sharing_starts_after_the_skipped_values() {
+        let mut cache = ValueCache {
+            values_to_skip: 6,
+            ..ValueCache::default()
+        };
+        let mut values = [(); 4].map(|()| Value::vector([1_i64, 2]));
+        values.iter_mut().for_each(|value| cache.deduplicate(value));
+        let [a, b, c, d] = values
+            .each_ref()
+            .map(|value| value.as_seq().unwrap().as_ptr());
+        assert_eq!([a == b, b == c, c == d], [false, false, true]);
     }
 }

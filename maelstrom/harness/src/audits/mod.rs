@@ -59,51 +59,75 @@ pub(crate) enum Visibility {
     LaterMessages,
 }
 
-/// All audits of one run.
-pub(crate) struct Audits(Vec<Box<dyn Audit>>);
+/// All audits of one run. Each event goes to every audit, and most of them ignore it. The built-in audits are therefore
+/// fields instead of trait objects, which lets the compiler remove those calls.
+pub(crate) struct Audits {
+    consensus: consensus::Consensus,
+    exchanges: exchanges::Exchanges,
+    faults: faults::UntestedFaults,
+    requests: Option<Requests>,
+    side_channels: Option<side_channel::SideChannels>,
+    of_workload: Vec<Box<dyn Audit>>,
+}
 
 impl Audits {
     pub fn new(workload: &AnyWorkload, settings: &Settings, visibility: Visibility) -> Audits {
-        let mut audits: Vec<Box<dyn Audit>> = vec![
-            Box::<consensus::Consensus>::default(),
-            Box::<exchanges::Exchanges>::default(),
-            Box::<faults::UntestedFaults>::default(),
-            Box::new(reads::ImpossibleReads),
-            Box::new(silence::SilentNodes),
-            Box::new(writes::UnreadableWrites),
+        let sees_everything = visibility == Visibility::Everything;
+        Audits {
+            consensus: consensus::Consensus::default(),
+            exchanges: exchanges::Exchanges::default(),
+            faults: faults::UntestedFaults::default(),
+            // A command can hold back or drop any message, which is not recorded as a fault.
+            requests: sees_everything
+                .then(|| Requests::new(&settings.nodes, workload.rules(settings).timeout)),
+            side_channels: (sees_everything && settings.nodes.len() > 1)
+                .then(|| side_channel::SideChannels::new(workload.clone())),
+            of_workload: if visibility == Visibility::LaterMessages {
+                Vec::new()
+            } else {
+                workload.audits(settings)
+            },
+        }
+    }
+
+    /// Returns the audits, including those that need only the completed run.
+    fn all(&self) -> impl Iterator<Item = &dyn Audit> {
+        let unconditional: [&dyn Audit; 6] = [
+            &self.consensus,
+            &self.exchanges,
+            &self.faults,
+            &reads::ImpossibleReads,
+            &silence::SilentNodes,
+            &writes::UnreadableWrites,
         ];
-        // A command can hold back or drop any message, which is not recorded as a fault.
-        if visibility == Visibility::Everything {
-            let timeout = workload.rules(settings).timeout;
-            audits.push(Box::new(Requests::new(&settings.nodes, timeout)));
-        }
-        if visibility == Visibility::Everything && settings.nodes.len() > 1 {
-            audits.push(Box::new(side_channel::SideChannels::new(workload.clone())));
-        }
-        if visibility != Visibility::LaterMessages {
-            audits.extend(workload.audits(settings));
-        }
-        Audits(audits)
+        unconditional
+            .into_iter()
+            .chain(self.requests.iter().map(|audit| audit as &dyn Audit))
+            .chain(self.side_channels.iter().map(|audit| audit as &dyn Audit))
+            .chain(self.of_workload.iter().map(|audit| &**audit as &dyn Audit))
     }
 
     pub fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
-        self.0
-            .iter()
-            .flat_map(|audit| audit.violations(run))
-            .collect()
+        self.all().flat_map(|audit| audit.violations(run)).collect()
     }
 
     pub fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
-        self.0
-            .iter()
-            .flat_map(|audit| audit.omissions(run))
-            .collect()
+        self.all().flat_map(|audit| audit.omissions(run)).collect()
     }
 }
 
 impl Observer for Audits {
     fn observe(&mut self, event: Event<'_>) {
-        for audit in &mut self.0 {
+        self.consensus.observe(event);
+        self.exchanges.observe(event);
+        self.faults.observe(event);
+        if let Some(requests) = &mut self.requests {
+            requests.observe(event);
+        }
+        if let Some(side_channels) = &mut self.side_channels {
+            side_channels.observe(event);
+        }
+        for audit in &mut self.of_workload {
             audit.observe(event);
         }
     }

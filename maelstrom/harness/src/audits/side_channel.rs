@@ -103,7 +103,9 @@ impl SideChannels {
             return;
         }
         let writers_by_value = self.writers.entry(key.clone()).or_default();
-        let writers = writers_by_value.entry(value.clone()).or_default();
+        let writers = writers_by_value
+            .entry(value.clone())
+            .or_insert_with(|| vec![request]);
         // Keep only the first write per vector clock entry, which usually means per node. Later writes are redundant: a
         // causal past that includes one of them also includes the first write.
         if writers

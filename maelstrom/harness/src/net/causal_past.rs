@@ -54,6 +54,15 @@ impl CausalPast {
     }
 
     fn merge_bounds(&mut self, other: &[usize]) {
+        // Unless a message in flight shares the clock, it can change in place.
+        if let Some(own) = self.0.as_mut().and_then(Rc::get_mut)
+            && own.len() >= other.len()
+        {
+            for (own, other) in own.iter_mut().zip(other) {
+                *own = (*own).max(*other);
+            }
+            return;
+        }
         let own = self.bounds();
         // Most merges change nothing. Return early in that case, so that this clock keeps sharing its allocation with
         // the clocks of the messages in flight.

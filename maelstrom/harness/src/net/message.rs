@@ -37,16 +37,25 @@ pub fn body_text(body: &Json) -> Body {
     let Some(fields) = body.as_object() else {
         return json_text(body).into();
     };
-    let rank = |name: &str| match name {
-        "type" => 0,
-        "in_reply_to" => 2,
-        "msg_id" => 3,
-        _ => 1,
-    };
-    let mut sorted_fields: Vec<(&String, &Json)> = fields.iter().collect();
-    sorted_fields.sort_by_key(|(name, _)| rank(name));
-    let mut text = String::new();
-    write_fields(sorted_fields, &mut text);
+    let (mut kind, mut in_reply_to, mut msg_id) = (None, None, None);
+    let mut data = Vec::with_capacity(fields.len());
+    for field in fields {
+        match field.0.as_str() {
+            "type" => kind = Some(field),
+            "in_reply_to" => in_reply_to = Some(field),
+            "msg_id" => msg_id = Some(field),
+            _ => data.push(field),
+        }
+    }
+    // Most bodies fit, so the text rarely has to grow.
+    let mut text = String::with_capacity(512);
+    write_fields(
+        kind.into_iter()
+            .chain(data)
+            .chain(in_reply_to)
+            .chain(msg_id),
+        &mut text,
+    );
     text.into()
 }
 

@@ -66,16 +66,10 @@ pub enum SendError {
     Gone(String),
 }
 
-#[expect(
-    clippy::disallowed_types,
-    reason = "never iterated, and faster than a BTreeMap with thousands of nodes"
-)]
-type EndpointsByName = std::collections::HashMap<Rc<str>, EndpointId>;
-
 /// The network of one run.
 pub struct Net {
     endpoints: Vec<Endpoint>,
-    by_name: EndpointsByName,
+    by_name: foldhash::HashMap<Rc<str>, EndpointId>,
     latency: Latency,
     min_latency: Duration,
     /// An additional delay for each message between two nodes.
@@ -107,7 +101,7 @@ impl Net {
     pub fn new(latency: Latency, seed: Seed, recording: Recording) -> Net {
         Net {
             endpoints: Vec::new(),
-            by_name: EndpointsByName::default(),
+            by_name: foldhash::HashMap::default(),
             latency,
             min_latency: Duration::ZERO,
             extra_latency: Duration::ZERO,
@@ -470,20 +464,21 @@ impl Net {
 
     fn enqueue(&mut self, now: Duration, deadline: Duration, message: Message) {
         let dest = message.dest;
-        if let Some(in_flight) = &self.in_flight
+        if let Some(in_flight) = self.in_flight.clone()
             && self.traffic_kind(&message) == Traffic::Server
         {
             // In reordering mode, a partition normally drops a message here, at send time. While an adversary is
             // active, the partition is checked on arrival instead.
-            if !self.is_intercepting
-                && self
-                    .faults
-                    .borrow_mut()
-                    .is_dropped_by_partition(now, &message)
-            {
-                self.journal.log_fate(now, message.id, Fate::Partitioned);
-            } else {
+            if self.is_intercepting || !self.drop_if_partitioned(now, &message) {
                 in_flight.insert(deadline, message);
+            }
+            return;
+        }
+        // A client's messages have no latency, and usually find the pump idle. They need not pass through the inbox.
+        let endpoint = &self.endpoints[dest.index()];
+        if deadline <= now && matches!(endpoint.pump, Pump::Ready) && endpoint.inbox.is_empty() {
+            if !self.drop_if_partitioned(now, &message) {
+                self.record_arrival(now, dest, message);
             }
             return;
         }
@@ -509,13 +504,7 @@ impl Net {
                 return;
             };
             // Partitions are checked when the pump takes the message, not when the message is due.
-            if self
-                .faults
-                .borrow_mut()
-                .is_dropped_by_partition(now, &envelope.message)
-            {
-                let id = envelope.message.id;
-                self.journal.log_fate(now, id, Fate::Partitioned);
+            if self.drop_if_partitioned(now, &envelope.message) {
                 continue;
             }
             // The wait is rounded down to whole milliseconds, so a message may arrive slightly early.
@@ -525,9 +514,21 @@ impl Net {
             } else {
                 let until = now + Duration::from_millis(wait_ms);
                 self.wakeups.push(Reverse((until, id)));
-                endpoint.pump = Pump::Sleeping(until, envelope);
+                self.endpoints[id.index()].pump = Pump::Sleeping(until, envelope);
             }
         }
+    }
+
+    /// Returns whether a partition blocks a message. If so, records the message as dropped.
+    fn drop_if_partitioned(&mut self, now: Duration, message: &Message) -> bool {
+        let is_dropped = self
+            .faults
+            .borrow_mut()
+            .is_dropped_by_partition(now, message);
+        if is_dropped {
+            self.journal.log_fate(now, message.id, Fate::Partitioned);
+        }
+        is_dropped
     }
 
     fn record_arrival(&mut self, now: Duration, id: EndpointId, message: Message) {

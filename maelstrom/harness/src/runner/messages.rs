@@ -1,6 +1,6 @@
 //! Routes messages between the nodes, the services and the clients, and warns about lines that are not valid messages.
 
-use std::io::{self, Write};
+use std::io;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -100,7 +100,9 @@ impl Runner<'_> {
         let mut line = Vec::with_capacity(message.body.len() + 96);
         let (src, dest) = (self.net.name(message.src), self.net.name(message.dest));
         let mut write = || -> io::Result<()> {
-            write!(line, r#"{{"id":{},"src":"#, message.id)?;
+            line.extend_from_slice(br#"{"id":"#);
+            serde_json::to_writer(&mut line, &message.id)?;
+            line.extend_from_slice(br#","src":"#);
             // Node names come from the command line, so they may need escaping.
             serde_json::to_writer(&mut line, &**src)?;
             line.extend_from_slice(br#","dest":"#);

@@ -119,7 +119,7 @@ impl<'a> Runner<'a> {
             workers: Workers::new(&settings, workload.rules(&settings)),
             fault_rng: seed.stream(crate::nemesis::RNG_STREAM),
             observers: Observers::default(),
-            history: History::default(),
+            history: History::for_run(),
             warnings: Warnings::default(),
             stderr: StderrRecorder::new(&settings.nodes, config.keeps_states, config.keeps_log),
             alarm: AlarmSlot::default(),

@@ -71,13 +71,15 @@ impl StderrRecorder {
     /// Records the lines that were added. `origin` is the time on the host's clock when the history began.
     pub fn record(&mut self, origin: Duration, observers: &Observers<'_>) {
         self.setup_quota = None;
-        for (line, next_message_id) in std::mem::take(&mut self.pending_lines) {
+        let mut lines = std::mem::take(&mut self.pending_lines);
+        for (line, next_message_id) in lines.drain(..) {
             let at_us = line.at.as_micros() as i64 - origin.as_micros() as i64;
             match StateUpdate::parse_log_line(&line.text) {
                 Some(update) => self.record_state(line.node, at_us, update, observers),
-                None => self.record_log_line(&line, at_us, next_message_id, observers),
+                None => self.record_log_line(line, at_us, next_message_id, observers),
             }
         }
+        self.pending_lines = lines;
     }
 
     /// Forgets the last reported state of a node that restarts. Otherwise deltas from the node's new process would be
@@ -131,7 +133,7 @@ impl StderrRecorder {
 
     fn record_log_line(
         &mut self,
-        line: &StderrLine,
+        line: StderrLine,
         at_us: i64,
         next_message_id: u64,
         observers: &Observers<'_>,
@@ -139,7 +141,12 @@ impl StderrRecorder {
         if self.omits_echoes && is_message_echo(&line.text) {
             return;
         }
-        let text = cut_off(&line.text, RECORDED_LOG_LINE_CHARS.get() as usize);
+        let max_chars = RECORDED_LOG_LINE_CHARS.get() as usize;
+        let text = if line.text.len() <= max_chars {
+            line.text
+        } else {
+            cut_off(&line.text, max_chars)
+        };
         if !self.log_quota.try_charge(text.len()) {
             self.log.is_truncated = true;
             return;

@@ -13,21 +13,21 @@ pub(super) type Key = String;
 
 /// A request to a key-value store. Missing fields default to `null`.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Request {
+pub(super) struct Request<'a> {
     /// The key to read or write.
     pub key: Key,
-    action: Action,
+    action: Action<'a>,
 }
 
-#[derive(Clone, Debug, PartialEq)]
-enum Action {
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Action<'a> {
     Read,
     Write {
-        value: Json,
+        value: &'a Json,
     },
     Cas {
-        from: Json,
-        to: Json,
+        from: &'a Json,
+        to: &'a Json,
         create_if_not_exists: bool,
         /// Affects the error message of a failed comparison. If this flag is `true` and `from` is a string, the message
         /// shows the string in quotes.
@@ -39,10 +39,10 @@ enum Action {
 /// leaves the key unchanged.
 pub(super) type Effect = (Json, Option<Json>);
 
-impl Request {
+impl<'a> Request<'a> {
     /// Parses a request body. Returns `None` if its type is unknown.
-    pub fn parse(body: &Json) -> Option<Request> {
-        let field = |name: &str| body.get(name).cloned().unwrap_or_default();
+    pub fn parse(body: &'a Json) -> Option<Request<'a>> {
+        let field = |name: &str| &body[name];
         let action = match body.get("type").and_then(Json::as_str) {
             Some("read") => Action::Read,
             Some("write") => Action::Write {
@@ -67,7 +67,7 @@ impl Request {
 
     /// Adapts the request to `lww-kv`, the last-write-wins service. In that service, a compare-and-set never creates a
     /// key, and the error message does not put `from` in quotes.
-    pub fn for_lww_kv(mut self) -> Request {
+    pub fn for_lww_kv(mut self) -> Request<'a> {
         if let Action::Cas {
             create_if_not_exists,
             quotes_strings,
@@ -81,7 +81,7 @@ impl Request {
 
     /// Returns the effect of the request. `current` is the key's value, or `None` if the key does not exist.
     pub fn apply(&self, current: Option<&Json>) -> Effect {
-        match (&self.action, current) {
+        match (self.action, current) {
             (Action::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
             (Action::Write { value }, _) => (json!({ "type": "write_ok" }), Some(value.clone())),
             (Action::Cas { from, to, .. }, Some(value)) if value == from => cas_success(to),
@@ -95,7 +95,7 @@ impl Request {
             ) => {
                 // Keep Maelstrom's exact wording, because some programs parse it.
                 let value = Value::from_json(value);
-                let from = if *quotes_strings {
+                let from = if quotes_strings {
                     Value::from_json(from).to_string()
                 } else {
                     clojure_text(from)
@@ -109,7 +109,7 @@ impl Request {
                     ..
                 },
                 None,
-            ) if *create_if_not_exists => cas_success(to),
+            ) if create_if_not_exists => cas_success(to),
             (Action::Read | Action::Cas { .. }, None) => error_response(20, "key does not exist"),
         }
     }

@@ -116,7 +116,7 @@ impl LwwKv {
 }
 
 impl Replica {
-    fn apply_request(&mut self, request: Request) -> Json {
+    fn apply_request(&mut self, request: Request<'_>) -> Json {
         let current = self.entries.get(&request.key).map(|entry| &entry.value);
         let (response, written_value) = request.apply(current);
         if let Some(value) = written_value {

@@ -80,7 +80,7 @@ impl SeqKv {
     }
 
     /// Creates a new state by applying `request` to the newest state, and returns the response.
-    fn append_state(&mut self, request: Request) -> Json {
+    fn append_state(&mut self, request: Request<'_>) -> Json {
         let (response, written_value) = request.apply(self.value(&request.key, self.newest_state));
         self.newest_state += 1;
         let written_key = written_value.map(|value| {

@@ -15,11 +15,15 @@ use crate::net::Fate;
 struct Line<'a>(
     i64,
     u64,
-    #[serde(borrow, default)] Option<Cow<'a, str>>,
-    #[serde(borrow, default)] Option<Cow<'a, str>>,
+    #[serde(borrow, default)] Option<Text<'a>>,
+    #[serde(borrow, default)] Option<Text<'a>>,
     #[serde(default)] Option<usize>,
     #[serde(borrow, default)] Option<&'a RawValue>,
 );
+
+/// A string that is borrowed unless it has escapes. Serde would always copy a `Cow` that is directly inside an `Option`.
+#[derive(Deserialize)]
+pub(super) struct Text<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
 /// A special log line. It holds the time at which the history of client operations began.
 #[derive(Deserialize)]
@@ -71,7 +75,7 @@ impl<'a> MessageEvent<'a> {
         }
         let Line(at, id, src_or_fate, dest, operation, body) = serde_json::from_str(line)?;
         Ok(match (src_or_fate, dest, body) {
-            (Some(src), Some(dest), Some(body)) => Some(MessageEvent::Sent {
+            (Some(Text(src)), Some(Text(dest)), Some(body)) => Some(MessageEvent::Sent {
                 at,
                 id,
                 src,
@@ -80,7 +84,7 @@ impl<'a> MessageEvent<'a> {
                 body: body.get(),
             }),
             (name, ..) => {
-                let name = name.as_deref().unwrap_or(Fate::Received.name());
+                let name = name.as_ref().map_or(Fate::Received.name(), |name| &name.0);
                 let fate = Fate::ALL.into_iter().find(|fate| fate.name() == name);
                 fate.map(|fate| MessageEvent::Ended { at, id, fate })
             }

@@ -10,7 +10,6 @@
 use std::io::BufRead;
 
 use anyhow::Result;
-use serde_json::json;
 
 use super::versioned;
 use crate::limits::Quota;
@@ -42,7 +41,8 @@ impl LogLine {
 
     /// Appends this log line to `out` as a JSON array, without a line break.
     pub(crate) fn write_line(&self, out: &mut String) {
-        *out += &json!([self.at_us, self.next_message, self.node, self.text]).to_string();
+        let fields = (self.at_us, self.next_message, &self.node, &self.text);
+        *out += &serde_json::to_string(&fields).expect("numbers and strings are valid JSON");
     }
 }
 

@@ -5,7 +5,6 @@
 //! read all at once, or line by line during the run. The log records which operation each client request belongs to. A
 //! reply belongs to the same operation as its request.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io::BufRead;
 use std::ops::Range;
@@ -16,7 +15,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 
-use super::events::MessageEvent;
+use super::events::{MessageEvent, Text};
 use crate::history::{History, Process};
 use crate::limits::{Quota, read_recorded_line};
 use crate::net::{EventKind, Fate, Journal};
@@ -194,10 +193,10 @@ impl MessageTable {
         let header: BodyHeader<'_> = serde_json::from_str(body).unwrap_or_default();
         let [src, dest] = endpoint_names
             .map(|name| intern(name, &mut self.endpoints, &mut self.endpoint_indices));
-        let kind: Option<Cow<'_, str>> = header
+        let kind: Option<Text<'_>> = header
             .kind
             .and_then(|kind| serde_json::from_str(kind.get()).ok());
-        let kind = kind.unwrap_or_default();
+        let kind = kind.map(|kind| kind.0).unwrap_or_default();
         let parse_number =
             |field: Option<&RawValue>| field.and_then(|value| value.get().parse().ok());
         let row = self.rows.len();

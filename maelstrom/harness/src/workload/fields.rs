@@ -45,8 +45,12 @@ impl<'a> Fields<'a> {
         }
         Ok(Fields {
             body,
-            taken_fields: vec!["type", "in_reply_to", "msg_id"],
+            taken_fields: Vec::new(),
         })
+    }
+
+    fn is_taken(&self, name: &str) -> bool {
+        matches!(name, "type" | "in_reply_to" | "msg_id") || self.taken_fields.contains(&name)
     }
 
     /// Takes the field `name`.
@@ -54,7 +58,7 @@ impl<'a> Fields<'a> {
         self.taken_fields.push(name);
         self.body.get(name).ok_or_else(|| {
             let remaining_keys = self.body.keys().map(String::as_str);
-            let remaining_keys = remaining_keys.filter(|key| !self.taken_fields.contains(key));
+            let remaining_keys = remaining_keys.filter(|key| !self.is_taken(key));
             let reply = to_json_string(self.body);
             Malformed(match similar(name, remaining_keys).first() {
                 Some(misspelling) => {
@@ -124,11 +128,7 @@ impl<'a> Fields<'a> {
 
     /// Checks that every field has been taken.
     pub fn end(self) -> Result<(), Malformed> {
-        match self
-            .body
-            .keys()
-            .find(|key| !self.taken_fields.contains(&key.as_str()))
-        {
+        match self.body.keys().find(|key| !self.is_taken(key)) {
             None => Ok(()),
             Some(key) => Err(Malformed(format!(
                 "unexpected field {key} in {}",

@@ -7,23 +7,31 @@
 //! A request does not count if a fault was active within one client timeout before or after it. Eddy does not check
 //! runs that follow commands or a schedule, or runs on Maelstrom.
 
-use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use glomers::ErrorCode;
+use memchr::memmem::Finder;
 use serde_json::Value as Json;
 
 use super::{IN_REPLY_TO, IdField, MSG_ID};
-use crate::net::{Body, EndpointId, Role};
-use crate::observer::{Endpoint, Event, Observer, Transit};
+use crate::net::{Body, Role};
+use crate::observer::{Event, Observer, Transit};
 use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
 
-/// The name of a client, and the `msg_id` of its request.
-type RequestId = (String, u64);
+/// The requests of one client.
+#[derive(Default)]
+struct ClientRequests {
+    /// The `msg_id` of the latest request.
+    latest_id: u64,
+    /// The requests that may cause a warning, sorted by `msg_id`.
+    open: Vec<Request>,
+}
 
 /// A request that reached a node, and that has no reply yet or got the error `crash`.
 struct Request {
+    msg_id: u64,
     node: usize,
     delivered_at: Duration,
     body: Body,
@@ -35,9 +43,7 @@ pub(in crate::audits) struct Requests {
     node_names: Vec<String>,
     /// How long a client waits for a reply.
     timeout: Duration,
-    /// The `msg_id` of each client's latest request.
-    latest_ids: BTreeMap<EndpointId, u64>,
-    open: BTreeMap<RequestId, Request>,
+    by_client: foldhash::HashMap<String, ClientRequests>,
 }
 
 impl Observer for Requests {
@@ -46,7 +52,7 @@ impl Observer for Requests {
             Event::Sent(sent) if sent.roles() == (Role::Node, Role::Client) => {
                 self.record_reply(sent.dest.name, sent.body);
             }
-            Event::Delivered(delivered) if delivered.dest.role == Role::Node => {
+            Event::Delivered(delivered) if delivered.roles() == (Role::Client, Role::Node) => {
                 self.record_delivery(delivered);
             }
             Event::SentToGoneClient { client, body } => self.record_reply(client, body),
@@ -57,7 +63,7 @@ impl Observer for Requests {
 
 impl Audit for Requests {
     fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
-        let is_unexcused = |request: &&Request| {
+        let is_unexcused = |request: &Request| {
             // A node needs time to notice that a fault has ended, so a recent fault is an excuse too.
             let from = request.delivered_at.saturating_sub(self.timeout);
             let deadline = request.delivered_at + self.timeout;
@@ -70,13 +76,15 @@ impl Audit for Requests {
                     .any(|fault| fault.overlaps(from, deadline))
         };
         let warning = |kind: WarningKind| {
-            let requests: Vec<&Request> = self
-                .open
-                .values()
-                .filter(|request| request.problem == kind)
-                .filter(is_unexcused)
+            let requests: Vec<(&String, &Request)> = self
+                .by_client
+                .iter()
+                .flat_map(|(name, client)| client.open.iter().map(move |request| (name, request)))
+                .filter(|(_, request)| request.problem == kind && is_unexcused(request))
                 .collect();
-            let first = requests.iter().min_by_key(|request| request.delivered_at)?;
+            let (_, first) = requests
+                .iter()
+                .min_by_key(|(name, request)| (request.delivered_at, *name))?;
             Some(Warning::of_cluster(
                 kind,
                 requests.len() as u64,
@@ -95,8 +103,7 @@ impl Requests {
         Requests {
             node_names: node_names.to_vec(),
             timeout,
-            latest_ids: BTreeMap::new(),
-            open: BTreeMap::new(),
+            by_client: foldhash::HashMap::default(),
         }
     }
 
@@ -108,30 +115,24 @@ impl Requests {
             body,
             ..
         } = delivered;
-        let node = dest.id.index();
-        if let Some(id) = self.new_request_id(src, body) {
-            let request = Request {
-                node,
+        let Some(IdField { value: msg_id, .. }) = IdField::find(body, &MSG_ID) else {
+            return;
+        };
+        let client = match self.by_client.get_mut(src.name) {
+            Some(client) => client,
+            None => self.by_client.entry(src.name.to_owned()).or_default(),
+        };
+        // A node may forward a request under the client's name, so the same request can be delivered again.
+        if msg_id > client.latest_id {
+            client.latest_id = msg_id;
+            client.open.push(Request {
+                msg_id,
+                node: dest.id.index(),
                 delivered_at: at,
                 body: body.clone(),
                 problem: WarningKind::UnansweredRequest,
-            };
-            self.open.insert(id, request);
+            });
         }
-    }
-
-    /// Returns the ID of a message if it is a client's new request. A node may forward a request under the client's
-    /// name, so the same request can be delivered again.
-    fn new_request_id(&mut self, src: Endpoint<'_>, body: &str) -> Option<RequestId> {
-        if src.role != Role::Client {
-            return None;
-        }
-        let msg_id = IdField::find(body, &MSG_ID)?.value;
-        let latest_id = self.latest_ids.entry(src.id).or_default();
-        (msg_id > *latest_id).then(|| {
-            *latest_id = msg_id;
-            (src.name.to_owned(), msg_id)
-        })
     }
 
     /// Records a message to a client. A reply counts even if the client no longer waits for it.
@@ -139,13 +140,15 @@ impl Requests {
         let msg_id = IdField::find(body, &IN_REPLY_TO)
             .map(|field| field.value)
             .or_else(|| serde_json::from_str::<Json>(body).ok()?["in_reply_to"].as_u64());
-        let Some(id) = msg_id.map(|msg_id| (client.to_owned(), msg_id)) else {
-            return;
-        };
-        if !is_crash(body) {
-            self.open.remove(&id);
-        } else if let Some(request) = self.open.get_mut(&id) {
-            request.problem = WarningKind::CrashedRequest;
+        if let Some(msg_id) = msg_id
+            && let Some(ClientRequests { open, .. }) = self.by_client.get_mut(client)
+            && let Ok(index) = open.binary_search_by_key(&msg_id, |request| request.msg_id)
+        {
+            if is_crash(body) {
+                open[index].problem = WarningKind::CrashedRequest;
+            } else {
+                open.remove(index);
+            }
         }
     }
 
@@ -166,7 +169,8 @@ impl Requests {
 
 /// Returns whether a reply is the error `crash`. The text search avoids parsing every reply.
 fn is_crash(body: &str) -> bool {
-    body.contains("\"error\"")
+    static ERROR: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\"error\""));
+    ERROR.find(body.as_bytes()).is_some()
         && serde_json::from_str::<Json>(body).is_ok_and(|reply| {
             reply["type"] == "error"
                 && reply["code"].as_i64().map(ErrorCode::from) == Some(ErrorCode::Crash)

@@ -2,9 +2,6 @@
 
 use memchr::memchr2;
 
-/// After a long line has been removed, the buffer shrinks back to this capacity, in bytes.
-const MAX_RETAINED_CAPACITY: usize = 1 << 17;
-
 /// Assembles lines from chunks of bytes.
 ///
 /// A line ends with a line feed (LF), a carriage return (CR), or CRLF. This matches Java's `readLine`, which Maelstrom
@@ -13,17 +10,29 @@ const MAX_RETAINED_CAPACITY: usize = 1 << 17;
 pub(super) struct LineBuffer {
     /// The bytes after the last line break.
     buffer: Vec<u8>,
-    /// The number of bytes at the start of the buffer that are known to contain no line break.
-    searched_bytes: usize,
     /// Whether the last byte was a carriage return, which may be the first half of a CRLF.
     follows_carriage_return: bool,
 }
 
 impl LineBuffer {
     /// Appends bytes to the buffer, and returns the lines that are now complete.
-    pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<String> {
-        self.buffer.extend_from_slice(bytes);
-        self.drain_complete_lines()
+    pub(super) fn push(&mut self, mut bytes: &[u8]) -> Vec<String> {
+        let mut lines = Vec::new();
+        while let Some((first, rest)) = bytes.split_first() {
+            // Skip the line feed of a CRLF.
+            if std::mem::take(&mut self.follows_carriage_return) && *first == b'\n' {
+                bytes = rest;
+                continue;
+            }
+            let end = memchr2(b'\n', b'\r', bytes);
+            self.buffer
+                .extend_from_slice(&bytes[..end.unwrap_or(bytes.len())]);
+            let Some(end) = end else { break };
+            lines.push(decode(std::mem::take(&mut self.buffer)));
+            self.follows_carriage_return = bytes[end] == b'\r';
+            bytes = &bytes[end + 1..];
+        }
+        lines
     }
 
     /// Returns the bytes after the last line break.
@@ -33,42 +42,15 @@ impl LineBuffer {
 
     /// Removes and returns the unfinished line, if there is one.
     pub(super) fn take_unfinished(&mut self) -> Option<String> {
-        self.searched_bytes = 0;
         let line = std::mem::take(&mut self.buffer);
-        (!line.is_empty()).then(|| decode(&line))
-    }
-
-    /// Takes all complete lines out of the buffer.
-    fn drain_complete_lines(&mut self) -> Vec<String> {
-        let mut lines = Vec::new();
-        let mut start = 0;
-        while let Some(offset) = memchr2(b'\n', b'\r', &self.buffer[self.searched_bytes..]) {
-            let end = self.searched_bytes + offset;
-            let is_line_feed = self.buffer[end] == b'\n';
-            // Skip the line feed of a CRLF.
-            if !(is_line_feed && self.follows_carriage_return && end == start) {
-                lines.push(decode(&self.buffer[start..end]));
-            }
-            self.follows_carriage_return = !is_line_feed;
-            start = end + 1;
-            self.searched_bytes = start;
-        }
-        if start < self.buffer.len() {
-            self.follows_carriage_return = false;
-        }
-        if start > 0 {
-            self.buffer.drain(..start);
-            self.buffer.shrink_to(MAX_RETAINED_CAPACITY);
-        }
-        self.searched_bytes = self.buffer.len();
-        lines
+        (!line.is_empty()).then(|| decode(line))
     }
 }
 
-fn decode(bytes: &[u8]) -> String {
+fn decode(bytes: Vec<u8>) -> String {
     // Try the strict conversion first, because it is several times faster than the lossy conversion.
-    String::from_utf8(bytes.to_vec())
-        .unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned())
+    String::from_utf8(bytes)
+        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
 #[cfg(test)]

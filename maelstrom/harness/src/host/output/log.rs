@@ -2,14 +2,14 @@
 
 use std::collections::VecDeque;
 use std::fs::File;
-use std::io::Write;
+use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
 use super::traces::TraceDetector;
 use crate::limits::NODE_LOG_BYTES;
-use crate::text::{cut_off, is_message_echo};
+use crate::text::{is_message_echo, push_cut_off};
 use crate::trace::StateUpdate;
 
 /// The maximum length of a line in `recent_lines`, in characters.
@@ -18,10 +18,13 @@ const MAX_RECENT_LINE_CHARS: usize = 500;
 /// The number of lines to keep from the end of a node's stdout or stderr. These lines are shown if the node fails.
 const MAX_RECENT_LINES: usize = 32;
 
+/// The size of a log's buffer, which holds a few hundred lines. Each node has its own.
+const BUFFER_BYTES: usize = 32 * 1024;
+
 /// The log of one node. The same log continues after the node restarts.
 pub(super) struct NodeLog {
     /// The log file and its path. If this is `None`, only `recent_lines` is kept.
-    file: Option<(PathBuf, File)>,
+    file: Option<(PathBuf, BufWriter<File>)>,
     logged_bytes: u64,
     /// The number of bytes that were left out because the log had reached its size limit, `NODE_LOG_BYTES`.
     pub(super) omitted_bytes: u64,
@@ -41,7 +44,7 @@ impl NodeLog {
     pub(super) fn create(path: Option<PathBuf>) -> Result<NodeLog> {
         let create_file = |path: PathBuf| {
             let file = File::create(&path).with_context(|| path.display().to_string());
-            file.map(|file| (path, file))
+            file.map(|file| (path, BufWriter::with_capacity(BUFFER_BYTES, file)))
         };
         Ok(NodeLog {
             file: path.map(create_file).transpose()?,
@@ -70,30 +73,31 @@ impl NodeLog {
 
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
-        let is_worth_showing =
-            |line: &&String| StateUpdate::parse_log_line(line).is_none() && !is_message_echo(line);
-        append_recent_lines(
-            &mut self.recent_lines,
-            lines.iter().filter(is_worth_showing),
-        );
-        lines
-            .iter()
-            .for_each(|line| self.trace_detector.scan_line(line));
-        let mut accepted_count = 0;
         for line in lines {
+            let is_echo = is_message_echo(line);
+            if !is_echo && StateUpdate::parse_log_line(line).is_none() {
+                push_recent_line(&mut self.recent_lines, line);
+            }
+            self.trace_detector.scan_classified_line(line, is_echo);
             let length = line.len() as u64 + 1;
-            if self.omitted_bytes == 0 && self.logged_bytes + length <= NODE_LOG_BYTES.get() {
-                self.logged_bytes += length;
-                accepted_count += 1;
-            } else {
+            if self.omitted_bytes > 0 || self.logged_bytes + length > NODE_LOG_BYTES.get() {
                 self.omitted_bytes += length;
+                continue;
+            }
+            self.logged_bytes += length;
+            if let Some((_, file)) = &mut self.file {
+                // Ignore write errors, such as a full disk, because the run can continue without the log.
+                let _ = file
+                    .write_all(line.as_bytes())
+                    .and_then(|()| file.write_all(b"\n"));
             }
         }
-        if let Some((_, file)) = &mut self.file
-            && accepted_count > 0
-        {
-            // Ignore write errors, such as a full disk, because the run can continue without the log.
-            let _ = file.write_all((lines[..accepted_count].join("\n") + "\n").as_bytes());
+    }
+
+    /// Writes the buffered lines to the file. Like `append`, this ignores errors.
+    pub(super) fn flush(&mut self) {
+        if let Some((_, file)) = &mut self.file {
+            let _ = file.flush();
         }
     }
 }
@@ -115,20 +119,17 @@ impl Drop for NodeLog {
     }
 }
 
-/// Appends `lines` to `recent_lines`, truncating each line and keeping only the last [`MAX_RECENT_LINES`].
-pub(super) fn append_recent_lines<'a>(
-    recent_lines: &mut VecDeque<String>,
-    lines: impl IntoIterator<Item = &'a String, IntoIter: DoubleEndedIterator>,
-) {
-    let new_lines: Vec<&String> = lines.into_iter().rev().take(MAX_RECENT_LINES).collect();
-    let excess = (recent_lines.len() + new_lines.len()).saturating_sub(MAX_RECENT_LINES);
-    recent_lines.drain(..excess);
-    recent_lines.extend(
-        new_lines
-            .iter()
-            .rev()
-            .map(|line| cut_off(line, MAX_RECENT_LINE_CHARS)),
-    );
+/// Appends the start of `line` to `recent_lines`, and keeps only the last [`MAX_RECENT_LINES`].
+pub(super) fn push_recent_line(recent_lines: &mut VecDeque<String>, line: &str) {
+    // Reuse the memory of the oldest line.
+    let mut text = if recent_lines.len() < MAX_RECENT_LINES {
+        String::new()
+    } else {
+        recent_lines.pop_front().unwrap_or_default()
+    };
+    text.clear();
+    push_cut_off(line, MAX_RECENT_LINE_CHARS, &mut text);
+    recent_lines.push_back(text);
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
 use crate::stderr::eprint_line;
 use crate::text::cut_off;
 use lines::LineBuffer;
-use log::{NodeLog, append_recent_lines};
+use log::{NodeLog, push_recent_line};
 pub(crate) use report::crash_cause_from_log;
 
 /// If a line is too long, the error message quotes at most this many of its characters.
@@ -34,6 +34,9 @@ pub struct Outputs {
     nodes: Vec<NodeOutput>,
     /// Whether the nodes' stderr is copied to this process's stderr.
     pub echoes_stderr: bool,
+    /// Whether lines may wait for `flush_logs` before they reach the log files.
+    #[doc(hidden)]
+    pub buffers_logs: bool,
     /// The total size of all unfinished lines, that is, lines whose line break has not arrived yet.
     unfinished_bytes: usize,
     /// The lines of stderr that the test runner has not yet collected with `take_stderr`.
@@ -84,6 +87,7 @@ impl Outputs {
         Ok(Outputs {
             nodes: nodes.collect::<Result<_>>()?,
             echoes_stderr: false,
+            buffers_logs: false,
             unfinished_bytes: 0,
             pending_stderr: Vec::new(),
             pending_stderr_quota: Quota::STATES,
@@ -122,16 +126,18 @@ impl Outputs {
                 cut_off(&excerpt, EXCERPT_CHARS)
             );
         }
-        append_recent_lines(&mut output.recent_stdout, &lines);
+        for line in &lines {
+            push_recent_line(&mut output.recent_stdout, line);
+        }
         self.check_backlog()?;
         Ok(lines)
     }
 
     /// Handles the end of a node's stdout. Returns the unfinished last line, if there is one.
     pub fn end_stdout(&mut self, node: usize) -> Option<String> {
-        let line = self.update_output(node, |output| output.stdout.take_unfinished());
-        append_recent_lines(&mut self.nodes[node].recent_stdout, line.as_slice());
-        line
+        let line = self.update_output(node, |output| output.stdout.take_unfinished())?;
+        push_recent_line(&mut self.nodes[node].recent_stdout, &line);
+        Some(line)
     }
 
     /// Processes bytes from a node's stderr. `at` is the time of the write, according to the host's clock.
@@ -140,6 +146,9 @@ impl Outputs {
     ///
     /// Returns a fatal error if the unfinished lines of all nodes exceed [`BACKLOG_BYTES`].
     pub fn push_stderr(&mut self, node: usize, bytes: &[u8], at: Duration) -> Result<()> {
+        if bytes.is_empty() {
+            return Ok(());
+        }
         let lines = self.update_output(node, |output| {
             let mut lines = output.stderr.push(bytes);
             if STDERR_LINE_BYTES.is_exceeded_by(output.stderr.unfinished().len()) {
@@ -147,14 +156,23 @@ impl Outputs {
             }
             lines
         });
-        self.log_lines(node, &lines, at);
+        self.log_lines(node, lines, at);
         self.check_backlog()
     }
 
     /// Handles the end of a node's stderr. Logs the unfinished last line, if there is one.
     pub fn end_stderr(&mut self, node: usize, at: Duration) {
         let line = self.update_output(node, |output| output.stderr.take_unfinished());
-        self.log_lines(node, line.as_slice(), at);
+        self.log_lines(node, Vec::from_iter(line), at);
+        self.nodes[node].log.flush();
+    }
+
+    /// Writes all buffered lines to the log files.
+    #[doc(hidden)]
+    pub fn flush_logs(&mut self) {
+        for output in &mut self.nodes {
+            output.log.flush();
+        }
     }
 
     /// Returns whether [`take_stderr`](Outputs::take_stderr) would return any lines.
@@ -223,15 +241,17 @@ impl Outputs {
         Ok(())
     }
 
-    fn log_lines(&mut self, node: usize, lines: &[String], at: Duration) {
+    fn log_lines(&mut self, node: usize, lines: Vec<String>, at: Duration) {
         let NodeOutput { name, log, .. } = &mut self.nodes[node];
-        log.append(lines);
-        for line in lines {
+        log.append(&lines);
+        if !self.buffers_logs {
+            log.flush();
+        }
+        for text in lines {
             if self.echoes_stderr {
-                eprint_line(format_args!("{name}: {line}"));
+                eprint_line(format_args!("{name}: {text}"));
             }
-            if self.pending_stderr_quota.try_charge(line.len()) {
-                let text = line.clone();
+            if self.pending_stderr_quota.try_charge(text.len()) {
                 self.pending_stderr.push(StderrLine { node, at, text });
             }
         }

@@ -34,6 +34,20 @@ fn exit_reason(outputs: &mut Outputs, log: &str) -> String {
 }
 
 #[test]
+fn log_is_written_at_once_unless_it_is_buffered() {
+    let (directory, mut outputs) = new_outputs(1);
+    let log = || std::fs::read_to_string(directory.path().join("n0.log")).unwrap();
+    outputs.push_stderr(0, b"a\n", Duration::ZERO).unwrap();
+    outputs.buffers_logs = true;
+    outputs.push_stderr(0, b"b\nc", Duration::ZERO).unwrap();
+    assert_eq!(log(), "a\n");
+    outputs.flush_logs();
+    assert_eq!(log(), "a\nb\n");
+    outputs.end_stderr(0, Duration::ZERO);
+    assert_eq!(log(), "a\nb\nc\n");
+}
+
+#[test]
 fn line_length_limit_is_inclusive() {
     let (_directory, mut outputs) = new_outputs(1);
     // `LINE_BYTES` is the maximum length of a line.

@@ -68,6 +68,11 @@ pub(super) struct TraceDetector {
 impl TraceDetector {
     /// Processes the next line of the log.
     pub(super) fn scan_line(&mut self, line: &str) {
+        self.scan_classified_line(line, is_message_echo(line));
+    }
+
+    /// Processes the next line of the log. `is_echo` says whether the line merely logs a network message.
+    pub(super) fn scan_classified_line(&mut self, line: &str, is_echo: bool) {
         if self.scan_exception_group_line(line) || is_filler(line) {
             return;
         }
@@ -108,7 +113,7 @@ impl TraceDetector {
             self.is_in_trace &= line.starts_with("Caused by: ");
         }
         let is_state_report = line.starts_with("state {") || line.starts_with("state += {");
-        if !is_indented && !line.is_empty() && !is_state_report && !is_message_echo(line) {
+        if !is_indented && !line.is_empty() && !is_state_report && !is_echo {
             self.last_unindented_line = truncate_line(line);
         }
     }

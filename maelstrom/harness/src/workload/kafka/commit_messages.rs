@@ -4,7 +4,9 @@
 //! discards the listed offsets, so they are missing from the history. The audits therefore read them from the network.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
+use memchr::memmem::Finder;
 use serde::Deserialize;
 
 #[derive(Deserialize)]
@@ -30,7 +32,8 @@ pub(super) enum Message {
 impl Message {
     /// Returns `None` if the message is malformed or not about committed offsets.
     pub fn parse(body: &str) -> Option<Message> {
-        body.contains("_offsets")
-            .then(|| serde_json::from_str(body).ok())?
+        static OFFSETS: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("_offsets"));
+        OFFSETS.find(body.as_bytes())?;
+        serde_json::from_str(body).ok()
     }
 }

@@ -66,7 +66,7 @@ pub(super) struct LostCommits {
     /// the newer one.
     reordering_window: Duration,
     pending: BTreeMap<RequestId, PendingRequest>,
-    commits: BTreeMap<String, Vec<Commit>>,
+    commits: foldhash::HashMap<String, Vec<Commit>>,
     /// For each node, the number of regressions and the first regression.
     regressions: BTreeMap<usize, (u64, Regression)>,
 }
@@ -83,7 +83,7 @@ impl LostCommits {
             grace_period: allowed_time(FORWARDING_TIME),
             reordering_window: allowed_time(REPLICATION_TIME),
             pending: BTreeMap::new(),
-            commits: BTreeMap::new(),
+            commits: foldhash::HashMap::default(),
             regressions: BTreeMap::new(),
         }
     }

@@ -117,10 +117,11 @@ impl Workload for Kafka {
 
     fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
         let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
-        micro_ops
-            .filter_map(Value::as_seq)
-            .flat_map(effects_of_micro_op)
-            .collect()
+        let mut effects = Vec::new();
+        for micro_op in micro_ops.filter_map(Value::as_seq) {
+            add_effects(micro_op, &mut effects);
+        }
+        effects
     }
 
     fn read_back(&self, keys: &[&KeyWrites], _: &Settings) -> Option<Vec<Box<dyn Query>>> {
@@ -176,21 +177,20 @@ impl Workload for Kafka {
 
 /// Decodes `[:send key record]` and `[:poll {key [record …]}]`. A record is `[offset message]`, or only the message of a
 /// send whose offset is unknown.
-fn effects_of_micro_op<'a>(micro_op: &'a [Value]) -> Vec<Effect<'a>> {
+fn add_effects<'a>(micro_op: &'a [Value], effects: &mut Vec<Effect<'a>>) {
     let effect = |kind, key, record: &'a Value| match record.as_seq() {
         Some([offset, message]) => Effect::new(kind, key, message).at_offset(offset.as_int()),
         _ => Effect::new(kind, key, record),
     };
     match micro_op {
-        [_send, key, record] => vec![effect(EffectKind::Write, key, record)],
-        [_poll, Value::Map(logs)] => logs
-            .iter()
-            .flat_map(|(key, log)| {
+        [_send, key, record] => effects.push(effect(EffectKind::Write, key, record)),
+        [_poll, Value::Map(logs)] => {
+            for (key, log) in logs {
                 let records = log.as_seq().unwrap_or_default().iter();
-                records.map(move |record| effect(EffectKind::Read, key, record))
-            })
-            .collect(),
-        _ => Vec::new(),
+                effects.extend(records.map(|record| effect(EffectKind::Read, key, record)));
+            }
+        }
+        _ => {}
     }
 }
 

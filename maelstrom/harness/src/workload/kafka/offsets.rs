@@ -2,6 +2,7 @@
 //! the history.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -48,14 +49,20 @@ impl OffsetTracker {
     fn record_progress(&mut self, key: Key, update: KeyProgress) {
         let highest = self.highest.entry(key.clone()).or_insert(-1);
         *highest = (*highest).max(update.sent).max(update.polled);
-        let progress = self.unseen.entry(key.clone()).or_insert(KeyProgress {
-            sent: -1,
-            polled: -1,
-        });
-        progress.sent = progress.sent.max(update.sent);
-        progress.polled = progress.polled.max(update.polled);
-        if progress.polled >= progress.sent {
-            self.unseen.remove(&key);
+        match self.unseen.entry(key) {
+            Entry::Occupied(mut entry) => {
+                let progress = entry.get_mut();
+                progress.sent = progress.sent.max(update.sent);
+                progress.polled = progress.polled.max(update.polled);
+                if progress.polled >= progress.sent {
+                    entry.remove();
+                }
+            }
+            // An update is either a send or a poll, and only a send makes a key unseen.
+            Entry::Vacant(entry) if update.sent >= 0 => {
+                entry.insert(update);
+            }
+            Entry::Vacant(_) => {}
         }
     }
 }
@@ -67,32 +74,28 @@ pub(super) fn highest_offsets(operation: &Operation, operation_name: &str) -> Ve
         return Vec::new();
     }
     let micro_ops = operation.value.as_seq().unwrap_or_default().iter();
-    let micro_ops = micro_ops.filter_map(Value::as_seq);
-    micro_ops.flat_map(highest_offsets_in_micro_op).collect()
-}
-
-/// Returns the highest offset of each key in a micro-operation (one send or poll). For example, both
-/// `[:send "7" [5 9]]` and `[:poll {"7" [[5 9]]}]` contain message 9 at offset 5 of key 7, so the result is `[(7, 5)]`.
-fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     let offset = |pair: &Value| pair.as_seq()?.first()?.as_int();
-    match micro_op {
-        [_, key, pair] => parse_key(key).zip(offset(pair)).into_iter().collect(),
-        [_, Value::Map(logs)] => {
-            let key_and_highest_offset = |(key, log): (&Value, &Value)| {
-                let highest = log.as_seq()?.iter().filter_map(offset).max();
-                parse_key(key).zip(highest)
-            };
-            logs.iter().filter_map(key_and_highest_offset).collect()
+    let mut offsets = Vec::new();
+    for micro_op in micro_ops.filter_map(Value::as_seq) {
+        // Both `[:send "7" [5 9]]` and `[:poll {"7" [[5 9]]}]` contain message 9 at offset 5 of key 7.
+        match micro_op {
+            [_, key, pair] => offsets.extend(parse_key(key).zip(offset(pair))),
+            [_, Value::Map(logs)] => offsets.extend(logs.iter().filter_map(|(key, log)| {
+                let highest = log.as_seq()?.iter().filter_map(offset).max()?;
+                Some((parse_key(key)?, highest))
+            })),
+            _ => {}
         }
-        _ => Vec::new(),
     }
+    offsets
 }
 
 /// Converts a name such as `"7"` to a numeric key. Any other string, including `"07"`, remains a string. Returns `None`
 /// if `name` is not a string.
 fn parse_key(name: &Value) -> Option<Key> {
     let text = name.as_str()?;
-    let number = text.parse::<u64>().ok().filter(|n| n.to_string() == text);
+    let is_canonical = text == "0" || !text.starts_with(['0', '+']);
+    let number = text.parse::<u64>().ok().filter(|_| is_canonical);
     Some(number.map_or_else(|| name.clone(), Value::from))
 }
 

@@ -22,7 +22,7 @@ use crate::workload::{Audit, CompletedRun};
 #[derive(Default)]
 pub(super) struct UncommittedOffsets {
     /// For each key, the highest offset that a client has asked to commit. A request counts whatever its outcome is.
-    highest_commits: BTreeMap<String, i64>,
+    highest_commits: foldhash::HashMap<String, i64>,
     /// The listed offsets that were above the highest commit.
     suspects: Vec<Listing>,
 }
@@ -48,7 +48,11 @@ impl UncommittedOffsets {
     }
 
     fn record_reply(&mut self, reply: &Transit<'_>) {
-        if let Some(Message::ListCommittedOffsetsOk { offsets, .. }) = Message::parse(reply.body) {
+        // Nearly all replies about offsets only acknowledge a commit, and need no parsing.
+        if reply.body.contains("list_")
+            && let Some(Message::ListCommittedOffsetsOk { offsets, .. }) =
+                Message::parse(reply.body)
+        {
             for (key, offset) in offsets {
                 let highest_commit = self.highest_commits.get(&key).copied();
                 if Some(offset) > highest_commit {

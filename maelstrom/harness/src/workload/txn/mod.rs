@@ -322,7 +322,11 @@ struct TxnClient(KeyType);
 
 impl Client for TxnClient {
     fn invoke(&mut self, invocation: &Invocation) -> Step {
-        Step::Call(json!({ "type": "txn", "txn": invocation.value.to_json() }))
+        // `json!` would copy the transaction.
+        Step::Call(Json::from_iter([
+            ("txn", invocation.value.to_json()),
+            ("type", json!("txn")),
+        ]))
     }
 
     fn reply(&mut self, _: &Invocation, body: &Json) -> Result<Step, Malformed> {
