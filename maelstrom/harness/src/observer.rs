@@ -9,6 +9,7 @@ use crate::history::{History, Operation};
 use crate::net::{Body, CausalPast, EndpointId, Role};
 use crate::steering::Command;
 use crate::trace::{LogLine, NodeState, StateReport};
+use crate::warning::Warning;
 
 /// Receives the events of a run as they happen.
 pub trait Observer {
@@ -106,6 +107,9 @@ pub enum Event<'a> {
     /// The run began a phase, or its time has advanced noticeably.
     #[doc(hidden)]
     Reached(Position),
+    /// The recovery check may have a long wait ahead. The history is final, and these are its warnings.
+    #[doc(hidden)]
+    Waiting(&'a History, &'a [Warning]),
 }
 
 /// How far a run has come.

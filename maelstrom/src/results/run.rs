@@ -14,7 +14,7 @@ use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
 
 use super::targets::without_misleading_latencies;
 use super::{Batches, MachineLoad, Metrics};
-use crate::check::{VALID_IN_EDDY, Verdict};
+use crate::check::{Results, VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
@@ -128,6 +128,21 @@ impl RunResult {
             operations: metrics.operations,
             termination: RunTermination::Checked(without_misleading_latencies(metrics)),
             ..RunResult::default()
+        }
+    }
+
+    /// Creates a result from the findings of the checkers and the warnings, without the evidence for them.
+    pub fn from_results(results: &Results, history: &History, warnings: Vec<Warning>) -> RunResult {
+        let edn = results.to_edn();
+        RunResult {
+            is_valid_in_eddy: is_valid_in_eddy(&edn),
+            recovery_observation: results.recovery_observation(),
+            mismatches: count_mismatches(history),
+            explanation: results.explanation(),
+            main_reason: results.main_reason(),
+            anomalies: results.failures(),
+            warnings,
+            ..RunResult::from_metrics(Metrics::read(&edn, history))
         }
     }
 

@@ -10,7 +10,6 @@ use eddy_harness::store::warnings_for_failed_writes;
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
-use super::result::publish_check;
 use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
@@ -312,7 +311,9 @@ impl StartedRun<'_> {
         console.begin_analysis(outcome.history.len());
         self.spec.monitor.begin("checking");
         let results = check_history(self.plan, &outcome, is_interrupted);
-        publish_check(self.spec, &results, &outcome.history, &outcome.warnings);
+        self.spec
+            .monitor
+            .publish(&results, &outcome.history, &outcome.warnings);
         let stacks = self.stop_nodes(host, &outcome, Some(&results));
         let is_simulated = self.spec.config.is_simulated();
         if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {

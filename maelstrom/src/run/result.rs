@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use eddy_harness::explanation::Explanation;
-use eddy_harness::host::{Hang, Interrupted, Interrupts};
+use eddy_harness::host::{Hang, Interrupted};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
@@ -17,7 +17,7 @@ use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::report::{self, MessageTable};
-use crate::results::{Metrics, RunResult, RunTermination, count_mismatches, is_valid_in_eddy};
+use crate::results::{RunResult, RunTermination};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
@@ -64,29 +64,14 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 /// Returns the same errors as [`TestSpec::simulate`].
 pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate_for_verdict(seed)?;
-    // Only in a named test do the checkers have the last word. A search may still excuse the run.
-    if !spec.suite_tags.is_empty() && run.failure().is_none() {
-        publish_check(spec, run.results(), run.history(), run.warnings());
+    if run.failure().is_none() {
+        spec.monitor
+            .publish(run.results(), run.history(), run.warnings());
     }
     let result = result_from_in_memory_run(spec, seed, &run);
     Ok(with_bytes_if_assessed(result, spec, run.history(), || {
         Some(run.message_table())
     }))
-}
-
-/// Gives the test's monitor the result of a run that has just been checked. An interrupted run is left out, because it
-/// may fail only for being incomplete.
-pub(super) fn publish_check(
-    spec: &TestSpec,
-    results: &Results,
-    history: &History,
-    warnings: &[Warning],
-) {
-    if Interrupts::watch().is_ok_and(|interrupts| !interrupts.arrived()) {
-        let (stacks, denies_warnings) = (Stacks::default(), spec.config.deny_warnings);
-        let result = result_from_checkers(results, history, warnings, &stacks, denies_warnings);
-        spec.monitor.status().checked = Some(result);
-    }
 }
 
 /// Adds the bytes per operation to the result of a named test. A search for bugs saves the time to read the messages.
@@ -224,7 +209,6 @@ fn result_from_checkers(
     // With `--deny-warnings`, any warning makes a valid run fail.
     let fails_due_to_warnings =
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
-    let edn = results.to_edn();
     let stall = results.stall_diagnosis();
     // If the diagnosis explains a warning, its headline is that warning's text with the cause.
     let mut warnings = warnings.to_vec();
@@ -256,23 +240,16 @@ fn result_from_checkers(
     }
     evidence.extend(stacks.note());
     RunResult {
-        is_valid_in_eddy: is_valid_in_eddy(&edn),
-        recovery_observation: results.recovery_observation(),
-        mismatches: count_mismatches(history),
-        explanation: results.explanation(),
-        main_reason: results.main_reason(),
         stall_headline: stall.map(Explanation::headline),
         has_known_cause: results
             .diagnosis()
             .is_some_and(|it| it.cause_name.is_some()),
         evidence,
         stacks: stack_lines,
-        anomalies: results.failures(),
-        warnings,
         denied_warnings: fails_due_to_warnings.then(|| {
             let first_lines = warning_lines.iter().filter_map(|text| text.lines().next());
             Vec::from_iter(first_lines).join("\n")
         }),
-        ..RunResult::from_metrics(Metrics::read(&edn, history))
+        ..RunResult::from_results(results, history, warnings)
     }
 }

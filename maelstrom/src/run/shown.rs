@@ -33,8 +33,7 @@ pub fn run_and_print(
     // *variations* of the run, which have the same requests and faults but give the nodes different random numbers. If
     // a variation fails, run it in place of the original.
     let variation = find_failing_variation(spec, seed)?.map(|reduction| spec.reduced(&reduction));
-    // What follows is the run itself, and no replay of the runs above.
-    spec.monitor.status().step = None;
+    spec.monitor.restart();
     let spec = variation.as_ref().unwrap_or(spec);
     let checked_run =
         match run_and_check(spec, seed, reporting.verbosity(), reporting.output(), None) {

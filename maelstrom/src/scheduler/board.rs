@@ -112,6 +112,8 @@ impl<'a> Board<'a> {
     /// Adds a run that `jobs` share, and returns the monitor to which the run must report.
     pub fn start(&self, key: RunKey, jobs: Vec<&'a Job>, seed: Seed, name: String) -> Monitor {
         let monitor = Monitor::named(name);
+        // A search may still excuse what the checkers find.
+        monitor.status().wants_check = !matches!(jobs[0].purpose, Purpose::Search(_));
         let run = ActiveRun {
             jobs,
             seed,
@@ -126,10 +128,10 @@ impl<'a> Board<'a> {
     /// Removes a run. `result` is `None` if the user has interrupted it.
     pub fn finish(&self, key: RunKey, result: Option<&RunResult>) {
         let mut state = self.state();
-        if let Some(run) = state.active.get(&key).filter(|run| !run.is_checked) {
-            // Not every run reports its check to the monitor.
-            let checked = &mut run.monitor.status().checked;
-            *checked = checked.take().or_else(|| result.cloned());
+        state.announce_failure();
+        if let (Some(run), Some(result)) = (state.active.get(&key), result) {
+            // The complete result can fail for reasons that the checkers do not know.
+            run.monitor.status().checked = Some(result.clone());
         }
         state.announce_failure();
         state.active.remove(&key);
@@ -175,10 +177,14 @@ impl<'a> Board<'a> {
 impl State<'_> {
     /// Prints the first failure of the command.
     fn announce_failure(&mut self) {
-        if self.preferences.is_quiet || self.has_announced_failure {
+        if self.has_announced_failure {
             return;
         }
-        for (key, run) in self.active.iter_mut().filter(|(_, run)| !run.is_checked) {
+        for (key, run) in self
+            .active
+            .iter_mut()
+            .filter(|(_, run)| !run.is_replay && run.is_visible(self.preferences))
+        {
             let Some(result) = run.monitor.status().checked.take() else {
                 continue;
             };
@@ -187,7 +193,7 @@ impl State<'_> {
             if let Some(line) =
                 jobs.find_map(|job| failure_line(job, run.seed, &result, self.preferences))
             {
-                self.failures.insert(*key, (line, Instant::now()));
+                self.failures.entry(*key).or_insert((line, Instant::now()));
             }
         }
         if let Some((key, (line, known_at))) = self.failures.first_key_value()
@@ -256,17 +262,19 @@ impl State<'_> {
     fn visible_runs(&self) -> impl Iterator<Item = &ActiveRun<'_>> {
         self.active
             .values()
-            .filter(|run| match &run.jobs[0].purpose {
-                // A run that is shown logs its later steps itself, and its verdict must be the last line.
-                Purpose::Show(reporting, _) => {
-                    !reporting.quiet && run.monitor.status().step.is_none()
-                }
-                _ => !self.preferences.is_quiet,
-            })
+            .filter(|run| run.is_visible(self.preferences))
     }
 }
 
 impl ActiveRun<'_> {
+    fn is_visible(&self, preferences: &RunPreferences) -> bool {
+        match &self.jobs[0].purpose {
+            // A run that is shown logs its later steps itself, and its verdict must be the last line.
+            Purpose::Show(reporting, _) => !reporting.quiet && self.monitor.status().step.is_none(),
+            _ => !preferences.is_quiet,
+        }
+    }
+
     fn describe(&self) -> String {
         let status = self.monitor.status();
         let name = status.name.clone().unwrap_or_default();

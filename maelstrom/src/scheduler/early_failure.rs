@@ -24,15 +24,27 @@ pub(super) fn failure_line(
     if preferences.prints_each_result && job.bench != Bench::Simulated && ends_job {
         return None;
     }
+    let mut result = result.clone();
+    // A checker's long report begins with a summary.
+    if let Some(report) = result
+        .main_reason
+        .as_mut()
+        .filter(|it| it.len() > REASON_CHARS_MAX)
+    {
+        report.truncate(report.find('\n').unwrap_or(report.len()));
+    }
+    let result = &result;
     let run = match job.bench {
         Bench::Maelstrom => "a run".to_owned(),
         _ => format!("seed {seed}"),
     };
     let (conclusion, reason) = match job.purpose {
-        // A run that is shown logs its own verdict, and a ranking expects failures.
-        Purpose::Show(..) | Purpose::Assess(Storage::Nothing) => return None,
+        // A run that is shown prints its own error.
+        Purpose::Show(..) if result.verdict().is_none() => return None,
+        // A ranking expects failures.
+        Purpose::Assess(Storage::Nothing) => return None,
         Purpose::Survey if !result.has_failed() => return None,
-        Purpose::Survey | Purpose::Search(_) => ("", result.bug_reason()?),
+        Purpose::Show(..) | Purpose::Survey | Purpose::Search(_) => ("", result.bug_reason()?),
         // The assessment is open until the run has been compared with one in real time.
         Purpose::Assess(_)
             if job.bench == Bench::Simulated && run::simulator_symptom(result).is_some() =>

@@ -8,11 +8,15 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use eddy_harness::ending::has_anomaly;
 use eddy_harness::host::{Host, Interrupts};
 use eddy_harness::observer::{Observer, Position};
 use eddy_harness::phases::{self, Outcome, Plan, Progress};
 use eddy_harness::progress;
+use eddy_harness::warning::Warning;
 
+use crate::check::{Results, check};
+use crate::history::History;
 use crate::results::RunResult;
 
 /// The real time between two searches for a repeating message.
@@ -35,6 +39,8 @@ pub struct Status {
     reported_at: Option<Instant>,
     /// The message that dominates the latest traffic of the run.
     pub repetition: Option<Repetition>,
+    /// Whether someone waits for `checked`.
+    pub wants_check: bool,
     /// The result according to the checkers, without an explanation.
     pub checked: Option<RunResult>,
 }
@@ -67,20 +73,43 @@ impl Monitor {
         status.repetition = None;
     }
 
+    /// Forgets an earlier run, so that the next one does not count as its replay.
+    pub fn restart(&self) {
+        let mut status = self.status();
+        status.step = None;
+        status.checked = None;
+    }
+
     /// Performs the run, or a replay if a step has begun. If the user interrupts the run, prints how far it got.
     pub fn run(&self, plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
         let (is_replay, is_real_time) = (self.status().step.is_some(), host.is_real_time());
         let mut sampled_at = Instant::now();
-        let mut record = |progress: Progress<'_>| {
-            let (mut status, now) = (self.status(), Instant::now());
-            status.position = Some(progress.position);
-            status.reported_at = is_real_time.then_some(now);
-            if !is_replay && now - sampled_at >= SAMPLE_INTERVAL {
-                sampled_at = now;
-                let since = status.repetition.as_ref().map_or(now, |it| it.since);
-                status.repetition = progress
-                    .repeating_message()
-                    .map(|description| Repetition { description, since });
+        // In real time, a check would hold up the nodes' messages.
+        let mut unchecked_test = (!is_replay && !is_real_time && self.status().wants_check)
+            .then(|| (plan.workload.clone(), plan.settings.clone()));
+        let mut record = |progress: Progress<'_>| match progress {
+            Progress::Reached {
+                position,
+                repeating_message,
+            } => {
+                let (mut status, now) = (self.status(), Instant::now());
+                status.position = Some(position);
+                status.reported_at = is_real_time.then_some(now);
+                if !is_replay && now - sampled_at >= SAMPLE_INTERVAL {
+                    sampled_at = now;
+                    let since = status.repetition.as_ref().map_or(now, |it| it.since);
+                    status.repetition =
+                        repeating_message().map(|description| Repetition { description, since });
+                }
+            }
+            Progress::Waiting(history, warnings) => {
+                if let Some((workload, settings)) = unchecked_test.take() {
+                    let results = check(history, &*workload, &settings, None);
+                    // No outcome of the recovery check can excuse an anomaly.
+                    if has_anomaly(&results.failures()) {
+                        self.publish(&results, history, warnings);
+                    }
+                }
             }
         };
         let outcome = phases::run_with_progress(plan, host, observer, &mut record);
@@ -91,6 +120,14 @@ impl Monitor {
             self.begin("checking");
         }
         outcome
+    }
+
+    /// Records what the checkers found. An interrupted run is left out, because it may fail only for being incomplete.
+    pub fn publish(&self, results: &Results, history: &History, warnings: &[Warning]) {
+        if self.status().wants_check && Interrupts::watch().is_ok_and(|it| !it.arrived()) {
+            let result = RunResult::from_results(results, history, warnings.to_vec());
+            self.status().checked = Some(result);
+        }
     }
 
     fn report_interruption(&self) {
@@ -136,5 +173,36 @@ impl Status {
         self.position()
             .and_then(|position| Some(position.time.div_duration_f64(position.total?).min(1.0)))
             .unwrap_or(0.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use broadcast::Variant;
+    use eddy_harness::host::{NodeFactory, SimulatedHost};
+    use eddy_harness::observer::NoopObserver;
+    use glomers::Context;
+
+    use super::*;
+    use crate::Workbench;
+    use crate::seed::Seed;
+    use crate::spec::{RunPlan, TestSpec};
+
+    /// Runs challenge 3c, and returns what the monitor knows before the caller has checked the outcome.
+    fn early_result(variant: Variant) -> Option<RunResult> {
+        let options = "-w broadcast --bin node --time-limit 20 --rate 10 --nemesis partition";
+        let spec = TestSpec::parse(options.split(' ').map(Into::into), &Workbench::new()).unwrap();
+        let plan = RunPlan::new(&spec, Seed(6)).unwrap().runner_plan();
+        let factory = NodeFactory::new(move |cx: &Context| variant.node(cx));
+        let mut host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(6)).unwrap();
+        spec.monitor.status().wants_check = true;
+        spec.monitor.run(plan, &mut host, &mut NoopObserver);
+        spec.monitor.status().checked.take()
+    }
+
+    #[test]
+    fn lost_values_are_published_during_the_recovery_check() {
+        assert!(early_result(Variant::Flood).unwrap().bug_reason().is_some());
+        assert!(early_result(Variant::Simple).is_none());
     }
 }

@@ -62,7 +62,7 @@ pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outc
     run_with_progress(plan, host, observer, &mut |_| {})
 }
 
-/// Like [`run`], and calls `on_progress` whenever a phase begins or time advances.
+/// Like [`run`], and reports its [`Progress`].
 #[doc(hidden)]
 pub fn run_with_progress(
     plan: Plan,

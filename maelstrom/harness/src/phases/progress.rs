@@ -4,24 +4,25 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use super::storm::StormWatch;
+use crate::history::History;
 use crate::observer::{Event, Observer, Position};
+use crate::warning::Warning;
 
 /// A report on a run that is under way.
-pub struct Progress<'a> {
-    /// How far the run has come.
-    pub position: Position,
-    storms: &'a StormWatch,
+pub enum Progress<'a> {
+    /// A phase has begun, or time has advanced.
+    Reached {
+        /// How far the run has come.
+        position: Position,
+        /// Describes the message that dominates the latest traffic, if the clients' requests do not account for it. A
+        /// call parses many messages.
+        repeating_message: &'a dyn Fn() -> Option<String>,
+    },
+    /// The recovery check may have a long wait ahead. The history is final, and these are its warnings.
+    Waiting(&'a History, &'a [Warning]),
 }
 
-impl Progress<'_> {
-    /// Describes the message that dominates the latest traffic, if the clients' requests do not account for it. This
-    /// takes about a millisecond.
-    pub fn repeating_message(&self) -> Option<String> {
-        self.storms.repeating_message(self.position.time)
-    }
-}
-
-/// Passes each position of a run to a callback.
+/// Passes the progress of a run to a callback.
 pub(super) struct ProgressReporter<'a> {
     pub on_progress: &'a mut dyn FnMut(Progress<'_>),
     pub storms: Rc<RefCell<StormWatch>>,
@@ -29,9 +30,15 @@ pub(super) struct ProgressReporter<'a> {
 
 impl Observer for ProgressReporter<'_> {
     fn observe(&mut self, event: Event<'_>) {
-        if let Event::Reached(position) = event {
-            let storms = &self.storms.borrow();
-            (self.on_progress)(Progress { position, storms });
+        match event {
+            Event::Reached(position) => (self.on_progress)(Progress::Reached {
+                position,
+                repeating_message: &|| self.storms.borrow().repeating_message(position.time),
+            }),
+            Event::Waiting(history, warnings) => {
+                (self.on_progress)(Progress::Waiting(history, warnings))
+            }
+            _ => {}
         }
     }
 }

@@ -70,6 +70,7 @@ impl RecoveryCheck<'_, '_> {
                 if !self.is_patient {
                     self.stop_unless_history_is_valid(reason)?;
                 }
+                self.report_long_wait();
                 if !self.has_stale_reads(outcome) {
                     return self.await_late_values(&period, queries).await;
                 }

@@ -51,7 +51,7 @@ use crate::nemesis::{Nemesis, end_partition};
 use crate::net::FaultId;
 use crate::runner::Runner;
 use crate::trace::{Phase, RecoveryRecord, fault_intervals};
-use crate::warning::{RecoveryStatus, WarningKind, Warnings, Weight};
+use crate::warning::{RecoveryStatus, Warning, WarningKind, Warnings, Weight};
 use crate::workload::DataModel;
 use crate::workload::read_back::{Query, probing_queries};
 use early_end::EarlyEnd;
@@ -87,6 +87,7 @@ struct RecoveryCheck<'h, 'a> {
     plan: &'h Plan,
     earlier: EarlierPhases<'h>,
     history: &'h History,
+    history_warnings: &'h [Warning],
     /// The kind of data that the workload stores, such as a set or a counter.
     model: DataModel,
     ledger: Ledger,
@@ -225,6 +226,7 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
 
         let mut check = RecoveryCheck {
             history,
+            history_warnings: &outcome.warnings,
             model,
             ledger: Ledger::new(model),
             nodes: (0..settings.nodes.len()).collect(),

@@ -27,6 +27,7 @@ use serde_json::Value as Json;
 
 use super::RecoveryCheck;
 use crate::net::Latency;
+use crate::observer::Event;
 use crate::text::list;
 use crate::warning::{Warning, WarningKind, short_excerpt};
 use crate::workload::read_back::Requests;
@@ -214,6 +215,13 @@ impl Wait {
 }
 
 impl RecoveryCheck<'_, '_> {
+    /// Tells the observers that the check may take long, so that they need not wait for it to check the history.
+    pub(super) fn report_long_wait(&self) {
+        self.runner
+            .observers
+            .notify(Event::Waiting(self.history, self.history_warnings));
+    }
+
     pub(super) fn begin_wait(&mut self, stall_timeout: Duration) -> Wait {
         self.runner.calls.earliest_answered_timeout = None;
         let now = self.runner.now();
@@ -277,6 +285,9 @@ impl RecoveryCheck<'_, '_> {
             self.lower_latency();
         }
         let pause = (stall_time / 4).clamp(MIN_PAUSE, MAX_PAUSE);
+        if pause > MIN_PAUSE {
+            self.report_long_wait();
+        }
         self.runner.idle_until(now + pause).await
     }
 
