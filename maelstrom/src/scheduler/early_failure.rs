@@ -3,6 +3,7 @@
 use std::slice;
 
 use eddy_harness::text::shortened;
+use eddy_harness::warning::RecoveryStatus;
 
 use super::{Job, Purpose, RunPreferences, Storage};
 use crate::results::{Assessment, Bench, RunResult};
@@ -24,16 +25,7 @@ pub(super) fn failure_line(
     if preferences.prints_each_result && job.bench != Bench::Simulated && ends_job {
         return None;
     }
-    let mut result = result.clone();
-    // A checker's long report begins with a summary.
-    if let Some(report) = result
-        .main_reason
-        .as_mut()
-        .filter(|it| it.len() > REASON_CHARS_MAX)
-    {
-        report.truncate(report.find('\n').unwrap_or(report.len()));
-    }
-    let result = &result;
+    let result = &without_details(result.clone());
     let run = match job.bench {
         Bench::Maelstrom => "a run".to_owned(),
         _ => format!("seed {seed}"),
@@ -58,6 +50,23 @@ pub(super) fn failure_line(
         job.suite.name,
         shortened(&reason, REASON_CHARS_MAX)
     ))
+}
+
+/// Removes what is too long for one line, and what the explanation may yet correct.
+fn without_details(mut result: RunResult) -> RunResult {
+    // A checker's long report begins with a summary.
+    if let Some(report) = &mut result.main_reason
+        && report.len() > REASON_CHARS_MAX
+    {
+        report.truncate(report.find('\n').unwrap_or(report.len()));
+    }
+    // For example, a node that seems to ignore requests may have sent replies that no client could match.
+    for warning in &mut result.warnings {
+        if warning.kind.recovery_status() == Some(RecoveryStatus::Stuck) {
+            warning.first = "the cluster stopped making progress".to_owned();
+        }
+    }
+    result
 }
 
 fn why_not_solved(job: &Job, result: &RunResult) -> Option<String> {
