@@ -194,9 +194,9 @@ impl SuiteResult {
     }
 
     /// Returns the lowest request rate of any run, in operations per second. Returns `None` if every run came close to
-    /// the configured rate.
+    /// the configured rate, or if an interrupt may have cut a run short.
     pub fn actual_rate_if_low(&self) -> Option<f64> {
-        let settings = self.settings.as_ref()?;
+        let settings = self.settings.as_ref().filter(|_| !self.is_interrupted)?;
         let checked_runs = self.runs.iter().filter(|run| run.metrics().is_some());
         let min_operations = checked_runs.map(|run| run.operations).min()?;
         low_rate(
