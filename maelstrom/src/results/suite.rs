@@ -369,6 +369,17 @@ mod tests {
     }
 
     #[test]
+    fn low_rate_is_not_reported_after_an_interrupt() {
+        let mut result = SuiteResult::example("echo", &[&[]]);
+        result.settings = Some(Settings::new(&eddy_harness::workload::Echo, Vec::new()));
+        // The default settings ask for 5 operations per second, for 60 s.
+        result.runs[0].operations = 60;
+        assert_eq!(result.actual_rate_if_low(), Some(1.0));
+        result.is_interrupted = true;
+        assert_eq!(result.actual_rate_if_low(), None);
+    }
+
+    #[test]
     fn narrow_miss_in_worst_run_is_not_rounded_away() {
         let result = SuiteResult::example_3d(&[1.0, 1.1004, 1.05]);
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Tests what Eddy says before a test has ended. The tests here would run for hours, so none depends on timing.
+//! Tests what Eddy says before a test has ended. Most tests here would run for hours, and none depends on timing.
 
 use std::fs;
 
@@ -55,6 +55,39 @@ fn failure_is_printed_once_before_the_other_seeds_finish() {
     let output = process.wait();
     output.expect(255, &["3a broadcast: NOT SOLVED"]);
     assert_eq!(output.text.matches("is NOT SOLVED").count(), 1);
+}
+
+/// A counter whose `add_ok` lacks `in_reply_to`, so that it seems to ignore additions.
+const UNMATCHED_COUNTER: &str = r#"
+import json, sys
+for message in map(json.loads, sys.stdin):
+    request = message["body"]
+    body = {"type": request["type"] + "_ok"}
+    if request["type"] != "add":
+        body["in_reply_to"] = request["msg_id"]
+    if request["type"] == "read":
+        body["value"] = 0
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+
+#[test]
+fn early_line_leaves_the_cause_of_a_stall_to_the_explanation() {
+    let Some(python) = python_path() else {
+        return eddy_harness::skip::skipped("python3");
+    };
+    if !can_simulate() {
+        return;
+    }
+    let eddy = Eddy::new();
+    fs::write(eddy.path("node.py"), UNMATCHED_COUNTER).unwrap();
+    let arguments = format!("test 4 --seed 2 --node-count 1 --bin {python} -- node.py");
+    eddy.run(&arguments).expect(
+        1,
+        &[
+            "seed 2 failed. Stuck: the cluster stopped making progress",
+            "the reply has no in_reply_to",
+        ],
+    );
 }
 
 #[test]
