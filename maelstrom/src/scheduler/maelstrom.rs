@@ -1,7 +1,8 @@
 //! Runs tests by starting Maelstrom as a child process.
 //!
-//! A suite is skipped if Maelstrom lacks its workload or faults. Release 0.2.4 has only partitions. Each stored run has
-//! the command that started Maelstrom in `command.txt`, and the version of the program in `program-stamp.txt`.
+//! With `--bench maelstrom`, a suite is skipped if Maelstrom lacks its workload or faults. Without `--bench`, such a
+//! suite runs on Eddy. Release 0.2.4 has only partitions. Each stored run has the command that started Maelstrom in
+//! `command.txt`, and the version of the program in `program-stamp.txt`.
 //!
 //! The verdict and the metrics are Maelstrom's. Eddy checks the history again to explain a failure, and adds its
 //! report, `index.html`. Maelstrom's own timeline and diagram are kept as `maelstrom-timeline.html` and

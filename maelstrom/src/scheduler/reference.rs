@@ -3,6 +3,10 @@
 //!
 //! The solutions are not linked into the `eddy` binary, so the binary cannot compute these results. A test computes
 //! them instead, and that test is the only user of this module.
+//!
+//! A simulation of the compiled programs has the same requests and faults, but slightly different timing. Message
+//! counts are usually close. Latencies can differ much more in a test without network latency: kafka's
+//! `compare-and-set` waits only after a conflict, and the timing decides how many conflicts it has.
 
 use std::path::Path;
 

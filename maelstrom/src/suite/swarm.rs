@@ -7,10 +7,10 @@
 //! | random faults | enables a random subset of the faults, at random times | missing retries, wrong timeouts, and bugs of any kind of operation |
 //! | high load | sends many requests to few nodes, without faults | races between the handlers of one node |
 //!
-//! A high load always runs with preemption, and so does every fourth seed of the others. Clusters have up to 5 nodes,
-//! 12 for broadcast and g-set, and 16 for unique IDs, or as many as the official test if that is more. A single-node
-//! challenge keeps its one node. Workloads whose solutions usually have a leader give most of their seeds to the
-//! adversary.
+//! In simulation, a high load always runs with preemption, and so does every fourth seed of the others. Clusters have
+//! up to 5 nodes, 12 for broadcast and g-set, and 16 for unique IDs, or as many as the official test if that is more. A
+//! single-node challenge keeps its one node. Workloads whose solutions usually have a leader give most of their seeds
+//! to the adversary, unless their test has no partitions.
 //!
 //! Under frequent faults, a correct node may answer too few requests for a verdict. Eddy then runs the same cluster
 //! without faults, and if that run fails too, the challenge is not solved. Otherwise the run is only counted. The

@@ -260,7 +260,7 @@ impl<'a> Absence<'a, '_> {
 ///
 /// Two observations identify such a message. First, the node had `element` before the message arrived: the node
 /// returned the element in a read, or sent it in a message. Second, the node's next read contains only the elements
-/// from the message, plus any that clients added later.
+/// from the message, plus any that clients added later. The set must be an array in a top-level field of the body.
 fn find_replacing_message(
     records: &Records<'_>,
     element: &Value,
