@@ -89,9 +89,9 @@ fn assert_downloaded_program_passes(name: &str, test: Test) {
         .assert_valid();
 }
 
-/// The programs take 12 s of real time and are mostly idle, so this test shares a binary with the lessons' runs.
+/// The programs are mostly idle, so this test shares a binary with the lessons' runs.
 #[test]
-#[ignore = "needs npm packages; `make ci` runs it"]
+#[ignore = "needs npm packages and 12 s of real time; `make ci` runs it"]
 fn downloaded_programs_pass_when_run_outside_the_simulator() {
     let has_nodejs = Command::new("node").arg("--version").output().is_ok();
     if !has_nodejs
