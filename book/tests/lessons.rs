@@ -9,7 +9,6 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, read_to_string};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;
@@ -70,16 +69,18 @@ fn lesson_pictures_and_metrics_match_their_runs() {
 /// Runs a sample solution in JavaScript as the program that an editor page's Download button saves.
 fn assert_downloaded_program_passes(name: &str, test: Test) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("own");
-    let output = Command::new("node")
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("downloaded-{name}.js"));
+    // A shell writes the file. If this process did, another thread's child could inherit the writable descriptor, and
+    // executing the file would fail with ETXTBSY.
+    let output = Command::new("sh")
+        .args(["-c", r#"node "$@" > "$0" && chmod 755 "$0""#])
+        .arg(&program)
         .arg(folder.join("act.mjs"))
         .arg(folder.join(format!("solutions/{name}.js")))
         .arg("--program")
         .output()
         .unwrap();
     assert!(output.status.success(), "{output:?}");
-    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("downloaded-{name}.js"));
-    fs::write(&program, output.stdout).unwrap();
-    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
     test.command(program, [""; 0])
         .node_count(2)
         .rate(50.0)

@@ -3,13 +3,13 @@
 //! `docs/eddy.md` describe where the commands differ on purpose.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
 use crate::comparing::can_simulate;
+use crate::executable::write_executable;
 use crate::simulated::python_path;
 
 /// A node that acknowledges every request and never talks to its peers. It therefore passes the echo challenge, but
@@ -61,8 +61,7 @@ impl TestDirectory {
     fn new() -> TestDirectory {
         let directory = tempfile::tempdir().unwrap();
         let node = directory.path().join("node");
-        fs::write(&node, format!("#!{} -S{NODE}", python_path().unwrap())).unwrap();
-        fs::set_permissions(node, fs::Permissions::from_mode(0o755)).unwrap();
+        write_executable(&node, format!("#!{} -S{NODE}", python_path().unwrap()));
         TestDirectory {
             directory,
             shard: "",

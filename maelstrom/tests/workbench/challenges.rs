@@ -6,7 +6,6 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
@@ -14,6 +13,7 @@ use serde_json::Value as Json;
 use tempfile::TempDir;
 
 use crate::comparing::{can_simulate, create_test_directory, eddy_command, run_eddy};
+use crate::executable::write_executable;
 use crate::processes::wait_for;
 use crate::simulated::python_path;
 
@@ -213,8 +213,7 @@ fn binary_for_another_platform_is_rejected() {
     }
     for (bytes, system) in binaries {
         let path = dir.path().join("foreign");
-        fs::write(&path, bytes).unwrap();
-        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+        write_executable(&path, bytes);
         let error = run_eddy(&dir, "test 1 --bin foreign", 254);
         assert!(
             error.contains(&format!("a binary for {system}")) && error.contains("GOOS="),
@@ -232,11 +231,10 @@ fn watch_mode_retests_a_changed_program() {
     let program = dir.path().join("maelstrom-echo");
     let correct_source = read_file(&dir, "maelstrom-echo");
     // Start with a buggy version of the node, which always prints a stray line to stdout.
-    fs::write(
+    write_executable(
         &program,
         correct_source.replace("\"noisy\" in sys.argv", "True"),
-    )
-    .unwrap();
+    );
     let mut child = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args([
             "test",
@@ -359,7 +357,7 @@ fn crash_that_occurs_only_in_simulation_is_inconclusive() {
             "import json, sys",
             &format!("import json, sys, time\n{assertion}"),
         );
-        fs::write(dir.path().join("maelstrom-echo"), program).unwrap();
+        write_executable(&dir.path().join("maelstrom-echo"), program);
         let scorecard = parse_json(&run_eddy(
             &dir,
             "scorecard --only 1 --init-timeout 60 --json",

@@ -4,13 +4,13 @@
 //! Names such as `3b` and `5a` are the numbers of Fly.io's challenges.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
 use crate::console::parse_json;
+use crate::executable::write_executable;
 use crate::simulated::python_path;
 
 /// A broadcast node that sends each value to its peers once and never retries. A partition therefore causes lost
@@ -118,8 +118,7 @@ pub(crate) fn write_python_program(dir: &TempDir, name: &str, source: &str) {
 fn write_program(dir: &TempDir, name: &str, text: &str) {
     let path = dir.path().join(name);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
-    fs::write(&path, text).unwrap();
-    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    write_executable(&path, text);
 }
 
 /// Returns a command that runs Eddy in `dir`, with the fake Maelstrom.
@@ -263,7 +262,7 @@ fn builds_are_compared_on_seeds_that_are_not_stored() {
     assert!(!run_eddy(&dir, test, 0).contains("previous build"));
     let program = dir.path().join("maelstrom-broadcast");
     let source = fs::read_to_string(&program).unwrap();
-    fs::write(program, source.replace("in peers:", "in peers * 2:")).unwrap();
+    write_executable(&program, source.replace("in peers:", "in peers * 2:"));
     assert!(run_eddy(&dir, test, 0).contains("previous build"));
 
     let json = |arguments| serde_json::from_str::<Json>(&run_eddy(&dir, arguments, 0)).unwrap();

@@ -9,13 +9,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
 use eddy_harness::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use tempfile::TempDir;
+
+use crate::executable::write_executable;
 
 /// The pages to check in addition to the lessons.
 const PAGES: [&str; 5] = [
@@ -120,8 +121,7 @@ impl Sandbox {
     fn write_script(&self, path: &str, script: &str) {
         let path = self.0.path().join(path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
-        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+        write_executable(&path, format!("#!/bin/sh\n{script}\n"));
     }
 
     fn run_shell(&self, directory: &Path, command: &str) -> Output {

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use serde_json::{Value as Json, json};
 
 use super::processes::{Eddy, misbehaving_node_path};
+use crate::executable::write_executable;
 pub use browser::Browser;
 pub use cluster::Cluster;
 use cluster::http_request;
@@ -235,9 +236,7 @@ fn replay_of_a_stored_run_reports_replies_that_differ() {
         "#!/bin/sh\nexec '{}' deny\n",
         misbehaving_node_path().display()
     );
-    std::fs::write(&other_program, script).expect("a file can be written");
-    let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-    std::fs::set_permissions(&other_program, executable).expect("a mode can be set");
+    write_executable(&other_program, script);
     let cluster = Cluster::start(&eddy, "--from store/latest --at 1 --bin ./other");
     cluster.wait_until("the new program answers differently", |state| {
         let notes = state["notes"].to_string();

@@ -4,7 +4,7 @@
 //! Eddy's exit code is 1 for an invalid run, 254 for a usage error, and 255 for an aborted run.
 
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -13,6 +13,7 @@ use tempfile::TempDir;
 
 use super::limited::find_program;
 use super::processes::{for_each_concurrently, wait_for};
+use crate::executable::write_executable;
 
 /// The script of the fake Maelstrom. It creates a new run by copying the directory `recorded` into Maelstrom's `store`
 /// directory. The script counts its runs by appending a line to the file `started`. The count is part of each run's
@@ -82,8 +83,7 @@ impl TestDirectory {
     }
 
     fn write_script(&self, name: &str, text: &str) {
-        fs::write(self.path(name), text).unwrap();
-        fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
+        write_executable(&self.path(name), text);
     }
 
     /// Runs a program, and returns its exit code and its output. In the output, consecutive whitespace is collapsed

@@ -9,6 +9,7 @@ mod classic_mistakes;
 mod comparing;
 mod console;
 mod documented_commands;
+mod executable;
 mod interruption;
 mod lesson_tables;
 mod limited;

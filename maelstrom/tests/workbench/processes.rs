@@ -3,8 +3,7 @@
 //! Eddy's exit code is 0 for a valid run, 1 for an invalid run, 254 for bad arguments, and 255 for an aborted run.
 
 use std::fs::File;
-use std::fs::Permissions;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -12,6 +11,8 @@ use std::time::{Duration, Instant};
 use eddy_supervised_host::SupervisedHost;
 use serde_json::Value as Json;
 use tempfile::TempDir;
+
+use crate::executable::write_executable;
 
 /// Returns the path of the test node that Cargo builds from `examples/misbehave.rs`. The node's first argument selects
 /// a misbehavior, such as `exit` or `garbage`. Without an argument, the node behaves correctly.
@@ -336,17 +337,10 @@ while read -r line; do
 done
 "#;
 
-fn write_program(path: &Path, text: &str) {
-    use std::os::unix::fs::PermissionsExt;
-    std::fs::write(path, text).expect("a program can be written");
-    let executable = std::fs::Permissions::from_mode(0o755);
-    std::fs::set_permissions(path, executable).expect("a program can be made executable");
-}
-
 #[test]
 fn script_without_a_shebang_runs_and_gets_a_data_directory() {
     let eddy = Eddy::new();
-    write_program(&eddy.path("node.sh"), SHELL_NODE);
+    write_executable(&eddy.path("node.sh"), SHELL_NODE);
     let mut command = eddy.command("test -w echo --bin node.sh --node-count 1 --time-limit 1");
     // Set TMPDIR to a nonexistent path, to check that Eddy needs no temporary directory.
     let output = command.env("TMPDIR", "/no/such/directory").output();
@@ -363,7 +357,7 @@ fn missing_interpreter_is_reported() {
         ("#!/no/such/interpreter\n", "\"/no/such/interpreter\""),
         ("#!/bin/sh\r\n", "Windows line ends"),
     ] {
-        write_program(&eddy.path("node"), text);
+        write_executable(&eddy.path("node"), text);
         let run = eddy.run("test -w echo --bin node --node-count 1 --time-limit 1");
         run.expect(255, &[expected]);
     }
@@ -441,8 +435,7 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
     let eddy = Eddy::new();
     let write = |name: &str, text: String| {
         let path = eddy.path(name);
-        std::fs::write(&path, text).expect("a file is written");
-        std::fs::set_permissions(&path, Permissions::from_mode(0o755)).expect("a mode is set");
+        write_executable(&path, text);
     };
     let node = misbehaving_node_path();
     let node = node.display();

@@ -6,6 +6,7 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use crate::comparing::{can_simulate, create_test_directory};
+use crate::executable::write_executable;
 use crate::processes::misbehaving_node_path;
 
 /// Makes `ids` a correct broadcast node that first flips a coin and runs the shell command `bug`. The seed determines
@@ -17,7 +18,7 @@ fn write_node(dir: &TempDir, bug: &str) {
          serve() {{ exec '{}'; }}\n{bug}\nserve\n",
         misbehaving_node_path().display()
     );
-    fs::write(dir.path().join("ids"), script).unwrap();
+    write_executable(&dir.path().join("ids"), script);
 }
 
 /// Runs Eddy, and returns its exit code and all of its output.

@@ -1,13 +1,13 @@
 //! Checks the parts of the repository that are not written in Rust: the shell scripts, the GitHub workflows, and the
 //! JavaScript in Eddy's web pages. The JavaScript checks (unit tests, type checks and lints) need Node.js.
 
-use std::fs::Permissions;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
 use super::limited::{self, find_program, skipped};
+use crate::executable::write_executable;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -110,8 +110,7 @@ fn install_script_falls_back_to_shasum() {
         symlink(tool.unwrap(), path("bin").join(name)).unwrap();
     }
     let fake_shasum = "#!/bin/sh\n[ \"$1 $2\" = '-a 256' ] && echo \"abc123  $3\"\n";
-    std::fs::write(path("bin/shasum"), fake_shasum).unwrap();
-    std::fs::set_permissions(path("bin/shasum"), Permissions::from_mode(0o755)).unwrap();
+    write_executable(&path("bin/shasum"), fake_shasum);
     std::fs::write(path("archive"), "").unwrap();
     // An installation without `lib/` does not count.
     std::fs::create_dir_all(path("upstream/maelstrom")).unwrap();
@@ -157,8 +156,7 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     for script in ["scripts/book", "scripts/target-dir"] {
         symlink(root.join(script), path(script)).unwrap();
     }
-    std::fs::write(path("cargo"), fake_cargo).unwrap();
-    std::fs::set_permissions(path("cargo"), Permissions::from_mode(0o755)).unwrap();
+    write_executable(&path("cargo"), fake_cargo);
     let command = "CARGO=./cargo WASM_CARGO=./cargo CARGO_TARGET_DIR= BOOK_MODULE= scripts/book";
     assert_succeeds(directory.path(), Path::new("sh"), &["-c", command]);
     assert!(path("target/wasm/book/deps").is_dir(), "the build is kept");

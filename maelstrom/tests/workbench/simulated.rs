@@ -5,7 +5,6 @@
 //! The tests check Eddy's exit code: 0 means success, 1 a failed test, 254 a usage error, and 255 an aborted run.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::sync::OnceLock;
 
@@ -15,6 +14,7 @@ use serde_json::{Value as Json, json};
 
 use super::live::Cluster;
 use super::processes::Eddy;
+use crate::executable::write_executable;
 
 /// Returns the path of the Python interpreter's binary, or `None` if Python is missing. The tests call the binary
 /// directly, because the `python3` on the `PATH` may be a slow wrapper script.
@@ -38,8 +38,7 @@ fn python_fixture() -> Option<Eddy> {
     };
     let eddy = Eddy::new();
     let node = include_str!("simulated/node.py");
-    fs::write(eddy.path("node"), format!("#!{python} -S\n{node}")).unwrap();
-    fs::set_permissions(eddy.path("node"), fs::Permissions::from_mode(0o755)).unwrap();
+    write_executable(&eddy.path("node"), format!("#!{python} -S\n{node}"));
     Some(eddy)
 }
 

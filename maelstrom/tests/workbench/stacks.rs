@@ -2,7 +2,6 @@
 //! holds a lock forever, and a comment marks the lines at which the requests wait.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
@@ -10,6 +9,8 @@ use eddy_harness::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
+
+use crate::executable::write_executable;
 
 const GO: (&str, &str) = ("main.go", include_str!("stacks/main.go"));
 const PYTHON: (&str, &str) = ("node.py", include_str!("stacks/node.py"));
@@ -50,8 +51,7 @@ impl Project {
         assert!(succeeds(build), "{build}");
         // The `exit` keeps the shell from replacing itself with the program.
         let wrapper = directory.path().join("node");
-        fs::write(&wrapper, format!("#!/bin/sh\n{start} \"$@\"\nexit\n")).unwrap();
-        fs::set_permissions(wrapper, fs::Permissions::from_mode(0o755)).unwrap();
+        write_executable(&wrapper, format!("#!/bin/sh\n{start} \"$@\"\nexit\n"));
         Some(Project {
             directory,
             source: source.to_owned(),

@@ -2,12 +2,12 @@
 //! those files, compatibility with earlier releases, and the cleanup of old runs and leftover processes.
 
 use std::collections::BTreeSet;
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::fs;
 use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
+use crate::executable::write_executable;
 use crate::limited::{find_program, skipped};
 use crate::processes::{Eddy, EddyProcess, is_running, wait_for};
 
@@ -16,8 +16,7 @@ fn write_node(eddy: &Eddy, prologue: &str) {
     // Despite its name, this node behaves correctly when it is started without arguments.
     let node = crate::processes::misbehaving_node_path();
     let script = format!("#!/bin/sh\n{prologue}\nexec '{}'\n", node.display());
-    fs::write(eddy.path("node.sh"), script).unwrap();
-    fs::set_permissions(eddy.path("node.sh"), Permissions::from_mode(0o755)).unwrap();
+    write_executable(&eddy.path("node.sh"), script);
 }
 
 const ECHO_TEST: &str = "test -w echo --bin ./node.sh --node-count 1 --time-limit 1 --rate 10";

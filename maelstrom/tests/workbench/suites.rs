@@ -5,11 +5,12 @@
 //! Eddy exits with 254 for bad arguments, and with 255 for an aborted run.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
 use tempfile::TempDir;
+
+use crate::executable::write_executable;
 
 /// A script that stands in for Maelstrom. It saves its arguments, writes fixed results and a fixed history, and exits
 /// with code 0.
@@ -28,9 +29,7 @@ ln -s echo/run$$ store/latest
 
 fn write_script(directory: &Path, name: &str, text: &str) {
     let path = directory.join(name);
-    fs::write(&path, text).expect("a script can be written");
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o755))
-        .expect("a script can be made executable");
+    write_executable(&path, text);
 }
 
 /// Runs `eddy` in `directory`. Returns the exit code, and the standard output followed by the standard error.
@@ -275,7 +274,8 @@ fn symlinked_eddy_looks_for_node_binaries_next_to_its_real_binary() {
     let dir = create_test_directory();
     let real_directory = dir.path().join("archive");
     fs::create_dir(&real_directory).unwrap();
-    fs::copy(env!("CARGO_BIN_EXE_eddy"), real_directory.join("eddy")).unwrap();
+    let binary = fs::read(env!("CARGO_BIN_EXE_eddy")).unwrap();
+    write_executable(&real_directory.join("eddy"), binary);
     std::os::unix::fs::symlink("archive/eddy", dir.path().join("linked")).unwrap();
     let output = Command::new(dir.path().join("linked"))
         .args(["suite", "broadcast-3a"])

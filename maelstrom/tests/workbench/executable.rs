@@ -1,0 +1,25 @@
+//! Creates the programs that tests run.
+
+use std::io::Write;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+/// Writes an executable file.
+///
+/// A shell does the writing. If this process opened the file, a child forked by a concurrent test could inherit the
+/// writable descriptor. Executing the file would then fail with `ETXTBSY`.
+pub(crate) fn write_executable(path: &Path, contents: impl AsRef<[u8]>) {
+    let mut shell = Command::new("sh")
+        .args(["-c", r#"cat > "$0" && chmod 755 "$0""#])
+        .arg(path)
+        .stdin(Stdio::piped())
+        .spawn()
+        .expect("a shell starts");
+    let written = shell.stdin.take().unwrap().write_all(contents.as_ref());
+    let status = shell.wait().unwrap();
+    assert!(
+        written.is_ok() && status.success(),
+        "cannot write {}",
+        path.display()
+    );
+}
