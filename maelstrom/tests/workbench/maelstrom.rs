@@ -7,8 +7,10 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 use rustix::process::{Pid, Signal, kill_process};
+use signal_hook::consts::SIGHUP;
 use tempfile::TempDir;
 
 use super::limited::find_program;
@@ -284,6 +286,9 @@ fn error_of_a_program_that_cannot_start_is_shown_once_on_eddy_too() {
 
 #[test]
 fn no_signal_lets_nodes_outlive_eddy() {
+    // Under `nohup`, Eddy would inherit that SIGHUP is ignored. A signal that has a handler here gets its default action
+    // in a child.
+    signal_hook::flag::register(SIGHUP, Arc::default()).unwrap();
     for_each_concurrently([Signal::HUP, Signal::KILL], |signal| {
         signal_eddy_and_wait_for_node(signal);
     });
@@ -374,7 +379,7 @@ fn signal_eddy_and_wait_for_node(signal: Signal) -> TestDirectory {
     let reader = std::thread::spawn(move || fs::read(pipe));
     wait_for("the node", || dir.path("started").exists().then_some(()));
     kill_process(Pid::from_child(&eddy), signal).unwrap();
-    eddy.wait().unwrap();
+    wait_for("the end of Eddy", || eddy.try_wait().unwrap());
     wait_for("the end of the node", || reader.is_finished().then_some(()));
     dir
 }
