@@ -118,6 +118,8 @@ struct Case {
     /// The seeds that every command is expected to run.
     expected_seeds: &'static [u64],
     assessment: &'static str,
+    /// The case's row in the manual's table of exit codes.
+    outcome: &'static str,
     /// The expected exit codes of `eddy test CHALLENGE`, `eddy scorecard`, `eddy suite` and `eddy test -w WORKLOAD`.
     exit_codes: [i32; 4],
 }
@@ -129,6 +131,7 @@ const CORRECT: Case = Case {
     seed_count: 2,
     expected_seeds: &[1, 2],
     assessment: "solved",
+    outcome: "solved",
     exit_codes: [0; 4],
 };
 
@@ -145,6 +148,7 @@ const CASES: [Case; 5] = [
     Case {
         flaw: "noisy",
         assessment: "not solved",
+        outcome: "valid, but a warning proves a bug",
         exit_codes: [1, 1, 1, 0],
         ..CORRECT
     },
@@ -153,6 +157,7 @@ const CASES: [Case; 5] = [
         seed_count: 1,
         expected_seeds: &[1],
         assessment: "not solved",
+        outcome: "invalid",
         exit_codes: [1; 4],
         ..CORRECT
     },
@@ -164,6 +169,7 @@ const CASES: [Case; 5] = [
         seed_count: 1,
         expected_seeds: &[28],
         assessment: "not solved",
+        outcome: "a node crashed during the history",
         exit_codes: [1, 1, 255, 255],
         ..CORRECT
     },
@@ -218,6 +224,17 @@ fn commands_report_the_expected_seeds_assessment_and_exit_code() {
         }
         // Each of the four commands appends one line to `shards.jsonl`, the file that `EDDY_RESULTS` names.
         assert_eq!(test_dir.read("shards.jsonl").lines().count(), 4, "{name}");
+    }
+}
+
+#[test]
+fn manual_lists_the_expected_exit_codes() {
+    let page = include_str!("../../../docs/eddy.md");
+    for case in CASES {
+        let [challenge_test, _, suite, workload_test] = case.exit_codes;
+        let outcome = case.outcome;
+        let row = format!("| {outcome} | {challenge_test} | {suite} | {workload_test} |");
+        assert!(page.contains(&row), "docs/eddy.md lacks the row {row}");
     }
 }
 

@@ -1,4 +1,6 @@
 //! Generates the manual's tables of commands, faults, limits and warnings. `make manual` updates them.
+//!
+//! The code has no list of a run's files, so that table is only checked against a stored run.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,6 +11,8 @@ use eddy_harness::limits::*;
 use eddy_harness::nemesis::Faults;
 use eddy_harness::warning::{WarningKind, Weight};
 use expect_test::expect_file;
+
+use crate::comparing::{can_simulate, create_test_directory, run_eddy};
 
 fn page_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -208,4 +212,22 @@ fn warnings_are_up_to_date() {
         replace_rows(&mut page, header, warning_rows(section, weight));
     }
     expect_file![path].assert_eq(&page);
+}
+
+#[test]
+fn every_file_of_a_stored_run_is_listed() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = create_test_directory();
+    run_eddy(&dir, "test 3a --bin maelstrom-broadcast --seeds 1", 0);
+    let page = fs::read_to_string(page_path("eddy.md")).unwrap();
+    let (_, rest) = page.split_once("\n| file | content |\n").unwrap();
+    let (table, _) = rest.split_once("\n\n").unwrap();
+    for entry in fs::read_dir(dir.path().join("store/latest")).unwrap() {
+        let path = entry.unwrap().path();
+        let slash = if path.is_dir() { "/" } else { "" };
+        let name = format!("`{}{slash}`", path.file_name().unwrap().display());
+        assert!(table.contains(&name), "docs/eddy.md does not list {name}");
+    }
 }
