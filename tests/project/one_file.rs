@@ -185,6 +185,18 @@ fn lesson_followed_to_its_one_file_solution_runs_in_the_starter() {
         reply["txn"],
         json!([["r", 1, null], ["w", 1, 7], ["r", 1, 7]])
     );
+
+    let txn = json!({"type": "txn", "txn": [["r", 1, null]]});
+    let reply = last_step_reply("txn-list-append", "MyNode", &[txn]);
+    assert_eq!(reply["txn"], json!([["r", 1, null]]));
+
+    let add = json!({"type": "add", "delta": -7});
+    let reply = last_step_reply("pn-counter", "MyNode", &[add, json!({"type": "read"})]);
+    assert_eq!(reply["value"], -7);
+
+    let add = json!({"type": "add", "element": 7});
+    let reply = last_step_reply("g-set", "MyNode", &[add, json!({"type": "read"})]);
+    assert_eq!(reply["value"], json!([7]));
 }
 
 #[test]

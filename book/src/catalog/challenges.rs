@@ -221,9 +221,9 @@ fn lin_kv_steps() -> Vec<Step> {
 }
 
 fn list_append_steps() -> Vec<Step> {
-    use txn_list_append::{REQUEST_TIMEOUT, Strategy};
+    use txn_list_append::{REQUEST_TIMEOUT, Variant};
 
-    steps_with_disks(THREE_NODES, |step: Strategy, cx, disk| {
+    steps_with_disks(THREE_NODES, |step: Variant, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     })

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use crate::Strategy;
-use crate::steps::node::Set;
+use crate::node::Set;
 
 /// A replication strategy in which each node periodically gossips its whole set. `simple.rs` uses the same algorithm.
 pub mod whole {
@@ -13,7 +13,7 @@ pub mod whole {
 
     use glomers::prelude::*;
 
-    use crate::steps::node::{Set, Step};
+    use crate::node::{Set, Step};
 
     /// A gossip message with the sender's entire set.
     #[derive(Deserialize, Serialize)]

@@ -1,18 +1,27 @@
 //! A replicated grow-only set that needs no coordination.
 //!
-//! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has `once` and `retry`, two early implementations from the lesson in `README.md`.
-//! - [`hardened`] has [`GSet`], the default solution. It uses the [`dissemination`] crate for gossip.
+//! Read the code in this order:
+//!
+//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
+//! 2. `simple.rs` is the one-file solution, to which those steps lead.
+//! 3. [`hardened`] contains the default solution, [`GSet`]. It is a [`node::StepNode`] that builds on the
+//!    [`dissemination`] crate.
+//!
+//! [`Strategy`] creates a node of any of them.
 
 pub mod hardened;
+pub mod node;
+#[doc(hidden)]
+#[deprecated(note = "use `Strategy`")]
 pub mod steps;
 
 mod compat;
+mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
+mod watched;
 
 pub use hardened::{GSet, ROUND};
-pub use steps::node;
-pub use steps::node::{Reply, Request};
+pub use node::{Reply, Request};
 pub use strategy::Strategy;

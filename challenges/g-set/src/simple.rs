@@ -35,12 +35,18 @@ pub enum Reply {
 }
 
 #[derive(Default)]
-pub struct GSet {
+pub struct MyNode {
     /// This node's replica.
     elements: RefCell<BTreeSet<i64>>,
 }
 
-impl Node for GSet {
+impl MyNode {
+    pub fn new(_cx: &Context) -> MyNode {
+        MyNode::default()
+    }
+}
+
+impl Node for MyNode {
     type Request = Request;
     type Reply = Option<Reply>;
 
@@ -78,5 +84,5 @@ impl Node for GSet {
 }
 
 fn main() -> std::process::ExitCode {
-    run(|_| GSet::default())
+    run(MyNode::new)
 }

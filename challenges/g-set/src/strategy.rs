@@ -4,9 +4,8 @@ use clap::ValueEnum;
 use dissemination::Windows;
 use glomers::{AnyNode, Context};
 
-use crate::steps::node::StepNode;
-use crate::steps::once::Once;
-use crate::steps::retry::Retry;
+use crate::programs::{step1_once, step2_retry};
+use crate::watched::Watched;
 use crate::{GSet, ROUND, simple};
 
 /// How elements reach the other nodes. The strategies appear in the same order as in the lesson (`README.md`).
@@ -27,9 +26,15 @@ impl Strategy {
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::Once => AnyNode::new(StepNode::from(Once)),
-            Self::Retry => AnyNode::new(StepNode::from(Retry)),
-            Self::Simple => AnyNode::new(simple::GSet::default()),
+            Self::Once => AnyNode::new(Watched {
+                node: step1_once::MyNode::new(cx),
+                elements_of: |node| &node.elements,
+            }),
+            Self::Retry => AnyNode::new(Watched {
+                node: step2_retry::MyNode::new(cx),
+                elements_of: |node| &node.elements,
+            }),
+            Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
             Self::Rounds => AnyNode::new(GSet::new(cx, Windows::every(ROUND))),
         }
     }

@@ -1,21 +1,27 @@
 //! A replicated counter that supports increments and decrements, and needs no coordination.
 //!
-//! The crate's README is a lesson that develops the solution in steps.
+//! Read the code in this order:
 //!
-//! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] contains the lesson's other steps: `changes`, `retry` and `totals`.
-//! - [`hardened`] contains [`PnCounter`], the final solution, which the binary runs by default. It broadcasts updates
-//!   with the [`dissemination`] crate.
+//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
+//! 2. `simple.rs` is the one-file solution, to which those steps lead.
+//! 3. [`hardened`] contains the default solution, [`PnCounter`]. It is a [`node::StepNode`] that builds on the
+//!    [`dissemination`] crate.
+//!
+//! [`Strategy`] creates a node of any of them.
 
 pub mod hardened;
+pub mod node;
+#[doc(hidden)]
+#[deprecated(note = "use `Strategy`")]
 pub mod steps;
 
 mod compat;
+mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
+mod watched;
 
 pub use hardened::{PnCounter, ROUND, Total};
-pub use steps::node;
-pub use steps::node::{Reply, Request};
+pub use node::{Reply, Request};
 pub use strategy::Strategy;

@@ -50,13 +50,14 @@ struct Total {
     sum: i128,
 }
 
-pub struct Counter {
+pub struct MyNode {
+    /// The name of this run of the node.
     incarnation: String,
     /// The latest known total of each incarnation of each node.
     totals: RefCell<BTreeMap<String, Total>>,
 }
 
-impl Node for Counter {
+impl Node for MyNode {
     type Request = Request;
     type Reply = Option<Reply>;
 
@@ -88,16 +89,16 @@ impl Node for Counter {
     }
 }
 
-impl Counter {
-    pub fn new(cx: &Context) -> Self {
-        Self {
+impl MyNode {
+    pub fn new(cx: &Context) -> MyNode {
+        MyNode {
             incarnation: format!("{}-{:x}", cx.id(), cx.rng().random::<u64>()),
             totals: RefCell::default(),
         }
     }
 
     /// Adds to this incarnation's own total.
-    pub fn add(&self, delta: i64) {
+    fn add(&self, delta: i64) {
         let mut totals = self.totals.borrow_mut();
         let own = totals.entry(self.incarnation.clone()).or_default();
         own.version += 1;
@@ -105,7 +106,7 @@ impl Counter {
     }
 
     /// Keeps the later version of each total.
-    pub fn merge(&self, gossip: Gossip) {
+    fn merge(&self, gossip: Gossip) {
         let mut totals = self.totals.borrow_mut();
         for (incarnation, theirs) in gossip.totals {
             let ours = totals.entry(incarnation).or_default();
@@ -115,11 +116,12 @@ impl Counter {
         }
     }
 
-    pub fn sum(&self) -> i128 {
+    /// Returns the value of the counter.
+    fn sum(&self) -> i128 {
         self.totals.borrow().values().map(|total| total.sum).sum()
     }
 }
 
 fn main() -> std::process::ExitCode {
-    run(Counter::new)
+    run(MyNode::new)
 }

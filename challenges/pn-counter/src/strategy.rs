@@ -5,12 +5,9 @@ use clap::ValueEnum;
 use dissemination::Windows;
 use glomers::{AnyNode, Context};
 
-use crate::simple::Counter;
-use crate::steps::changes::Changes;
-use crate::steps::node::StepNode;
-use crate::steps::retry::Retry;
-use crate::steps::totals::Totals;
-use crate::{PnCounter, ROUND};
+use crate::programs::{step1_changes, step2_retry, step3_totals};
+use crate::watched::Watched;
+use crate::{PnCounter, ROUND, simple};
 
 /// How nodes replicate the counter. Each strategy is a step of the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -32,10 +29,19 @@ impl Strategy {
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
         match self {
-            Self::Changes => AnyNode::new(StepNode(Changes::default())),
-            Self::Retry => AnyNode::new(StepNode(Retry::default())),
-            Self::Totals => AnyNode::new(StepNode(Totals::default())),
-            Self::Simple => AnyNode::new(Counter::new(cx)),
+            Self::Changes => AnyNode::new(Watched {
+                node: step1_changes::MyNode::new(cx),
+                value_of: step1_changes::MyNode::sum,
+            }),
+            Self::Retry => AnyNode::new(Watched {
+                node: step2_retry::MyNode::new(cx),
+                value_of: step2_retry::MyNode::sum,
+            }),
+            Self::Totals => AnyNode::new(Watched {
+                node: step3_totals::MyNode::new(cx),
+                value_of: step3_totals::MyNode::sum,
+            }),
+            Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
             Self::Rounds => PnCounter::new(cx, Windows::every(ROUND)).with_wide_reads(),
         }
     }

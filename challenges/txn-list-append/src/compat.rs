@@ -1,14 +1,19 @@
 //! Public items that exist only for backward compatibility. Nothing else in this crate uses them.
 
+#![allow(deprecated, reason = "these items build on each other and on `steps`")]
+
+use clap::ValueEnum;
+use glomers::AnyNode;
 use glomers::prelude::*;
+use raft::{Disk, Options};
 use serde::de::DeserializeOwned;
 
-use crate::node::{Reply, Request};
-use crate::{Strategy, simple};
+use crate::steps::node::Request;
+use crate::{Reply, Variant, simple};
 
 /// The one-file solution (`simple.rs`), with this crate's public [`Request`] and [`Reply`] in place of its own types.
 #[derive(Default)]
-pub struct Database(simple::Database);
+pub struct Database(simple::MyNode);
 
 impl Node for Database {
     type Request = Request;
@@ -31,10 +36,40 @@ fn convert<T: DeserializeOwned>(value: &impl Serialize) -> serde_json::Result<T>
     serde_json::from_str(&serde_json::to_string(value)?)
 }
 
+/// The strategies of [`Variant`] without `Tree`. Callers may match on this type exhaustively, so it cannot grow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Strategy {
+    /// Store each list under its own key in lin-kv. Wrong: clients see partial transactions.
+    Keys,
+    /// Store all lists under one key in lin-kv, and update it with compare-and-set.
+    Whole,
+    /// The one-file solution: store an immutable tree in lin-kv, and swap its root with compare-and-set.
+    #[value(alias = "root")]
+    Simple,
+    /// Replicate a log of transactions with Raft.
+    Raft,
+}
+
 impl Strategy {
     /// The former name of [`Simple`](Self::Simple).
     #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
     pub const Root: Self = Self::Simple;
+
+    /// Creates a node that uses this strategy, as [`Variant::node`] does.
+    pub fn node<D: Disk>(
+        self,
+        cx: &Context,
+        open_disk: impl FnOnce() -> Result<D>,
+        options: Options,
+    ) -> Result<AnyNode> {
+        let variant = match self {
+            Self::Keys => Variant::Keys,
+            Self::Whole => Variant::Whole,
+            Self::Simple => Variant::Simple,
+            Self::Raft => Variant::Raft,
+        };
+        variant.node(cx, open_disk, options)
+    }
 }
 
 /// The deprecated names that `hardened` re-exports.

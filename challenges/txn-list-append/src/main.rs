@@ -7,14 +7,14 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use raft::{Disk, FileDisk, Options, StartMode};
-use txn_list_append::{REQUEST_TIMEOUT, Strategy};
+use txn_list_append::{REQUEST_TIMEOUT, Variant};
 
 /// Strictly serializable transactions for Maelstrom's txn-list-append workload.
 #[derive(Parser)]
 struct Arguments {
     /// The step of the lesson to run. The default is the final solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "raft")]
-    strategy: Strategy,
+    strategy: Variant,
 
     /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR. If that is unset, each
     /// start uses a new temporary directory, so a restart loses the logs. Used by --strategy raft.
@@ -33,7 +33,7 @@ struct Arguments {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if arguments.start.is_some() && arguments.strategy != Strategy::Raft {
+    if arguments.start.is_some() && arguments.strategy != Variant::Raft {
         let text = "--start needs a strategy that stores its data: raft";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)

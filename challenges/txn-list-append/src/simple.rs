@@ -14,13 +14,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use glomers::prelude::*;
-use glomers::stable_hash;
 use glomers::sync::{Notify, oneshot};
 
 /// The number of leaves. With more leaves, each leaf is smaller, but the root is larger.
 const LEAF_COUNT: u64 = 64;
 
-/// How many times a node tries to commit a batch before it replies with error 30 (`txn-conflict`).
+/// How many times a node tries to commit before it replies with error 30 (`txn-conflict`).
 const MAX_ATTEMPTS: u32 = 100;
 
 /// How often a transaction may read one list. Each read returns the whole list, so without a limit,
@@ -39,25 +38,23 @@ type Leaf = BTreeMap<String, Vec<Value>>;
 /// Maps each leaf's name to its contents.
 type Cache = BTreeMap<String, Leaf>;
 
-type Transaction = Vec<MicroOp>;
-
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    Txn { txn: Transaction },
+    Txn { txn: Vec<MicroOp> },
 }
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    TxnOk { txn: Transaction },
+    TxnOk { txn: Vec<MicroOp> },
 }
 
 /// One read or append: `[function, key, value]`, such as `["r", 1, null]` or `["append", 1, 5]`.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct MicroOp(Function, Value, Value);
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 enum Function {
     #[serde(rename = "r")]
     Read,
@@ -71,21 +68,27 @@ struct ReadOk {
     value: Leaf,
 }
 
-/// A transaction, and the channel on which its client waits for the reply.
+/// A transaction, and the channel on which its handler waits for the reply.
 struct Pending {
-    txn: Transaction,
+    txn: Vec<MicroOp>,
     client: oneshot::Sender<Result<Reply>>,
 }
 
-/// A node that commits its clients' transactions in batches.
 #[derive(Default)]
-pub struct Database {
+pub struct MyNode {
     /// The transactions of the next batch.
     batch: RefCell<Vec<Pending>>,
+    /// Wakes `background` when a transaction arrives.
     new_work: Notify,
 }
 
-impl Node for Database {
+impl MyNode {
+    pub fn new(_cx: &Context) -> MyNode {
+        MyNode::default()
+    }
+}
+
+impl Node for MyNode {
     type Request = Request;
     type Reply = Reply;
 
@@ -103,12 +106,8 @@ impl Node for Database {
             while self.batch.borrow().is_empty() {
                 self.new_work.notified().await;
             }
-            let mut batch = self.batch.take();
             let start = Instant::now();
-            let outcome = commit(&mut batch, &mut cache, cx).await;
-            for Pending { txn, client } in batch {
-                let _ = client.send(outcome.clone().map(|()| Reply::TxnOk { txn }));
-            }
+            commit_batch(self.batch.take(), &mut cache, cx).await;
             // The node that committed last has the new leaves in its cache, and the others must fetch
             // them. Without a pause, it would win every race for the root and starve the others. On
             // average, the pause lets each peer make one commit that takes as long as this one. It
@@ -121,7 +120,7 @@ impl Node for Database {
 }
 
 /// Refuses a transaction that reads one list too often.
-fn check_reads(txn: &Transaction) -> Result<()> {
+fn check_reads(txn: &[MicroOp]) -> Result<()> {
     let mut reads = BTreeMap::<String, usize>::new();
     for MicroOp(function, key, _) in txn {
         if let Function::Read = function {
@@ -135,27 +134,42 @@ fn check_reads(txn: &Transaction) -> Result<()> {
     Ok(())
 }
 
-/// Commits a batch, and fills in the results of its reads. Retries after a conflict, which has no
-/// effect. Does not retry after a timeout, because the compare-and-set may have succeeded.
-async fn commit(batch: &mut [Pending], cache: &mut Cache, cx: &Context) -> Result<()> {
+/// Commits a batch as one long transaction, and gives each client its part of the result.
+async fn commit_batch(batch: Vec<Pending>, cache: &mut Cache, cx: &Context) {
+    let mut combined = Vec::new();
+    for pending in &batch {
+        combined.extend_from_slice(&pending.txn);
+    }
+    let outcome = commit(&mut combined, cache, cx).await;
+    let mut results = combined.into_iter();
+    for Pending { txn, client } in batch {
+        let txn = results.by_ref().take(txn.len()).collect();
+        let _ = client.send(outcome.clone().map(|()| Reply::TxnOk { txn }));
+    }
+}
+
+/// Commits a transaction, and fills in the results of its reads. Retries after a conflict, which has
+/// no effect. Does not retry after a timeout, because the compare-and-set may have succeeded.
+async fn commit(txn: &mut [MicroOp], cache: &mut Cache, cx: &Context) -> Result<()> {
     for _ in 0..MAX_ATTEMPTS {
-        match try_commit(batch, cache, cx).await {
+        match try_commit(txn, cache, cx).await {
             Err(error) if error.code == ErrorCode::PreconditionFailed => {}
             outcome => return outcome,
         }
     }
-    Err(Error::txn_conflict("other nodes kept replacing the root"))
+    Err(Error::txn_conflict("too many conflicting commits"))
 }
 
-/// Makes one attempt to commit a batch. The batch takes effect when the compare-and-set succeeds. A
-/// read-only batch needs no compare-and-set, and takes effect when the root is read.
-async fn try_commit(batch: &mut [Pending], cache: &mut Cache, cx: &Context) -> Result<()> {
+/// Makes one attempt to commit a transaction. It takes effect when the compare-and-set succeeds. A
+/// read-only transaction needs no compare-and-set, and takes effect when the root is read.
+async fn try_commit(txn: &mut [MicroOp], cache: &mut Cache, cx: &Context) -> Result<()> {
     let store = cx.lin_kv();
     let root: Root = store.read("root").await?.unwrap_or_default();
+    // Evict the leaves that are no longer part of the database.
     cache.retain(|name, _| root.values().any(|current| current == name));
-    fetch_leaves(batch, &root, cache, cx).await?;
+    fetch_leaves(txn, &root, cache, cx).await?;
 
-    let changed = execute(batch, &root, cache);
+    let changed = execute(txn, &root, cache);
     if changed.is_empty() {
         return Ok(());
     }
@@ -172,20 +186,15 @@ async fn try_commit(batch: &mut [Pending], cache: &mut Cache, cx: &Context) -> R
     for write in writes {
         write.await?;
     }
-    let swap = store.compare_and_set_or_create("root", root, new_root);
-    swap.await
+    store
+        .compare_and_set_or_create("root", root, new_root)
+        .await
 }
 
-/// Brings the leaves that a batch needs into the cache. All requests are sent before any is awaited.
-async fn fetch_leaves(
-    batch: &[Pending],
-    root: &Root,
-    cache: &mut Cache,
-    cx: &Context,
-) -> Result<()> {
-    let missing: BTreeSet<&String> = batch
+/// Brings the leaves that a transaction needs into the cache. Sends all requests before awaiting any.
+async fn fetch_leaves(txn: &[MicroOp], root: &Root, cache: &mut Cache, cx: &Context) -> Result<()> {
+    let missing: BTreeSet<&String> = txn
         .iter()
-        .flat_map(|pending| &pending.txn)
         .filter_map(|MicroOp(_, key, _)| root.get(&leaf_number(key)))
         .filter(|name| !cache.contains_key(*name))
         .collect();
@@ -197,11 +206,11 @@ async fn fetch_leaves(
     Ok(())
 }
 
-/// Executes the transactions in order. Returns the changed leaves, keyed by leaf number.
-fn execute(batch: &mut [Pending], root: &Root, cache: &Cache) -> BTreeMap<u64, Leaf> {
+/// Executes a transaction on copies of the cached leaves. Returns the changed leaves by number.
+fn execute(txn: &mut [MicroOp], root: &Root, cache: &Cache) -> BTreeMap<u64, Leaf> {
     let mut changed = BTreeMap::new();
     let empty = Leaf::new();
-    for MicroOp(function, key, value) in batch.iter_mut().flat_map(|pending| &mut pending.txn) {
+    for MicroOp(function, key, value) in txn {
         let number = leaf_number(key);
         let stored = root.get(&number).map_or(&empty, |name| &cache[name]);
         match function {
@@ -218,10 +227,11 @@ fn execute(batch: &mut [Pending], root: &Root, cache: &Cache) -> BTreeMap<u64, L
     changed
 }
 
+/// Returns the number of the leaf that holds the list with this key.
 fn leaf_number(key: &Value) -> u64 {
-    stable_hash(key.to_string().as_bytes()) % LEAF_COUNT
+    glomers::stable_hash(key.to_string().as_bytes()) % LEAF_COUNT
 }
 
 fn main() -> std::process::ExitCode {
-    run(|_| Database::default())
+    run(MyNode::new)
 }

@@ -5,27 +5,27 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
-use crate::RaftNode;
-use crate::simple::Database;
-use crate::steps::keys::Keys;
-use crate::steps::node::StepNode;
-use crate::steps::whole::Whole;
+use crate::programs::{step1_keys, step2_whole, step3_tree};
+use crate::{RaftNode, simple};
 
 /// A way to store lists and commit transactions. The variants are in the order in which the lesson presents them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Strategy {
+#[non_exhaustive]
+pub enum Variant {
     /// Store each list under its own key in lin-kv. Wrong: clients see partial transactions.
     Keys,
     /// Store all lists under one key in lin-kv, and update it with compare-and-set.
     Whole,
-    /// The one-file solution: store an immutable tree in lin-kv, and swap its root with compare-and-set.
+    /// Store an immutable tree in lin-kv, and swap its root with compare-and-set.
+    Tree,
+    /// The one-file solution: commit batches of transactions to the tree, and cache its leaves.
     #[value(alias = "root")]
     Simple,
     /// Replicate a log of transactions with Raft.
     Raft,
 }
 
-impl Strategy {
+impl Variant {
     /// Creates a node that uses this strategy. `open_disk` is called only for the `Raft` strategy.
     pub fn node<D: Disk>(
         self,
@@ -34,9 +34,10 @@ impl Strategy {
         options: Options,
     ) -> Result<AnyNode> {
         Ok(match self {
-            Self::Keys => AnyNode::new(StepNode(Keys)),
-            Self::Whole => AnyNode::new(StepNode(Whole)),
-            Self::Simple => AnyNode::new(Database::default()),
+            Self::Keys => AnyNode::new(step1_keys::MyNode::new(cx)),
+            Self::Whole => AnyNode::new(step2_whole::MyNode::new(cx)),
+            Self::Tree => AnyNode::new(step3_tree::MyNode::new(cx)),
+            Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
             Self::Raft => AnyNode::new(RaftNode::new(cx, open_disk()?, options)?),
         })
     }

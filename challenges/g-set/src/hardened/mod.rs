@@ -1,4 +1,4 @@
-//! Step 4 of the lesson, and the final solution: a delta-state CRDT, which sends only the elements that the receiver
+//! The hardened solution: a delta-state CRDT, which sends only the elements that the receiver
 //! lacks.
 //!
 //! Set union is commutative, associative and idempotent. A node can therefore insert its clients' elements immediately
@@ -8,7 +8,7 @@
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 
-use crate::steps::node::{Set, Step, StepNode};
+use crate::node::{Set, Step, StepNode};
 
 /// The interval between gossip rounds. At a latency of 100 ms per hop, the median time for an element to reach all
 /// nodes is under a second. This holds even if a partition forces the element to take several hops. DESIGN.md derives

@@ -1,10 +1,8 @@
-//! Step 1 of the lesson: send each new element to all other nodes, but only once.
-//!
-//! This step is deliberately **wrong**: if a message is lost, its receiver never gets the element.
+//! Kept only for backward compatibility. Read `src/programs/step1_once.rs` instead.
 
 use glomers::prelude::*;
 
-use crate::steps::node::Step;
+use crate::node::Step;
 
 /// A gossip message with a single element.
 #[derive(Deserialize, Serialize)]

@@ -1,11 +1,8 @@
-//! Step 2 of the lesson: an operation-based CRDT that resends each element until the receiver acknowledges it.
-//!
-//! An element may arrive twice, which is harmless because insertion is idempotent. Each element costs two messages per
-//! peer: the element itself and the acknowledgement.
+//! Kept only for backward compatibility. Read `src/programs/step2_retry.rs` instead.
 
 use glomers::prelude::*;
 
-use crate::steps::node::Step;
+use crate::node::Step;
 use crate::steps::once::Element;
 
 /// Sends each element in its own message, and retries until the message is acknowledged.

@@ -1,4 +1,4 @@
-//! Step 5 of the lesson, the final solution: a delta-state CRDT. A node sends a peer only the state that the peer
+//! The hardened solution: a delta-state CRDT. A node sends a peer only the state that the peer
 //! lacks.
 //!
 //! An *origin* is one incarnation of a node, so a node becomes a new origin whenever it restarts. An origin's *total*
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use dissemination::{Dissemination, Gossip, Item, Origin, Windows};
 use glomers::prelude::*;
 
-use crate::steps::node::{Step, StepNode, try_into_i64};
+use crate::node::{Step, StepNode, try_into_i64};
 
 /// The sum of the additions that one origin has accepted.
 ///

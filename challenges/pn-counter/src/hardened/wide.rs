@@ -6,7 +6,7 @@ use glomers::AnyNode;
 use glomers::prelude::*;
 
 use super::PnCounter;
-use crate::steps::node::{Reply, Request, Step};
+use crate::node::{Reply, Request, Step};
 
 impl PnCounter {
     /// Returns this node with reads that succeed even if the sum does not fit in 64 bits. The program runs this form.

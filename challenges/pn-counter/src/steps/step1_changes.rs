@@ -1,10 +1,8 @@
-//! Step 1 of the lesson: when a client changes the counter, send the change to all other nodes, without retries.
-//!
-//! **Wrong**: if a message is lost, its receiver never gets the change.
+//! Kept only for backward compatibility. Read `src/programs/step1_changes.rs` instead.
 
 use glomers::prelude::*;
 
-use crate::steps::node::{Step, sum_or_panic};
+use crate::node::{Step, sum_or_panic};
 
 /// A gossip message with a single delta.
 #[derive(Deserialize, Serialize)]

@@ -1,12 +1,9 @@
-//! Step 2 of the lesson: send each change of the counter to all other nodes, and retry until they acknowledge it.
-//!
-//! **Wrong**: if a change arrives but its acknowledgement is lost, the receiver applies the change twice. Addition is
-//! not idempotent, so the counter ends up with the wrong value.
+//! Kept only for backward compatibility. Read `src/programs/step2_retry.rs` instead.
 
 use glomers::prelude::*;
 
+use crate::node::Step;
 use crate::steps::changes::{Change, Changes};
-use crate::steps::node::Step;
 
 /// Sends each change in its own message, and retries until the message is acknowledged.
 #[derive(Default)]

@@ -1,13 +1,10 @@
-//! Step 3 of the lesson: each node periodically sends its *total*, the sum of its own clients' changes to the counter.
-//! A lost or duplicated message is harmless, because each total replaces the sender's previous total.
-//!
-//! **Wrong**: if a node restarts, its total starts again from zero and overwrites the old total on its peers.
+//! Kept only for backward compatibility. Read `src/programs/step3_totals.rs` instead.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::steps::node::{Step, sum_or_panic};
+use crate::node::{Step, sum_or_panic};
 
 /// The interval at which a node sends its total to each peer.
 const GOSSIP_INTERVAL: Duration = Duration::from_millis(400);

@@ -1,10 +1,9 @@
 //! Tests how the counter handles sums that do not fit in 64 bits.
 
+use clap::ValueEnum;
 use dissemination::Windows;
 use eddy_harness::simulation::ms;
-use pn_counter::node::StepNode;
-use pn_counter::steps::changes::Changes;
-use pn_counter::{PnCounter, ROUND};
+use pn_counter::{PnCounter, ROUND, Strategy};
 use serde_json::{Value, json};
 
 use test_support::controlled_node::ControlledNode;
@@ -68,14 +67,13 @@ fn read_fails_while_the_sum_overflows_but_no_add_is_lost() {
     assert_eq!(read(&mut n1)["value"], -3);
 }
 
-/// `Changes` is a simpler counter than `PnCounter`. It sends each delta to its peers, and stores only the sum.
 #[test]
-fn delta_based_node_rejects_an_add_that_would_overflow() {
-    let make_node = |_: &_| StepNode(Changes::default());
-    let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
-    add(&mut node, i64::MAX);
-    let error_reply = add(&mut node, 1);
-    let text = error_reply["text"].as_str().expect("an error");
-    assert!(text.contains("does not fit in 64 bits"), "{text}");
-    assert_eq!(read(&mut node)["value"], i64::MAX);
+fn sum_beyond_64_bits_is_exact_in_every_strategy() {
+    for &strategy in Strategy::value_variants() {
+        let make_node = move |cx: &_| strategy.node(cx);
+        let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
+        add(&mut node, i64::MAX);
+        add(&mut node, 1);
+        assert_eq!(read(&mut node)["value"], 1_u64 << 63, "{strategy:?}");
+    }
 }

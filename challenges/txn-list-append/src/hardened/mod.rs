@@ -1,4 +1,4 @@
-//! Step 4, the final solution: a replicated log of transactions.
+//! The hardened solution: a replicated log of transactions.
 //!
 //! The [`raft`] crate replicates the log, as in the lin-kv lesson. A whole transaction goes into one log entry, which
 //! makes the transaction atomic. This module only has to decide which transactions need a log entry.
@@ -9,7 +9,6 @@ use glomers::prelude::*;
 use raft::{Disk, Message, Options, Replica};
 
 use crate::hardened::lists::{Lists, Transaction};
-use crate::steps::node::Reply;
 
 pub use crate::compat::hardened::*;
 
@@ -27,6 +26,17 @@ pub enum Request {
     },
     /// A message between replicas.
     Raft(Message<Lists>),
+}
+
+/// The reply to a client.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    /// The transaction was executed.
+    TxnOk {
+        /// The transaction, with the results of its reads filled in.
+        txn: Transaction,
+    },
 }
 
 /// A node that keeps a replica of all lists, and uses Raft to keep the replicas consistent.

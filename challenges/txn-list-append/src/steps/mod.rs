@@ -1,7 +1,5 @@
-//! The lesson in `README.md` develops its solution in steps. Module `keys` is step 1, and module `whole` is step 2.
-//! Module `node` contains their shared code.
+//! Kept only for backward compatibility. The lesson and `--strategy` use the programs in `src/programs/`.
 
-// The files are named so that they sort in the order of the lesson.
 #[path = "step1_keys.rs"]
 pub mod keys;
 pub mod node;

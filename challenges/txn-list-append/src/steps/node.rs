@@ -1,8 +1,10 @@
-//! Shared code for the first two steps of the lesson: the client requests, the replies, and the node type.
+//! Kept only for backward compatibility. This is the node that runs a [`Step`].
 
 use glomers::prelude::*;
 
 use crate::hardened::lists::Transaction;
+
+pub use crate::hardened::Reply;
 
 /// A request from a client.
 #[derive(Deserialize)]
@@ -15,18 +17,7 @@ pub enum Request {
     },
 }
 
-/// The reply to a client.
-#[derive(Serialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
-    /// The transaction was executed.
-    TxnOk {
-        /// The transaction, with the results of its reads filled in.
-        txn: Transaction,
-    },
-}
-
-/// A strategy for storing the lists and committing transactions. Steps 1 and 2 of the lesson each implement this trait.
+/// A strategy for storing the lists and committing transactions.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so the futures need no `Send` bound"

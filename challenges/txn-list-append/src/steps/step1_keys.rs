@@ -1,6 +1,4 @@
-//! Step 1 of the list-append lesson: store each list under its own key in lin-kv.
-//!
-//! **Wrong**: transactions are not atomic, so a reader may see only some of a transaction's appends.
+//! Kept only for backward compatibility. Read `src/programs/step1_keys.rs` instead.
 
 use glomers::prelude::*;
 use raft::ExactJson;

@@ -1,8 +1,4 @@
-//! Step 2: optimistic concurrency control. All lists are stored under one key in lin-kv, and that key is updated with
-//! compare-and-set.
-//!
-//! The drawbacks are that each transaction reads and writes the whole database, and that any two concurrent writers
-//! conflict.
+//! Kept only for backward compatibility. Read `src/programs/step2_whole.rs` instead.
 
 use glomers::prelude::*;
 use raft::StateMachine;

@@ -2,14 +2,14 @@
 //! *adversary* is a nemesis that watches the run and attacks the current leader. A *swarm* generates the random test
 //! configurations, each with its own cluster and faults.
 
-use txn_list_append::Strategy;
+use txn_list_append::Variant;
 
 use crate::swarm::{run, swarm};
 use test_support::attack::{Traffic, assert_survives};
 
 /// Asserts that a step of the lesson stays serializable under the adversary. In every step, the nodes keep their state
 /// in the lin-kv service. They therefore lose no data when they are killed, and send no messages to each other.
-fn assert_step_survives(step: Strategy) {
+fn assert_step_survives(step: Variant) {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, |config| {
         run(config, step)
     });
@@ -18,16 +18,16 @@ fn assert_step_survives(step: Strategy) {
 #[test]
 fn raft_stays_serializable_despite_kills() {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
-        run(config, Strategy::Raft)
+        run(config, Variant::Raft)
     });
 }
 
 #[test]
 fn simple_strategy_stays_serializable_despite_kills() {
-    assert_step_survives(Strategy::Simple);
+    assert_step_survives(Variant::Simple);
 }
 
 #[test]
 fn whole_database_strategy_stays_serializable_despite_kills() {
-    assert_step_survives(Strategy::Whole);
+    assert_step_survives(Variant::Whole);
 }

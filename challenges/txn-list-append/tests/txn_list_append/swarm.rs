@@ -5,7 +5,7 @@ use eddy_harness::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_harness::workload;
 use glomers::prelude::*;
 use raft::{Disks, Options};
-use txn_list_append::{REQUEST_TIMEOUT, Strategy};
+use txn_list_append::{REQUEST_TIMEOUT, Variant};
 
 use raft_test_support::disk_loss::DiskLoss;
 
@@ -17,11 +17,11 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-pub fn run(config: &Configuration, strategy: Strategy) -> Run {
+pub fn run(config: &Configuration, strategy: Variant) -> Run {
     run_with_disk_loss(config, strategy, &DiskLoss::default())
 }
 
-fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &DiskLoss) -> Run {
+fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &DiskLoss) -> Run {
     let sync_time = ms(config.rng().random_range(0..5));
     let disks = Disks::new(sync_time);
     let node_disk_loss = disk_loss.clone();
@@ -44,19 +44,19 @@ fn run_with_disk_loss(config: &Configuration, strategy: Strategy, disk_loss: &Di
 /// from succeeding, so the test checks only safety, not progress.
 #[test]
 fn random_faults_preserve_strict_serializability() {
-    swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());
+    swarm().for_each(10, |config| run(config, Variant::Raft).assert_safe());
 }
 
 #[test]
 fn same_seed_gives_same_messages() {
-    swarm().assert_repeatable(2, |config| run(config, Strategy::Raft));
+    swarm().assert_repeatable(2, |config| run(config, Variant::Raft));
 }
 
 #[test]
 fn random_faults_with_disk_loss_preserve_strict_serializability() {
     swarm().nodes(3..=5).for_each(6, |config| {
         let disk_loss = DiskLoss::sample(config, 0..config.nodes);
-        run_with_disk_loss(config, Strategy::Raft, &disk_loss).assert_safe();
+        run_with_disk_loss(config, Variant::Raft, &disk_loss).assert_safe();
         disk_loss.assert_occurred();
     });
 }

@@ -1,5 +1,5 @@
-//! The node that all steps of the lesson share. It holds a replica of the set, and replies to clients immediately. Each
-//! step supplies its own replication strategy.
+//! The node of the hardened solution. It holds a replica of the set, replies to clients immediately, and leaves
+//! replication to a [`Step`].
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -11,7 +11,15 @@ use serde::de::DeserializeOwned;
 /// the node reports only the set's size.
 const MAX_DISPLAYED_ELEMENTS: usize = 300;
 
-/// A replication strategy. Each step of the lesson implements this trait.
+/// Returns the state that Eddy displays for a replica.
+pub(crate) fn displayed_state(elements: &BTreeSet<i64>) -> Value {
+    match elements.len() {
+        count @ ..=MAX_DISPLAYED_ELEMENTS => json!({ "has": elements, "count": count }),
+        count => json!({ "count": count }),
+    }
+}
+
+/// A replication strategy.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so the futures need no `Send` bound"
@@ -116,13 +124,7 @@ impl<S: Step> Node for StepNode<S> {
             }
         };
         // Report this node's state, so that Eddy can display it.
-        cx.show(|| {
-            let elements = self.set.snapshot();
-            match elements.len() {
-                count @ ..=MAX_DISPLAYED_ELEMENTS => json!({ "has": *elements, "count": count }),
-                count => json!({ "count": count }),
-            }
-        });
+        cx.show(|| displayed_state(&self.set.snapshot()));
         Ok(reply)
     }
 

@@ -1,9 +1,10 @@
-//! The node implementation that all steps of the lesson share. It replies to clients without waiting for other nodes.
+//! The node of the hardened solution. It replies to clients without waiting for other nodes, and leaves replication to a
+//! [`Step`].
 
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
 
-/// A replication strategy. Each step of the lesson implements this trait.
+/// A replication strategy.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so the futures need no `Send` bound"

@@ -1,0 +1,7 @@
+//! The steps of the lesson (`README.md`), one program per file.
+//!
+//! Each file is a complete `src/lib.rs` for the Rust starter, so the files share no code.
+
+pub mod step1_changes;
+pub mod step2_retry;
+pub mod step3_totals;
