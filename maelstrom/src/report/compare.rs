@@ -507,9 +507,9 @@ fn numeric_row(name: &str, values: impl Iterator<Item = Option<f64>>) -> Option<
 }
 
 /// Formats a change as a percentage, or as a factor if the value at least doubled. Returns an empty string if the value
-/// is unchanged or `from` is zero.
+/// looks unchanged or `from` is zero.
 fn format_change(from: f64, to: f64) -> String {
-    if from == to || from == 0.0 {
+    if format_number(from) == format_number(to) || from == 0.0 {
         return String::new();
     }
     let ratio = to / from;

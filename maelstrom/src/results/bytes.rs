@@ -2,8 +2,7 @@
 
 use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-use super::{Metric, RunResult, RunTermination, measure_batches};
-use crate::history::History;
+use super::{Metric, RunResult, RunTermination};
 
 /// The note below a table in which bytes/op is missing.
 pub const MISSING_BYTES_NOTE: &str =
@@ -15,7 +14,7 @@ pub fn bytes_per_op() -> Metric {
 }
 
 /// Returns the messages that msgs/op counts.
-pub(super) fn server_messages(messages: &MessageTable) -> impl Iterator<Item = &MessageRow> {
+fn server_messages(messages: &MessageTable) -> impl Iterator<Item = &MessageRow> {
     let is_server: Vec<bool> = messages
         .endpoints
         .iter()
@@ -36,20 +35,13 @@ pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Optio
 }
 
 impl RunResult {
-    /// Adds [`bytes_per_op`] to the metrics, and measures the run's batches. `read_messages` is called only if the run
-    /// has metrics.
-    pub fn with_bytes(
-        mut self,
-        history: &History,
-        read_messages: impl FnOnce() -> Option<MessageTable>,
-    ) -> RunResult {
+    /// Adds [`bytes_per_op`] to the metrics. `read_messages` is called only if the run has metrics.
+    pub fn with_bytes(mut self, read_messages: impl FnOnce() -> Option<MessageTable>) -> RunResult {
         if let RunTermination::Checked(metrics) = &mut self.termination
             && let Some(messages) = read_messages()
         {
             let bytes = measure_bytes_per_op(&messages, metrics.operations);
             metrics.values.extend(bytes.map(|it| (bytes_per_op(), it)));
-            let has_stable_latency = metrics.values.keys().any(|it| it.name() == "stable-count");
-            self.batches = measure_batches(history, &messages, has_stable_latency);
         }
         self
     }

@@ -8,7 +8,6 @@
 //! limits. A [`SuiteResult`], which holds the runs of one suite, also checks the goals.
 
 mod assessment;
-mod batches;
 mod bench;
 mod bytes;
 mod handler_problems;
@@ -22,7 +21,6 @@ mod suite;
 mod targets;
 
 pub use assessment::Assessment;
-pub use batches::{BATCH_COUNT, Batches, measure_batches};
 pub use bench::Bench;
 pub use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
 pub use eddy_harness::metrics::{Metric, Metrics};

@@ -13,7 +13,7 @@ use eddy_harness::text::cut_off;
 use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
 
 use super::targets::without_misleading_latencies;
-use super::{Batches, MachineLoad, Metrics};
+use super::{MachineLoad, Metrics};
 use crate::check::{Results, VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -58,8 +58,6 @@ pub struct RunResult {
     pub is_valid_in_eddy: bool,
     /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
-    /// The metrics of consecutive parts of the run. Only a run of a named test has them.
-    pub batches: Batches,
     /// The number of failed operations that are correct answers of a key-value store; see [`count_mismatches`].
     pub mismatches: usize,
     /// Whether Maelstrom gave up because a node did not start or did not answer `init`.

@@ -45,16 +45,11 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     if finished_run.is_interrupted && !result.ending().holds_for_partial_history() {
         return Err(Interrupted.into());
     }
-    Ok(with_bytes_if_assessed(
-        result,
-        spec,
-        &finished_run.history,
-        || {
-            finished_run.messages.or_else(|| {
-                report::read_messages(&finished_run.directory, &finished_run.history).ok()?
-            })
-        },
-    ))
+    Ok(with_bytes_if_assessed(result, spec, || {
+        finished_run.messages.or_else(|| {
+            report::read_messages(&finished_run.directory, &finished_run.history).ok()?
+        })
+    }))
 }
 
 /// Simulates a run without writing it to the store.
@@ -69,7 +64,7 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
             .publish(run.results(), run.history(), run.warnings());
     }
     let result = result_from_in_memory_run(spec, seed, &run);
-    Ok(with_bytes_if_assessed(result, spec, run.history(), || {
+    Ok(with_bytes_if_assessed(result, spec, || {
         Some(run.message_table())
     }))
 }
@@ -78,13 +73,12 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 fn with_bytes_if_assessed(
     result: RunResult,
     spec: &TestSpec,
-    history: &History,
     read_messages: impl FnOnce() -> Option<MessageTable>,
 ) -> RunResult {
     if spec.suite_tags.is_empty() {
         result
     } else {
-        result.with_bytes(history, read_messages)
+        result.with_bytes(read_messages)
     }
 }
 

@@ -169,7 +169,7 @@ impl Maelstrom {
         let mut result = StoredRun::with_history(&run, &history)
             .result
             .ok_or_else(no_verdict_error)?
-            .with_bytes(&history, || read_messages(run.path(), &history).ok()?);
+            .with_bytes(|| read_messages(run.path(), &history).ok()?);
         result.has_failed_to_start =
             result.ending() == Ending::Aborted && !have_nodes_started(&run);
         Ok(write_report_and_add_explanation(

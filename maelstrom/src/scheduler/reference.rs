@@ -79,6 +79,6 @@ pub fn reference_run<M: IntoNode + 'static>(
             warnings: run.warnings().to_vec(),
             ..RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
         }
-        .with_bytes(run.history(), || Some(run.message_table())),
+        .with_bytes(|| Some(run.message_table())),
     )
 }

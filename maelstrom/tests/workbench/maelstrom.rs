@@ -322,17 +322,17 @@ fn printed_command_adds_enough_runs_to_compare_builds() {
     let dir = TestDirectory::new();
     let compare =
         || -> serde_json::Value { serde_json::from_str(&dir.eddy("compare 3d --json").1).unwrap() };
-    dir.set_results(40.0, 555);
+    dir.set_results(32.0, 555);
     dir.eddy("suite 3d --bin ./node --repeat 3");
     dir.write_script("node", "#!/bin/sh\n# changed\n");
-    dir.set_results(15.0, 555);
+    dir.set_results(20.0, 555);
     let output = dir.eddy("test 3d --bin ./node --bench maelstrom");
     assert_output(
         output,
         0,
         &[
             "result solved misses limits",
-            "msgs/op 15.00 40.00",
+            "msgs/op 20.00 32.00",
             "Ours were simulated in process",
         ],
     );
@@ -349,7 +349,7 @@ fn printed_command_adds_enough_runs_to_compare_builds() {
     assert!(comparison["builds"][1]["counted-runs"].as_u64() >= Some(5));
     assert_eq!(finding(&comparison, "msgs/op"), "lower");
     assert_eq!(finding(&comparison, "max ms"), "no-clear-change");
-    assert_eq!(comparison["figures"][1]["a"], "40");
+    assert_eq!(comparison["figures"][1]["a"], "32");
 }
 
 /// Sends a signal to Eddy during a run on Maelstrom, and waits until the node has ended.

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::contrast::UNPAIRED_RUNS_MIN;
 use super::measurement::{Measurement, Status, test_options};
 use crate::report::RunRecord;
 use crate::results::{Bench, MachineLoad, Metric, low_rate};
@@ -22,6 +21,9 @@ const REPLAY_OPTIONS: [&str; 5] = [
     "--test-count",
     "--deny-warnings",
 ];
+
+/// This many runs on a quiet machine replace a build's runs on an overloaded one. Fewer would show too little.
+const QUIET_RUNS_MIN: usize = 3;
 
 /// The runs of one build.
 #[derive(Clone, Debug)]
@@ -117,7 +119,7 @@ impl Build {
         self.sample = self.counted_runs().cloned().collect();
         self.sample.sort_by_key(|run| run.record.seed);
         let is_quiet = |run: &Measurement| run.overload().is_none();
-        if self.counted_runs().filter(|run| is_quiet(run)).count() >= UNPAIRED_RUNS_MIN {
+        if self.counted_runs().filter(|run| is_quiet(run)).count() >= QUIET_RUNS_MIN {
             self.sample.retain(is_quiet);
         }
     }
@@ -149,17 +151,6 @@ impl Build {
         } else {
             Vec::new()
         }
-    }
-
-    /// Returns a metric's value in every batch of every run, or nothing if a run lacks them.
-    pub(super) fn batches(&self, metric: &Metric) -> Vec<f64> {
-        self.sample
-            .iter()
-            .filter(|run| run.value(metric).is_some())
-            .map(|run| run.batches.get(metric.name()).cloned())
-            .collect::<Option<Vec<_>>>()
-            .unwrap_or_default()
-            .concat()
     }
 
     /// Returns the request rate that each run reached, in ops/s.
@@ -232,13 +223,14 @@ impl Build {
     }
 
     /// Returns a command that performs `count` runs of this test on this harness. Returns `None` if the test is from
-    /// a user's suite file, or if the run's command is unknown.
-    pub(super) fn command_for_runs(&self, count: usize) -> Option<String> {
+    /// a user's suite file, or if the run's command is unknown. A simulated test without a name starts at `first_seed`.
+    pub(super) fn command_for_runs(&self, count: usize, first_seed: u64) -> Option<String> {
         let options = test_options(self.record());
         let options = with_values(&options);
         if options.is_empty() {
             return None;
         }
+        let first_seed = first_seed.to_string();
         let (mut words, suite_options) = match self.tags().first() {
             Some(SuiteTag { suite, .. }) => {
                 Suite::named(&suite.name)
@@ -250,6 +242,9 @@ impl Build {
             }
             // Without a name, `eddy test` never starts Maelstrom.
             None if self.bench() == Bench::Maelstrom => return None,
+            None if self.bench() == Bench::Simulated => {
+                (vec!["--seed", &first_seed, "--test-count"], Vec::new())
+            }
             None => (vec!["--test-count"], Vec::new()),
         };
         let count = count.to_string();
@@ -273,6 +268,13 @@ impl Build {
 /// Splits a command line into its options, each with its value.
 fn with_values(words: &[String]) -> Vec<&[String]> {
     words.chunk_by(|_, next| !next.starts_with('-')).collect()
+}
+
+/// Returns the options that two runs must share to count as the same test. Fly.io lets a program choose its topology.
+pub(super) fn conditions_of(record: &RunRecord) -> BTreeMap<String, String> {
+    let mut options = options_of(record);
+    options.remove("topology");
+    options
 }
 
 /// Returns everything that distinguishes a run's test from others, by name.

@@ -1,29 +1,25 @@
 //! Decides whether a metric has changed between two builds, is the same, or needs more or better runs.
 //!
-//! The difference is always that between the means of the runs. Its confidence interval is the narrower of two: a
-//! t-test on the runs, and one on their batches (the method of *batch means*). The first needs several runs. The second
-//! is wide if a metric drifts during a run, and cannot see what affects a run as a whole, such as the machine's load.
-//! Equal simulated seeds hold those conditions constant. Without them, batches prove only a large change.
+//! The difference is that between the means of the runs. It is a change if it exceeds its confidence interval, the
+//! metric's threshold, and what the machine could explain. The tests in `tests/calibration.rs` measure how often that
+//! is wrong.
 
 use serde::Serialize;
 
 use super::ADVISED_RUNS;
 use super::build::Build;
-use super::statistics::{SamplingError, mean};
-use crate::results::{BATCH_COUNT, Bench, Metric};
+use super::statistics::{Interval, mean};
+use crate::results::{Bench, Metric};
 
-/// The fewest runs of each build in an unpaired test. Two runs agree by chance too often.
-pub const UNPAIRED_RUNS_MIN: usize = 3;
+/// A difference by this factor is *large*. The factor is a convention, and has no error rate. It replaces the interval
+/// if a build has only one run, and limits how much of a difference is blamed on the machine.
+pub const LARGE_FACTOR: f64 = 2.0;
 
-/// The factors by which the conditions may move a whole run: on a quiet machine, and under overload or other faults.
-/// Short kafka runs of one program have differed by a factor of 1.44 in msgs/op, and heavy load and other partitions
-/// have each nearly doubled that metric. Higher factors would ask for more runs to confirm an obvious change.
-const QUIET_FACTOR: f64 = 1.5;
-const DISTURBED_FACTOR: f64 = 3.0;
+/// A large difference in latency also exceeds this, by convention, because a short latency easily doubles.
+const LARGE_LATENCY_MS: f64 = 100.0;
 
-/// Overload is assumed to at most double a median latency, or add this much. At six runnable threads per core, the
-/// medians of our programs moved by tens of ms.
-const OVERLOAD_DELAY_MS: f64 = 100.0;
+/// A difference of this many standard errors is found in most tests with ten or more runs.
+const CLEAR_STANDARD_ERRORS: f64 = 4.0;
 
 /// A metric is the same only if its confidence interval lies within this multiple of its threshold. At 1, no number of
 /// runs would settle a difference that is close to the threshold.
@@ -41,6 +37,16 @@ pub(super) enum Finding {
     Unsure,
 }
 
+/// The likeliest reason why a metric is [`Finding::Unsure`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Doubt {
+    UnequalFaults,
+    Overload,
+    UnequalRates,
+    SingleRun,
+    Spread,
+}
+
 /// A build and its baseline.
 #[derive(Clone, Copy)]
 pub(super) struct Contrast<'a> {
@@ -54,8 +60,12 @@ pub(super) struct Change {
     pub metric: Metric,
     pub baseline: f64,
     pub difference: f64,
-    /// Half the width of the confidence interval, or `None` if there are too few runs.
-    pub margin: Option<f64>,
+    /// The uncertainty of the difference, or `None` if a build has only one run.
+    interval: Option<Interval>,
+    /// Whether the means differ by [`LARGE_FACTOR`], in a metric that rarely does so by chance.
+    pub is_large: bool,
+    /// The largest difference that chance could explain.
+    chance_effect: f64,
     /// The largest difference that the machine could explain.
     machine_effect: f64,
 }
@@ -103,40 +113,50 @@ impl<'a> Contrast<'a> {
         let run_count = values[0].len().min(values[1].len());
         let means = (run_count > 0).then(|| values.each_ref().map(|it| mean(it)))?;
         let is_paired = self.is_paired() && run_count == self.build.run_count();
-        let of_runs = SamplingError::new(&values, is_paired);
-        let batches = self.builds().map(|build| build.batches(metric));
-        let of_batches = SamplingError::new(&batches, is_paired).map(|mut error| {
-            // A run's maximum is that of one batch, so it is no more precise than one batch.
-            if *metric == Metric::Max {
-                error.variance *= BATCH_COUNT as f64;
-            }
-            error.variance = error.variance.max(of_runs.map_or(0.0, |it| it.variance));
-            error
-        });
-        let errors = [
-            of_runs.filter(|_| is_paired || run_count >= UNPAIRED_RUNS_MIN),
-            of_batches.filter(|_| is_paired || self.is_beyond_conditions(metric, means)),
-        ];
+        let interval = Interval::new(&values, is_paired);
+        let is_large = self.is_large(metric, means);
         Some(Change {
             metric: metric.clone(),
             baseline: means[0],
             difference: means[1] - means[0],
-            margin: errors
-                .into_iter()
-                .flatten()
-                .map(SamplingError::margin)
-                .reduce(f64::min),
+            interval,
+            is_large,
+            chance_effect: match interval {
+                Some(interval) => interval.margin,
+                None if is_large && !self.has_unequal_faults() => 0.0,
+                None => f64::INFINITY,
+            },
             machine_effect: self.machine_effect(metric, means[0].min(means[1])),
         })
     }
 
-    /// Returns whether two means differ by more than the conditions of single runs could explain.
-    fn is_beyond_conditions(self, metric: &Metric, means: [f64; 2]) -> bool {
-        if self.has_unequal_faults() {
-            !is_latency(metric) && ratio(means) > DISTURBED_FACTOR
+    /// The high quantiles of latency are never large, because one slow operation decides them. One long partition can
+    /// likewise decide the median.
+    fn is_large(self, metric: &Metric, means: [f64; 2]) -> bool {
+        let is_long_median = *metric == Metric::Median
+            && (means[1] - means[0]).abs() > LARGE_LATENCY_MS
+            && !self.has_unequal_faults();
+        ratio(means) >= LARGE_FACTOR && (!is_latency(metric) || is_long_median)
+    }
+
+    /// Returns the likeliest reason why `change` is not settled.
+    pub fn doubt(self, change: &Change) -> Doubt {
+        let may_be_chance = change.difference.abs() <= change.chance_effect;
+        let may_be_machine = change.machine_effect > change.margin().unwrap_or(change.threshold());
+        if may_be_chance && self.has_unequal_faults() {
+            Doubt::UnequalFaults
+        } else if may_be_chance && !may_be_machine {
+            change.interval.map_or(Doubt::SingleRun, |_| Doubt::Spread)
+        } else if self.has_overload() {
+            Doubt::Overload
         } else {
-            ratio(means) > QUIET_FACTOR
+            Doubt::UnequalRates
         }
+    }
+
+    /// Returns whether the clients fell well short of the requested rate in any run.
+    pub fn has_low_rate(self) -> bool {
+        self.baseline.low_rate().or(self.build.low_rate()).is_some()
     }
 
     /// A slow machine raises latencies, the highest without bound. It also lowers the request rate, and messages that are
@@ -146,18 +166,19 @@ impl<'a> Contrast<'a> {
         let rate_ratio = ratio(self.builds().map(|it| mean(&it.rates()) / it.record().rate));
         match (is_latency(metric), self.has_overload()) {
             _ if self.is_simulated() => 0.0,
-            (true, true) if *metric == Metric::Median => lower_mean.max(OVERLOAD_DELAY_MS),
+            (true, true) if *metric == Metric::Median => {
+                LARGE_LATENCY_MS.max(lower_mean * (LARGE_FACTOR - 1.0))
+            }
             (true, true) => f64::INFINITY,
             (true, false) => 0.0,
-            (false, true) => lower_mean * (rate_ratio.min(DISTURBED_FACTOR) - 1.0),
-            (false, false) if self.run_count() >= ADVISED_RUNS => 0.0,
-            (false, false) => lower_mean * (rate_ratio.min(QUIET_FACTOR) - 1.0),
+            (false, false) if !self.has_low_rate() || self.run_count() >= ADVISED_RUNS => 0.0,
+            (false, _) => lower_mean * (rate_ratio.min(LARGE_FACTOR) - 1.0),
         }
     }
 }
 
 impl Change {
-    /// Returns the largest difference that does not matter. The manual and the table's legend state these.
+    /// Returns the largest difference that does not matter, by convention. The manual and the legend state these.
     pub fn threshold(&self) -> f64 {
         match &self.metric {
             metric if is_latency(metric) => (0.05 * self.baseline).max(1.0),
@@ -166,12 +187,17 @@ impl Change {
         }
     }
 
+    /// Returns half the width of the confidence interval, or `None` if a build has only one run.
+    pub fn margin(&self) -> Option<f64> {
+        self.interval.map(|interval| interval.margin)
+    }
+
     pub fn finding(&self) -> Finding {
         let (size, threshold) = (self.difference.abs(), self.threshold());
-        let margin = self.margin.unwrap_or(f64::INFINITY);
+        let margin = self.margin().unwrap_or(f64::INFINITY);
         if size <= threshold && size + margin <= SAME_WITHIN_THRESHOLDS * threshold {
             Finding::Same
-        } else if size <= margin.max(threshold + self.machine_effect) {
+        } else if size <= self.chance_effect.max(threshold + self.machine_effect) {
             Finding::Unsure
         } else if self.difference < 0.0 {
             Finding::Lower
@@ -182,7 +208,8 @@ impl Change {
 
     /// Returns the factor by which the number of runs must grow to settle this metric, if the margin is known.
     pub fn shortage(&self) -> Option<f64> {
-        Some((self.margin? / self.difference.abs().max(self.threshold())).powi(2))
+        let clear_difference = CLEAR_STANDARD_ERRORS * self.interval?.standard_error;
+        Some((clear_difference / self.difference.abs().max(self.threshold())).powi(2))
     }
 
     /// Converts an amount to a percentage of the baseline. Returns `None` if the baseline is zero.

@@ -25,13 +25,11 @@ pub enum Subject {
 }
 
 impl Subject {
-    fn includes(&self, record: &RunRecord, tags: &[SuiteTag]) -> bool {
-        let is_shrunk = || test_options(record).iter().any(|word| word == "--shrunk");
-        let is_member = match self {
+    pub(super) fn includes(&self, record: &RunRecord, tags: &[SuiteTag]) -> bool {
+        match self {
             Subject::Test(name) => tags.iter().any(|tag| tag.suite.has_name(name)),
             Subject::Workload(name) => tags.is_empty() && record.workload == *name,
-        };
-        is_member && !is_shrunk()
+        }
     }
 }
 
@@ -51,15 +49,14 @@ pub fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> io::Res
         .write_all(line.as_bytes())
 }
 
-/// Returns the finished runs of `subject`, newest first: those in the log, and the stored runs that the log lacks.
-/// `bench` restricts them to one harness.
+/// Returns the finished runs that `selects` accepts, newest first: those in the log, and the stored runs that the log
+/// lacks. Shrunk runs are left out.
 pub(super) fn finished_runs(
     store: &Path,
-    subject: &Subject,
-    bench: Option<Bench>,
+    selects: impl Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
 ) -> Vec<Measurement> {
-    let is_wanted = |run_bench: Bench, record: &RunRecord, tags: &[SuiteTag]| {
-        bench.is_none_or(|bench| bench == run_bench) && subject.includes(record, tags)
+    let is_wanted = |bench: Bench, record: &RunRecord, tags: &[SuiteTag]| {
+        selects(bench, record, tags) && !test_options(record).iter().any(|word| word == "--shrunk")
     };
     // A full disk may have cut a line short, which must not hide the others.
     let log = fs::read(store.join(FILE_NAME)).unwrap_or_default();

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::report::{RunDirectory, RunRecord, read_messages};
 use crate::results::{
-    Batches, Bench, MachineLoad, Metric, RunResult, RunTermination, StoredRun, bytes_per_op,
-    lost_value_count, measure_batches, measure_bytes_per_op,
+    Bench, MachineLoad, Metric, RunResult, RunTermination, StoredRun, bytes_per_op,
+    lost_value_count, measure_bytes_per_op,
 };
 use crate::spec::SuiteTag;
 
@@ -36,8 +36,6 @@ pub struct Measurement {
     pub(super) status: Status,
     /// The value of each metric, by its name.
     pub(super) metrics: BTreeMap<String, f64>,
-    #[serde(default)]
-    pub(super) batches: Batches,
     /// Why the run failed, in the words of its own result.
     pub(super) reason: Option<String>,
     pub(super) operations: usize,
@@ -73,7 +71,6 @@ impl Measurement {
                 .filter(|(_, value)| value.is_finite())
                 .map(|(metric, value)| (metric.name().to_owned(), *value))
                 .collect(),
-            batches: result.batches.clone(),
             reason: result.bug_reason(),
             operations: result.operations,
             load: result.load,
@@ -83,7 +80,7 @@ impl Measurement {
         }
     }
 
-    /// Describes a stored run, except for its [bytes and batches](Measurement::read_stored_messages).
+    /// Describes a stored run, except for its [bytes](Measurement::read_stored_messages).
     pub(in crate::report) fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
         let path = directory.path();
         let record = run.record.clone().unwrap_or_default();
@@ -108,10 +105,10 @@ impl Measurement {
         }
     }
 
-    /// Adds the bytes per operation and the batches, if they are missing. This reads every stored message.
+    /// Adds the bytes per operation, if they are missing. This reads every stored message.
     pub(super) fn read_stored_messages(&mut self) {
         if self.status == Status::Counted
-            && self.batches.is_empty()
+            && self.value(&bytes_per_op()).is_none()
             && let Some(directory) = &self.directory
             && let Ok(history) = RunDirectory::open(directory).history()
             && let Ok(Some(messages)) = read_messages(directory, &history)
@@ -119,8 +116,6 @@ impl Measurement {
             let bytes = measure_bytes_per_op(&messages, self.operations);
             self.metrics
                 .extend(bytes.map(|it| (bytes_per_op().name().to_owned(), it)));
-            let has_stable_latency = self.metrics.contains_key("stable-count");
-            self.batches = measure_batches(&history, &messages, has_stable_latency);
         }
     }
 

@@ -18,15 +18,17 @@ use std::path::{Path, PathBuf};
 pub use log::{Subject, append_to_metrics_log};
 pub use measurement::Measurement;
 
-use self::build::Build;
-use self::contrast::{Contrast, Finding, UNPAIRED_RUNS_MIN};
+use self::build::{Build, conditions_of};
+use self::contrast::{Change, Contrast, Doubt, Finding};
+use crate::report::RunRecord;
 use crate::results::{Bench, Metric, SuiteResult, bytes_per_op};
+use crate::spec::SuiteTag;
 use crate::suite::Suite;
 
 const PREVIOUS: &str = "previous";
 const LATEST: &str = "latest";
 
-/// The number of runs that a build with too few should get. Three allow a test, but five find a much smaller change.
+/// The number of runs that a build with too few should get. Two allow a test, but five find a much smaller change.
 const ADVISED_RUNS: usize = 5;
 
 /// Advice multiplies the number of runs by at most this, because a few runs give only a rough estimate of the need.
@@ -69,14 +71,15 @@ impl BuildComparison {
     /// Compares the latest build of `subject` with the previous one on the same harness, if there is one. Returns
     /// `None` if no run has finished.
     pub fn of_latest_builds(store: &Path, subject: &Subject) -> Option<BuildComparison> {
-        let builds = Build::group(log::finished_runs(store, subject, None));
+        let builds = candidate_builds(store, |_, record, tags| subject.includes(record, tags));
         BuildComparison::from_newest_first(builds)
     }
 
     /// Compares the latest build of each test. Returns the name of a test if it has no finished run.
     pub fn of_tests<'a>(store: &Path, names: &[&'a str]) -> Result<BuildComparison, &'a str> {
         let latest_build = |name: &&'a str| {
-            let runs = log::finished_runs(store, &Subject::Test((*name).to_owned()), None);
+            let subject = Subject::Test((*name).to_owned());
+            let runs = log::finished_runs(store, |_, record, tags| subject.includes(record, tags));
             let build = Build::group(runs).into_iter().next().ok_or(*name)?;
             Ok(Build {
                 label: (*name).to_owned(),
@@ -90,24 +93,20 @@ impl BuildComparison {
         Ok(BuildComparison::new(builds, Vec::new()))
     }
 
-    /// Compares the build that has just produced `result` with the previous build in the same test. Returns `None` if
-    /// there is no such build.
+    /// Compares the build that has just produced `result` with the previous build under the same options. Returns
+    /// `None` if there is no such build.
     pub fn of_result(store: &Path, result: &SuiteResult) -> Option<BuildComparison> {
         let directory = result.runs.first()?.directory.as_ref()?;
         let subject = Subject::Test(result.suite.name.clone());
-        let mut builds = Build::group(log::finished_runs(store, &subject, Some(result.bench)));
+        let mut builds = candidate_builds(store, |bench, record, tags| {
+            bench == result.bench && subject.includes(record, tags)
+        });
         let position = builds
             .iter()
             .position(|build| build.directories.contains(directory))?;
         builds[..=position].rotate_right(1);
-        // Fly.io lets a program choose its topology.
-        let conditions = |build: &Build| {
-            let mut options = build.options.clone();
-            options.remove("topology");
-            options
-        };
-        let current_conditions = conditions(&builds[0]);
-        builds.retain(|build| conditions(build) == current_conditions);
+        let conditions = conditions_of(builds[0].record());
+        builds.retain(|build| conditions_of(build.record()) == conditions);
         BuildComparison::from_newest_first(builds).filter(|it| it.builds.len() > 1)
     }
 
@@ -226,27 +225,35 @@ impl BuildComparison {
             "There is only one build, so its runs differ only by chance. This is their spread."
                 .to_owned()
         } else {
-            "There is only one build. Change the program and run the test again.".to_owned()
+            "There is only one build in this test. Change the program and run the test again."
+                .to_owned()
         }
+    }
+
+    /// Returns the most important metric that is still open for each build, with its contrast.
+    fn open_changes(&self) -> impl Iterator<Item = (Contrast<'_>, Change)> {
+        self.contrasts().filter_map(|contrast| {
+            let change = contrast
+                .changes(&Metric::MAIN)
+                .find(|it| it.finding() == Finding::Unsure)?;
+            Some((contrast, change))
+        })
     }
 
     /// Returns the number of runs that each build needs to settle the most important open metric, if there is one.
     fn needed_runs(&self) -> Option<usize> {
-        let needed_runs = |contrast: Contrast<'_>| {
-            let change = contrast
-                .changes(&Metric::MAIN)
-                .find(|it| it.finding() == Finding::Unsure)?;
+        let needed_runs = |(contrast, change): (Contrast<'_>, Change)| {
             let growth = change
                 .shortage()
                 .unwrap_or_default()
                 .clamp(2.0, ADVISED_GROWTH_MAX);
-            Some(if contrast.has_overload() {
+            if contrast.doubt(&change) == Doubt::Overload {
                 ADVISED_RUNS
             } else {
                 ADVISED_RUNS.max((growth * contrast.run_count() as f64).ceil() as usize)
-            })
+            }
         };
-        self.contrasts().filter_map(needed_runs).max()
+        self.open_changes().map(needed_runs).max()
     }
 
     /// Returns the builds that should run again. The baseline may no longer exist, so the last build first catches up.
@@ -256,7 +263,43 @@ impl BuildComparison {
         };
         let count = baseline.counted_runs().count();
         let has_enough = count >= needed_runs && baseline.overload().is_none();
-        let is_ahead = count >= UNPAIRED_RUNS_MIN && build.run_count() < UNPAIRED_RUNS_MIN;
+        let is_ahead = count > build.counted_runs().count() && baseline.is_replaced();
         &self.builds[usize::from(has_enough || is_ahead)..]
+    }
+}
+
+/// Returns the builds of one test, newest first. `is_member` selects its runs.
+///
+/// Tests such as 5b and 5c have the same options, so the previous build may have run under another name. Such a run
+/// counts if it is older and its program had the same arguments, or if the test has no second build without it.
+fn candidate_builds(
+    store: &Path,
+    is_member: impl Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
+) -> Vec<Build> {
+    let Some(newest) = log::finished_runs(store, &is_member).into_iter().next() else {
+        return Vec::new();
+    };
+    let conditions = conditions_of(&newest.record);
+    let runs = log::finished_runs(store, |bench, record, tags| {
+        is_member(bench, record, tags)
+            || bench == newest.bench && conditions_of(record) == conditions
+    });
+    let close_runs = runs.iter().filter(|run| {
+        is_member(run.bench, &run.record, &run.tags)
+            || run.time < newest.time
+                && run.record.program.get(1..) == newest.record.program.get(1..)
+    });
+    let close_builds = Build::group(close_runs.cloned().collect());
+    let all_builds = Build::group(runs);
+    let count = |builds: &[Build]| {
+        builds
+            .iter()
+            .filter(|it| it.bench() == newest.bench)
+            .count()
+    };
+    if count(&close_builds) == 1 && count(&all_builds) > 1 {
+        all_builds
+    } else {
+        close_builds
     }
 }

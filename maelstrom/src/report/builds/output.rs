@@ -6,14 +6,15 @@ use std::slice;
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
-use super::contrast::{Contrast, Finding};
+use super::contrast::{Change, Contrast, Doubt, Finding, LARGE_FACTOR};
 use super::statistics::{CONFIDENCE_PERCENT, mean};
+use super::wording::format_rate;
 use super::{Build, BuildComparison, plot};
 use crate::results::{Bench, Metric, format_metric_value};
 use crate::spec::SuiteTag;
 use crate::table::{Table, align_columns, wrap_text};
 
-/// How to get enough runs.
+/// One step toward enough runs. Its commands can be pasted together.
 struct Advice {
     instruction: String,
     commands: Vec<String>,
@@ -33,13 +34,20 @@ impl Advice {
 impl BuildComparison {
     /// Returns the answer and the command that settles it, for the result of a test.
     pub fn to_summary(&self) -> String {
-        let answer = match self.baseline().failure() {
-            Some(_) => self.answer(),
-            None => format!("Since the previous build: {}", self.answer()),
-        };
-        let mut lines = vec![wrap_text(&answer, "")];
+        let counts = self.builds.iter().map(Build::run_count);
+        let mut lines = Vec::new();
+        if self.baseline().is_comparable() {
+            // The table above the summary shows the worst run.
+            lines.push(if counts.max() > Some(1) {
+                "Since the previous build, in the mean of the runs (the table has the worst run):"
+                    .to_owned()
+            } else {
+                "Since the previous build:".to_owned()
+            });
+        }
+        lines.push(wrap_text(&self.answer(), ""));
         lines.extend(self.omissions.iter().cloned());
-        lines.extend(self.advice().as_ref().map(Advice::to_text));
+        lines.extend(self.advice().iter().map(Advice::to_text));
         lines.join("\n")
     }
 
@@ -50,13 +58,13 @@ impl BuildComparison {
             .iter()
             .map(|build| vec![format!("{}:", build.label), describe(build)])
             .collect();
-        let advice = self.advice().as_ref().map(Advice::to_text);
+        let advice: Vec<String> = self.advice().iter().map(Advice::to_text).collect();
         let parts = [
             wrap_text(&self.answer(), ""),
             align_columns(&descriptions),
             self.table().to_text() + &wrap_text(&self.legend(), ""),
             wrap_text(&self.caveats().join("\n"), ""),
-            advice.unwrap_or_default(),
+            advice.join("\n"),
         ];
         let parts: Vec<&str> = parts
             .iter()
@@ -95,7 +103,7 @@ impl BuildComparison {
                     let json = json!({
                         "finding": if is_comparable { change.finding() } else { Finding::Unsure },
                         "difference": change.difference,
-                        "margin": change.margin,
+                        "margin": change.margin(),
                         "percent": change.percent(change.difference),
                     });
                     Some((metric.name(), json))
@@ -112,7 +120,7 @@ impl BuildComparison {
             "builds": self.builds.iter().map(build).collect::<Json>(),
             "changes": self.contrasts().map(changes).collect::<Json>(),
             "caveats": self.caveats(),
-            "commands": self.advice().map_or_else(Vec::new, |advice| advice.commands),
+            "commands": self.advice().into_iter().flat_map(|advice| advice.commands).collect::<Json>(),
         })
     }
 
@@ -125,7 +133,7 @@ impl BuildComparison {
             p.answer { (rest) }
             dl.builds { @for build in &self.builds { dt { (build.label) } dd { (describe(build)) } } }
             @for caveat in self.caveats() { p.caveat { (caveat) } }
-            @if let Some(advice) = self.advice() {
+            @for advice in self.advice() {
                 p { (advice.instruction) }
                 @if !advice.commands.is_empty() { pre { (advice.commands.join(" &&\n")) } }
             }
@@ -153,10 +161,8 @@ impl BuildComparison {
             add_row("result", &[], &Build::result);
         }
         add_row("runs", &[], &|build| build.run_count().to_string());
-        if self.contrasts().any(|it| it.rate_phrase().is_some()) {
-            add_row("ops/s", &[], &|build| {
-                spread(build.rates(), |rate| format!("{rate:.0}"))
-            });
+        if self.contrasts().any(|it| it.rate_sentence().is_some()) {
+            add_row("ops/s", &[], &|build| spread(build.rates(), format_rate));
         }
         for metric in self.metrics() {
             // Two decimals would hide a change in a small value.
@@ -173,49 +179,83 @@ impl BuildComparison {
 
     fn legend(&self) -> String {
         let mut legend = "Mean (range) of the runs that passed.".to_owned();
-        if self
+        let changes: Vec<Change> = self
             .contrasts()
-            .any(|it| it.changes(&Metric::MAIN).count() > 0)
-        {
-            legend += &format!(
-                " ± is the {CONFIDENCE_PERCENT} % confidence interval.\n\
-                 A change must exceed 3 % (latency: 5 % and 1 ms; ok-fraction: 1 %)."
-            );
+            .flat_map(|it| it.changes(&Metric::MAIN))
+            .collect();
+        if changes.iter().any(|it| it.margin().is_some()) {
+            legend += &format!(" ± is the {CONFIDENCE_PERCENT} % confidence interval.");
+        }
+        if !changes.is_empty() {
+            legend += "\nBy convention, a change must exceed 3 % (latency: 5 % and 1 ms; ok-fraction: 1 %)";
+            if changes.iter().any(|it| it.margin().is_none()) {
+                legend += &format!(", and a factor of {LARGE_FACTOR} if a build has a single run");
+            }
+            legend.push('.');
         }
         legend
     }
 
-    fn advice(&self) -> Option<Advice> {
-        let total = self.needed_runs()?;
+    /// Returns the steps that add enough runs, or none if every main metric is settled.
+    fn advice(&self) -> Vec<Advice> {
+        let Some(mut total) = self.needed_runs() else {
+            return Vec::new();
+        };
         let builds = self.builds_to_run(total);
-        let is_busy = self.contrasts().any(Contrast::has_overload);
+        if builds.len() == 1 && self.contrasts().all(Contrast::is_paired) {
+            // Seeds that the baseline lacks would not be compared.
+            total = total.min(self.baseline().counted_runs().count());
+        }
         let is_replaced = builds.iter().any(Build::is_replaced);
         let command = |build: &Build| {
-            // A simulation repeats its first seeds, and a restored program has a new stamp.
-            let starts_over = is_busy || is_replaced || build.bench() == Bench::Simulated;
+            // A simulation repeats its first seeds, a rebuilt program has a new stamp, and quiet runs replace others.
+            let starts_over =
+                is_replaced || build.bench() == Bench::Simulated || build.overload().is_some();
             let kept = if starts_over { 0 } else { build.run_count() };
-            build.command_for_runs(total.saturating_sub(kept).max(1))
+            let first_seed = self.baseline().seeds().first().copied().unwrap_or_default();
+            build.command_for_runs(total.saturating_sub(kept).max(1), first_seed)
         };
-        let mut commands: Vec<String> = builds
-            .iter()
-            .map(command)
-            .collect::<Option<_>>()
-            .unwrap_or_default();
-        commands.dedup();
-        let place = if is_busy { " on a quieter machine" } else { "" };
-        let instruction = if commands.is_empty() {
-            format!(
-                "To be sure, test each build again{place}, as with `eddy suite --repeat {total}`."
-            )
-        } else if is_replaced {
-            format!("To be sure, build each version again and test it{place}:")
-        } else {
-            format!("To be sure, run this{place}:")
-        };
-        Some(Advice {
+        let is_busy = self
+            .open_changes()
+            .any(|(contrast, change)| contrast.doubt(&change) == Doubt::Overload);
+        let goal = format!(
+            "For {total} runs of {}{}",
+            if let [build] = builds {
+                build.name()
+            } else {
+                "each build".to_owned()
+            },
+            if is_busy { " on a quieter machine" } else { "" }
+        );
+        let step = |instruction: String, commands: &[String]| Advice {
             instruction,
-            commands,
-        })
+            commands: commands.to_vec(),
+        };
+        let Some(mut commands) = builds.iter().map(command).collect::<Option<Vec<String>>>() else {
+            return vec![step(format!("{goal}, repeat the test."), &[])];
+        };
+        if !is_replaced {
+            commands.dedup();
+            return vec![step(format!("{goal}, run:"), &commands)];
+        }
+        // A command tests whatever file is there, so two of them must not run without a rebuild in between.
+        if builds.len() > 1 && commands.iter().all(|it| *it == commands[0]) {
+            let instruction =
+                format!("{goal}, restore each version in turn, and run this after building it:");
+            return vec![step(instruction, &commands[..1])];
+        }
+        let mut opening = format!("{goal},");
+        builds
+            .iter()
+            .zip(commands)
+            .map(|(build, command)| {
+                let opening = std::mem::replace(&mut opening, "Then".to_owned());
+                step(
+                    format!("{opening} restore {} and run:", build.name()),
+                    &[command],
+                )
+            })
+            .collect()
     }
 }
 

@@ -1,60 +1,70 @@
-//! Estimates the error of a difference between two means, as Student's paired t-test and Welch's t-test do.
+//! Computes the confidence interval of a difference between two means, with Welch's t-test and the paired t-test.
+//!
+//! The unit is the run. Parts of a run cannot stand in for more runs, because they share whatever holds for the whole
+//! run, such as a node's random choices at startup.
+//!
+//! Paired samples get the narrower of both intervals, so the error rates add up (Bonferroni): 0.5 % for Welch's test
+//! and 0.1 % for the paired test. That is 3 % for the five metrics of a comparison, and leaves room below 5 % for
+//! metrics that are not normally distributed. The paired test has the smaller share because it matters where the seed
+//! explains almost all of the spread, and there its standard error is tiny.
 
-/// The probability with which an interval contains the true difference. A comparison tests five metrics, so this keeps
-/// the probability of any false finding at about 5 %.
+/// An interval contains the true difference with at least this probability.
 pub const CONFIDENCE_PERCENT: u32 = 99;
 
-/// The two-sided critical values of Student's t-distribution at [`CONFIDENCE_PERCENT`], by degrees of freedom.
-const CRITICAL_VALUES: [(f64, f64); 7] = [
-    (1.0, 63.657),
-    (2.0, 9.925),
-    (3.0, 5.841),
-    (5.0, 4.032),
-    (10.0, 3.169),
-    (30.0, 2.750),
-    (f64::INFINITY, 2.576),
-];
+/// The degrees of freedom for which critical values are listed.
+const DEGREES: [f64; 8] = [1.0, 2.0, 3.0, 4.0, 5.0, 10.0, 30.0, f64::INFINITY];
 
-/// The sampling error of a difference.
+/// The two-sided critical values of Student's t-distribution at 99.5 % and 99.9 %.
+const WELCH_CRITICAL_VALUES: [f64; 8] = [127.3, 14.09, 7.453, 5.598, 4.773, 3.581, 3.030, 2.807];
+const PAIRED_CRITICAL_VALUES: [f64; 8] = [636.6, 31.60, 12.92, 8.610, 6.869, 4.587, 3.646, 3.291];
+
+/// The uncertainty of a difference between two means.
 #[derive(Clone, Copy, Debug)]
-pub struct SamplingError {
-    /// The square of the standard error.
-    pub variance: f64,
-    pub degrees_of_freedom: f64,
+pub struct Interval {
+    pub standard_error: f64,
+    /// Half the width of the confidence interval.
+    pub margin: f64,
 }
 
-impl SamplingError {
+impl Interval {
     /// Returns `None` if a sample has fewer than two values. Paired samples have the same length.
-    pub fn new([before, after]: &[Vec<f64>; 2], is_paired: bool) -> Option<SamplingError> {
-        if is_paired {
-            let differences: Vec<f64> = before.iter().zip(after).map(|(a, b)| b - a).collect();
-            return SamplingError::of_mean(&differences);
+    pub fn new([before, after]: &[Vec<f64>; 2], is_paired: bool) -> Option<Interval> {
+        if before.len().min(after.len()) < 2 {
+            return None;
         }
-        let (a, b) = (
-            SamplingError::of_mean(before)?,
-            SamplingError::of_mean(after)?,
-        );
-        let variance = a.variance + b.variance;
-        // This is the Welch-Satterthwaite equation. It yields NaN if there is no spread, which `max` replaces.
-        let term = |it: SamplingError| it.variance.powi(2) / it.degrees_of_freedom;
-        Some(SamplingError {
-            variance,
-            degrees_of_freedom: (variance.powi(2) / (term(a) + term(b))).max(1.0),
-        })
+        let welch = Interval::welch(before, after);
+        let paired = is_paired.then(|| Interval::paired(before, after));
+        Some(
+            paired
+                .filter(|it| it.margin < welch.margin)
+                .unwrap_or(welch),
+        )
     }
 
-    fn of_mean(values: &[f64]) -> Option<SamplingError> {
-        let (mean, count) = (mean(values), values.len() as f64);
-        let squares: f64 = values.iter().map(|value| (value - mean).powi(2)).sum();
-        (count > 1.0).then(|| SamplingError {
-            variance: squares / (count - 1.0) / count,
-            degrees_of_freedom: count - 1.0,
-        })
+    fn welch(before: &[f64], after: &[f64]) -> Interval {
+        let variance = variance_of_mean(before) + variance_of_mean(after);
+        let term = |values: &[f64]| variance_of_mean(values).powi(2) / (values.len() - 1) as f64;
+        // This is the Welch-Satterthwaite equation. Two values cannot show that their variance differs from that of
+        // the other sample, so the minimum is the 2 degrees of Student's test on two values each. It also replaces the
+        // NaN of samples without spread.
+        let degrees = (variance.powi(2) / (term(before) + term(after))).max(2.0);
+        Interval::with(variance, critical_value(&WELCH_CRITICAL_VALUES, degrees))
     }
 
-    /// Returns half the width of the confidence interval.
-    pub fn margin(self) -> f64 {
-        critical_value(self.degrees_of_freedom) * self.variance.sqrt()
+    fn paired(before: &[f64], after: &[f64]) -> Interval {
+        let differences: Vec<f64> = before.iter().zip(after).map(|(a, b)| b - a).collect();
+        let degrees = (differences.len() - 1) as f64;
+        Interval::with(
+            variance_of_mean(&differences),
+            critical_value(&PAIRED_CRITICAL_VALUES, degrees),
+        )
+    }
+
+    fn with(variance: f64, critical_value: f64) -> Interval {
+        Interval {
+            standard_error: variance.sqrt(),
+            margin: critical_value * variance.sqrt(),
+        }
     }
 }
 
@@ -63,11 +73,17 @@ pub fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
-/// Interpolates the table. The logarithm of a value is almost linear in the reciprocal of the degrees of freedom.
-fn critical_value(degrees: f64) -> f64 {
-    let row = CRITICAL_VALUES[1..].partition_point(|(it, _)| *it < degrees);
-    let ((low, at_low), (high, at_high)) = (CRITICAL_VALUES[row], CRITICAL_VALUES[row + 1]);
-    at_low * (at_high / at_low).powf((1.0 - low / degrees) / (1.0 - low / high))
+fn variance_of_mean(values: &[f64]) -> f64 {
+    let (mean, count) = (mean(values), values.len() as f64);
+    let squares: f64 = values.iter().map(|value| (value - mean).powi(2)).sum();
+    squares / (count - 1.0) / count
+}
+
+/// Interpolates a table. The logarithm of a value is almost linear in the reciprocal of the degrees of freedom.
+fn critical_value(table: &[f64; 8], degrees: f64) -> f64 {
+    let row = DEGREES[1..].partition_point(|it| *it < degrees);
+    let (low, high) = (DEGREES[row], DEGREES[row + 1]);
+    table[row] * (table[row + 1] / table[row]).powf((1.0 - low / degrees) / (1.0 - low / high))
 }
 
 #[cfg(test)]
@@ -83,16 +99,21 @@ mod tests {
     #[test]
     fn margins_match_those_of_students_data() {
         // The standard errors are 0.389 and 0.849, with 9 and 17.8 degrees of freedom.
-        for (is_paired, margin) in [(true, 1.264), (false, 2.448)] {
-            let error = SamplingError::new(&DRUGS.map(Vec::from), is_paired).unwrap();
-            assert!((error.margin() - margin).abs() < 0.005, "{error:?}");
+        for (is_paired, margin) in [(true, 1.860), (false, 2.719)] {
+            let interval = Interval::new(&DRUGS.map(Vec::from), is_paired).unwrap();
+            assert!((interval.margin - margin).abs() < 0.01, "{interval:?}");
         }
     }
 
     #[test]
     fn interpolated_critical_values_match_the_full_table() {
-        for (degrees, value) in [(1.0, 63.657), (4.0, 4.604), (7.0, 3.499), (120.0, 2.617)] {
-            assert!((critical_value(degrees) / value - 1.0).abs() < 0.01);
+        for (degrees, values) in [(7.0, [4.029, 5.408]), (120.0, [2.860, 3.373])] {
+            for (table, value) in [WELCH_CRITICAL_VALUES, PAIRED_CRITICAL_VALUES]
+                .iter()
+                .zip(values)
+            {
+                assert!((critical_value(table, degrees) / value - 1.0).abs() < 0.01);
+            }
         }
     }
 }

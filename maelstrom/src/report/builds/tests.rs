@@ -1,8 +1,10 @@
 //! Tests which runs are compared, and what the comparison finds.
 
+mod calibration;
+
 use std::time::Duration;
 
-use broadcast::{Broadcast, Variant, Windows};
+use broadcast::{Broadcast, Windows};
 use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
@@ -50,7 +52,7 @@ fn simulate<M: IntoNode + 'static>(
     let host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(node_seed)).unwrap();
     let run = Run::perform(plan.runner_plan(), host, plan.summary());
     RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
-        .with_bytes(run.history(), || Some(run.message_table()))
+        .with_bytes(|| Some(run.message_table()))
 }
 
 /// Logs the builds' runs in order, and compares the latest builds.
@@ -94,23 +96,6 @@ fn main_findings(builds: &[Vec<Measurement>]) -> [Finding; 3] {
     Metric::MAIN.map(|metric| finding(&comparison, &metric).unwrap())
 }
 
-/// Seven builds make 21 pairs.
-#[test]
-fn rebuilt_program_shows_no_change() {
-    let programs: [fn(u64) -> Vec<Measurement>; 2] = [
-        |version| simulate_build("3d", 2, version, |cx| Variant::Simple.node(cx)),
-        |version| simulate_build("5c", 1, version, |cx| kafka::Variant::Leader.node(cx)),
-    ];
-    for program in programs {
-        let builds = Vec::from_iter((0..7).map(program));
-        let false_changes = (0..7)
-            .flat_map(|after| (0..after).map(move |before| [before, after]))
-            .map(|pair| main_findings(&pair.map(|index| builds[index].clone())))
-            .filter(|it| it.contains(&Finding::Lower) || it.contains(&Finding::Higher));
-        assert!(false_changes.count() <= 1);
-    }
-}
-
 #[test]
 fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
     let mut builds = [kafka::Variant::CompareAndSet, kafka::Variant::Leader]
@@ -126,7 +111,7 @@ fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
 #[test]
 fn counter_with_own_keys_has_more_messages_but_no_higher_latency() {
     let builds = [g_counter::Variant::ChangeFirst, g_counter::Variant::OwnKey]
-        .map(|step| simulate_build("4", 10, step as u64, move |cx| step.node(cx)));
+        .map(|step| simulate_build("4", 20, step as u64, move |cx| step.node(cx)));
     let [messages, median, max] = main_findings(&builds);
     assert_eq!([messages, median], [Finding::Higher, Finding::Same]);
     assert_ne!(max, Finding::Higher);
@@ -142,15 +127,6 @@ fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
         main_findings(&builds)[..2],
         [Finding::Higher, Finding::Lower]
     );
-}
-
-#[test]
-fn batches_agree_with_the_checkers_metrics() {
-    let run = &simulate_build("3d", 4, 0, |cx| Variant::Star.node(cx))[0];
-    for name in ["msgs/op", "bytes/op", "median ms", "max ms", "ok-fraction"] {
-        let values = [statistics::mean(&run.batches[name]), run.metrics[name]];
-        assert!(contrast::ratio(values) < 1.1, "{name}: {values:?}");
-    }
 }
 
 #[test]
@@ -235,7 +211,7 @@ fn equal_seeds_are_paired_only_in_simulation() {
     ] {
         let comparison = compare(&[
             runs(bench, "old", &[10.0, 20.0, 30.0]),
-            runs(bench, "new", &[9.0, 18.9, 29.0]),
+            runs(bench, "new", &[9.0, 18.99, 29.0]),
         ]);
         assert_eq!(finding(&comparison, &Metric::MsgsPerOp), Some(expected));
     }
@@ -244,15 +220,15 @@ fn equal_seeds_are_paired_only_in_simulation() {
 #[test]
 fn replays_of_one_seed_are_too_few_runs() {
     let replays = |stamp, value| vec![runs(Bench::Simulated, stamp, &[value]).remove(0); 5];
-    let comparison = compare(&[replays("old", 10.0), replays("new", 5.0)]);
+    let comparison = compare(&[replays("old", 10.0), replays("new", 7.0)]);
     assert_eq!(
         finding(&comparison, &Metric::MsgsPerOp),
         Some(Finding::Unsure)
     );
     let answer = comparison.answer();
     assert!(
-        answer.starts_with("50 % fewer messages")
-            && answer.ends_with("from too few runs to be sure."),
+        answer.starts_with("Not sure about msgs/op (-30 %), median latency (similar) and")
+            && answer.ends_with("because a single run does not show how much runs vary."),
         "{answer}"
     );
     assert_eq!(comparison.needed_runs(), Some(ADVISED_RUNS));
@@ -306,7 +282,7 @@ fn traffic_changes_only_beyond_what_the_machine_could_explain() {
 
     let answer = compare(&[busy_runs("old", 10, 4.96), busy_runs("new", 80, 0.61)]).answer();
     assert!(
-        answer.starts_with("88 % fewer messages, at a higher rate (10 → 80 ops/s)."),
+        answer.starts_with("88 % fewer messages.") && answer.ends_with("went from 10 to 80 ops/s."),
         "{answer}"
     );
 }
@@ -332,4 +308,150 @@ fn quiet_runs_replace_overloaded_ones() {
         runs(Bench::Maelstrom, "only", &[1.2; 3]),
     ]);
     assert_eq!(comparison.baseline().values(&Metric::MsgsPerOp), [1.2; 3]);
+}
+
+#[test]
+fn doubt_comes_first_unless_the_difference_is_large() {
+    for (after, opening) in [
+        (
+            [10.0, 13.0, 16.0],
+            "Not sure about msgs/op (+18 %), because the runs vary too much",
+        ),
+        (
+            [9.0, 11.1, 13.0],
+            "Not sure about msgs/op (similar), because the runs vary too much",
+        ),
+        (
+            [20.0, 33.0, 46.0],
+            "200 % more messages, but not for sure, because the runs vary too much",
+        ),
+    ] {
+        let before = runs(Bench::Maelstrom, "old", &[9.0, 11.0, 13.0]);
+        let answer = compare(&[before, runs(Bench::Maelstrom, "new", &after)]).answer();
+        assert!(answer.starts_with(opening), "{answer}");
+    }
+}
+
+#[test]
+fn unequal_partitions_are_blamed_before_the_machine_and_equal_rates_are_not_mentioned() {
+    let builds = [("old", 100, 10.0), ("new", 96, 11.0)].map(|(stamp, rate, msgs_per_op)| {
+        let mut runs = busy_runs(stamp, rate, msgs_per_op);
+        runs[0]
+            .metrics
+            .insert(Metric::MsgsPerOp.name().to_owned(), 15.0);
+        for run in &mut runs {
+            run.record.faults = vec!["partition".to_owned()];
+        }
+        runs
+    });
+    let text = compare(&builds).to_text();
+    assert!(
+        text.starts_with("Not sure about msgs/op (+6 %), because the partitions differ"),
+        "{text}"
+    );
+    assert!(
+        !text.contains("quieter") && !text.contains("ops/s"),
+        "{text}"
+    );
+}
+
+#[test]
+fn summary_labels_its_means_and_prints_both() {
+    let builds = [("old", [100.0, 900.0]), ("new", [880.0, 900.0])].map(|(stamp, maxima)| {
+        let mut runs = runs(Bench::Simulated, stamp, &[1.0; 2]);
+        for (run, max) in runs.iter_mut().zip(maxima) {
+            run.metrics.insert(Metric::Max.name().to_owned(), max);
+        }
+        runs
+    });
+    let summary = compare(&builds).to_summary().replace('\n', " ");
+    assert!(
+        summary.contains("in the mean of the runs") && summary.contains("(500 → 890 ms)"),
+        "{summary}"
+    );
+}
+
+/// Returns two runs of `./node` with `arguments` in a built-in test. The file does not have the stamp `minute`, so the
+/// build counts as replaced.
+fn runs_in_test(name: &str, minute: usize, arguments: &str) -> Vec<Measurement> {
+    let suite = Suite::named(name).unwrap().remove(0);
+    let mut runs = runs(
+        Bench::Simulated,
+        &minute.to_string(),
+        &[10.0, 10.0 + minute as f64],
+    );
+    for run in &mut runs {
+        run.time = minute.to_string();
+        run.record.program = ["./node"]
+            .into_iter()
+            .chain(arguments.split_whitespace())
+            .map(str::to_owned)
+            .collect();
+        run.record.command = Some("eddy test --simulate --bin ./node".to_owned());
+        // The recorded options are those of 5b and 5c, except for one difference that stands for 5a's.
+        run.record.concurrency = usize::from(name == "5a");
+        run.tags = vec![SuiteTag {
+            suite: suite.clone(),
+            has_custom_options: false,
+        }];
+    }
+    runs
+}
+
+fn store_with(tests: &[(&str, &str)]) -> tempfile::TempDir {
+    let store = tempfile::tempdir().unwrap();
+    for (minute, (name, arguments)) in tests.iter().enumerate() {
+        for run in runs_in_test(name, minute, arguments) {
+            append_to_metrics_log(store.path(), &run).unwrap();
+        }
+    }
+    store
+}
+
+#[test]
+fn previous_build_may_be_from_another_test_with_the_same_options() {
+    let check = |tests: &[(&str, &str)], expected: &[&str]| {
+        let subject = Subject::Test("5c".to_owned());
+        let comparison =
+            BuildComparison::of_latest_builds(store_with(tests).path(), &subject).unwrap();
+        let times = Vec::from_iter(comparison.builds.iter().map(|build| &build.runs[0].time));
+        assert_eq!(times, expected, "{tests:?}");
+    };
+    check(&[("5b", ""), ("5c", "")], &["0", "1"]);
+    check(&[("5b", "--old"), ("5c", "--new")], &["0", "1"]);
+    check(&[("5c", ""), ("5b", ""), ("5c", "")], &["1", "2"]);
+    check(&[("5c", "--own"), ("5b", ""), ("5c", "--own")], &["0", "2"]);
+    check(&[("5c", ""), ("5c", ""), ("5b", "")], &["0", "1"]);
+    check(&[("5a", ""), ("5c", "")], &["1"]);
+}
+
+#[test]
+fn advice_never_chains_two_tests_of_one_file() {
+    let store = store_with(&[("5b", ""), ("5c", "")]);
+    let text = BuildComparison::of_tests(store.path(), &["5b", "5c"])
+        .unwrap()
+        .to_text();
+    assert!(
+        text.contains("restore build 5b and run:")
+            && text.contains("Then restore build 5c and run:"),
+        "{text}"
+    );
+    assert!(!text.contains("&&"), "{text}");
+}
+
+#[test]
+fn single_runs_show_a_doubled_median_only_if_it_is_long() {
+    for (medians, expected) in [
+        ([0.0, 45.0], Finding::Unsure),
+        ([200.0, 450.0], Finding::Higher),
+    ] {
+        let builds = medians.map(|median| {
+            let mut runs = runs(Bench::Maelstrom, &median.to_string(), &[1.0]);
+            runs[0]
+                .metrics
+                .insert(Metric::Median.name().to_owned(), median);
+            runs
+        });
+        assert_eq!(main_findings(&builds)[1], expected);
+    }
 }

@@ -6,10 +6,10 @@ use eddy_harness::text::{counted, list, rounded};
 
 use super::BuildComparison;
 use super::build::Build;
-use super::contrast::{Change, Contrast, Finding, is_latency, ratio};
+use super::contrast::{Change, Contrast, Doubt, Finding, is_latency, ratio};
 use super::measurement::Status;
 use super::statistics::mean;
-use crate::results::{Bench, MISSING_BYTES_NOTE, Metric, bytes_per_op};
+use crate::results::{Bench, MISSING_BYTES_NOTE, Metric, bytes_per_op, format_metric_value};
 
 /// Request rates are mentioned if they differ by more than this factor, which is the threshold for messages.
 const NOTABLE_RATE_RATIO: f64 = 1.03;
@@ -18,7 +18,7 @@ const NOTABLE_RATE_RATIO: f64 = 1.03;
 const SHORT_LATENCY_MS: f64 = 20.0;
 
 impl Contrast<'_> {
-    /// Returns a sentence for each of these that exist: the changes, the open metrics, the equal metrics, and each
+    /// Returns sentences for those of these that exist: the changes, the open metrics, the equal metrics, and each
     /// build's problem. Metrics other than Fly.io's are mentioned only if they have changed.
     pub fn answer(self, metrics: &[Metric]) -> String {
         let (mut changed, mut unsure, mut same) = (Vec::new(), Vec::new(), Vec::new());
@@ -30,29 +30,23 @@ impl Contrast<'_> {
                 Finding::Same => same.push(format!("{} ({})", change.noun(), change.bound())),
             }
         }
-        let mut rate = self.rate_phrase();
-        let mut measured = |changes| describe(changes) + &rate.take().unwrap_or_default();
+        unsure.sort_by_key(|change| !change.is_large);
         let mut sentences = Vec::new();
         if !changed.is_empty() {
-            sentences.push(measured(&changed));
+            sentences.push(describe(&changed));
         }
-        if !unsure.is_empty() {
-            let doubt = if self.has_overload() {
-                "from a machine too busy"
-            } else {
-                "from too few runs"
-            };
-            sentences.push(format!("{}, {doubt} to be sure", measured(&unsure)));
-        }
+        sentences.extend(
+            unsure
+                .chunk_by(|a, b| a.is_large == b.is_large && self.doubt(a) == self.doubt(b))
+                .map(|changes| self.describe_open(changes)),
+        );
         if !same.is_empty() {
-            // A noisy latency must not be the headline of a comparison in which the messages are settled.
-            let leads = changed.is_empty() && unsure.iter().all(|it| is_latency(&it.metric));
+            // A noisy maximum must not be the headline of a comparison in which all else is settled.
+            let leads = changed.is_empty() && unsure.iter().all(|it| it.metric == Metric::Max);
             let position = if leads { 0 } else { sentences.len() };
-            sentences.insert(
-                position,
-                format!("the same {}{}", list(same), rate.unwrap_or_default()),
-            );
+            sentences.insert(position, format!("the same {}", list(same)));
         }
+        sentences.extend(self.rate_sentence().filter(|_| !sentences.is_empty()));
         if sentences.is_empty() {
             sentences.push("too few runs passed to compare the metrics".to_owned());
         }
@@ -68,15 +62,44 @@ impl Contrast<'_> {
         sentences.join(". ") + "."
     }
 
-    /// Returns a phrase such as ", at a higher rate (80 → 450 ops/s)", unless the rates differ only by chance.
-    pub fn rate_phrase(self) -> Option<String> {
-        let [before, after] = self.builds().map(|build| mean(&build.rates()));
-        let has_cause = self.baseline.record().rate != self.build.record().rate
-            || self.baseline.low_rate().or(self.build.low_rate()).is_some()
-            || self.has_overload();
-        let direction = if after < before { "lower" } else { "higher" };
-        (has_cause && ratio([before, after]) > NOTABLE_RATE_RATIO)
-            .then(|| format!(", at a {direction} rate ({before:.0} → {after:.0} ops/s)"))
+    /// Describes open metrics that share a doubt. Only a large difference comes before the doubt.
+    fn describe_open(self, changes: &[Change]) -> String {
+        let reason = match self.doubt(&changes[0]) {
+            Doubt::UnequalFaults => format!("the {} differ from run to run", self.fault_noun()),
+            Doubt::Overload => "the machine was overloaded".to_owned(),
+            Doubt::UnequalRates => "the request rates differ".to_owned(),
+            Doubt::SingleRun => "a single run does not show how much runs vary".to_owned(),
+            Doubt::Spread => "the runs vary too much".to_owned(),
+        };
+        if changes[0].is_large {
+            format!("{}, but not for sure, because {reason}", describe(changes))
+        } else {
+            let metrics = list(
+                changes
+                    .iter()
+                    .map(|it| format!("{} ({})", it.noun(), it.measured())),
+            );
+            format!("not sure about {metrics}, because {reason}")
+        }
+    }
+
+    fn fault_noun(self) -> &'static str {
+        let mut faults = self.builds().into_iter().flat_map(|it| &it.record().faults);
+        if faults.all(|fault| fault == "partition") {
+            "partitions"
+        } else {
+            "faults"
+        }
+    }
+
+    /// States the request rates, unless they differ only by chance.
+    pub fn rate_sentence(self) -> Option<String> {
+        let rates = self.builds().map(|build| mean(&build.rates()));
+        let [before, after] = rates.map(format_rate);
+        let has_cause =
+            self.baseline.record().rate != self.build.record().rate || self.has_low_rate();
+        (has_cause && ratio(rates) > NOTABLE_RATE_RATIO && before != after)
+            .then(|| format!("the request rate went from {before} to {after} ops/s"))
     }
 
     /// Returns the differences between the builds' runs that the programs do not explain.
@@ -108,14 +131,8 @@ impl Contrast<'_> {
         if !differences.is_empty() {
             caveats.push(format!("The tests differ in {}.", list(differences)));
         }
-        let faults = [baseline, build].map(|it| &it.record().faults);
         if self.has_unequal_faults() && self.builds().into_iter().all(Build::is_comparable) {
-            let is_partition = |fault: &String| fault == "partition";
-            let noun = if faults.into_iter().flatten().all(is_partition) {
-                "partitions"
-            } else {
-                "faults"
-            };
+            let noun = self.fault_noun();
             caveats.push(format!(
                 "The {noun} differ from run to run, which can hide a change. In simulation, equal seeds have equal \
                  {noun}."
@@ -125,7 +142,12 @@ impl Contrast<'_> {
     }
 }
 
-/// Returns a phrase such as "10 % more messages and lower latency (median -19 %, maximum -12 %)".
+/// Formats a rate in ops/s.
+pub(super) fn format_rate(rate: f64) -> String {
+    rounded(rate, usize::from(rate < 100.0))
+}
+
+/// Returns a phrase such as "10 % more messages and lower latency (median 259 → 210 ms, maximum 450 → 396 ms)".
 fn describe(changes: &[Change]) -> String {
     let is_one_latency_phrase = |a: &Change, b: &Change| {
         (&a.metric, &b.metric) == (&Metric::Median, &Metric::Max) && a.direction() == b.direction()
@@ -137,8 +159,8 @@ fn describe(changes: &[Change]) -> String {
                 [median, max] => format!(
                     "{} latency (median {}, maximum {})",
                     median.direction(),
-                    median.signed_amount(0),
-                    max.signed_amount(0)
+                    median.measured(),
+                    max.measured()
                 ),
                 _ => group[0].phrase(),
             }),
@@ -155,29 +177,41 @@ impl Change {
     }
 
     fn direction(&self) -> &'static str {
-        if self.difference.abs() <= self.threshold() {
-            "similar"
-        } else if self.difference < 0.0 {
+        if self.difference < 0.0 {
             "lower"
         } else {
             "higher"
         }
     }
 
-    /// Returns a phrase such as "12 % fewer messages" or "lower median latency (-9 %)".
+    /// Returns whether the difference is too small to print. The two means may then round to the same number.
+    fn is_slight(&self) -> bool {
+        self.difference.abs() <= self.threshold()
+    }
+
+    /// Returns a phrase such as "12 % fewer messages" or "lower median latency (259 → 236 ms)".
     fn phrase(&self) -> String {
         let things = [(Metric::MsgsPerOp, "messages"), (bytes_per_op(), "bytes")]
             .into_iter()
-            .find(|(metric, _)| *metric == self.metric && self.difference.abs() > self.threshold());
+            .find(|(metric, _)| *metric == self.metric);
         match things.zip(self.percent(self.difference)) {
             Some(((_, things), percent @ ..0.0)) => format!("{:.0} % fewer {things}", -percent),
             Some(((_, things), percent)) => format!("{percent:.0} % more {things}"),
-            None => format!(
-                "{} {} ({})",
-                self.direction(),
-                self.noun(),
-                self.signed_amount(0)
-            ),
+            None => format!("{} {} ({})", self.direction(), self.noun(), self.measured()),
+        }
+    }
+
+    /// Returns the difference for a sentence. A latency gets both means, so that nobody takes it for the change in the
+    /// worst run.
+    fn measured(&self) -> String {
+        if self.is_slight() {
+            "similar".to_owned()
+        } else if is_latency(&self.metric) {
+            let [before, after] = [self.baseline, self.baseline + self.difference]
+                .map(|mean| format_metric_value(&self.metric, mean));
+            format!("{before} → {after} ms")
+        } else {
+            self.signed_amount(0)
         }
     }
 
@@ -193,25 +227,26 @@ impl Change {
     }
 
     fn signed_amount(&self, decimals: usize) -> String {
-        let decimals = decimals.max(usize::from(self.difference.abs() <= self.threshold()));
         let sign = if self.difference < 0.0 { '-' } else { '+' };
         format!("{sign}{}", self.amount(self.difference.abs(), decimals))
     }
 
     /// States the largest change that could be hidden, as in "within 3 %".
     fn bound(&self) -> String {
-        let bound = self.difference.abs() + self.margin.unwrap_or_default();
+        let bound = self.difference.abs() + self.margin().unwrap_or_default();
         format!("within {}", self.amount(bound.max(self.threshold()), 0))
     }
 
     /// Returns the change for a table, such as "-12.0 % ± 1.5 %".
     pub fn cell(&self) -> String {
-        let margin = self.margin.map(|it| format!(" ± {}", self.amount(it, 1)));
-        let measured = self.signed_amount(1) + &margin.unwrap_or_default();
+        let margin = self.margin().map(|it| format!(" ± {}", self.amount(it, 1)));
+        let measured = self.signed_amount(1) + margin.as_deref().unwrap_or_default();
         match self.finding() {
             Finding::Lower | Finding::Higher => measured,
             Finding::Same => format!("same, {}", self.bound()),
-            Finding::Unsure => format!("{measured}, not sure"),
+            Finding::Unsure if !self.is_slight() => format!("{measured}, not sure"),
+            Finding::Unsure if margin.is_some() => format!("{}, not sure", self.bound()),
+            Finding::Unsure => "similar, not sure".to_owned(),
         }
     }
 }
@@ -350,7 +385,7 @@ impl BuildComparison {
         );
         add_caveat("The clients reached only", &|build| {
             let (rate, requested_rate) = (build.low_rate()?, build.record().rate);
-            Some(format!("{rate:.0} of {requested_rate} ops/s"))
+            Some(format!("{} of {requested_rate} ops/s", format_rate(rate)))
         });
         add_caveat(
             "These runs do not record the program's version, so they may be of several:",

@@ -1,0 +1,171 @@
+//! Measures how often a comparison reports a change between equivalent builds, and how often its interval contains the
+//! true difference.
+
+use eddy_harness::seed::ChaCha8Rng;
+use rand::RngExt;
+use rand_distr::StandardNormal;
+
+use super::*;
+
+/// The number of synthetic pairs for each kind of noise and each number of runs.
+const PAIR_COUNT: usize = 1000;
+
+/// The number of parts of a synthetic run, each of which has noise of its own.
+const PART_COUNT: usize = 10;
+
+/// The standard deviations of the logarithm of a metric, by source. The metrics are therefore skewed.
+#[derive(Clone, Copy, Debug)]
+struct Noise {
+    /// The effect of the seed, which is equal in both builds.
+    seed: f64,
+    between_runs: f64,
+    within_runs: f64,
+}
+
+impl Noise {
+    const fn new(seed: f64, between_runs: f64, within_runs: f64) -> Noise {
+        Noise {
+            seed,
+            between_runs,
+            within_runs,
+        }
+    }
+
+    /// Returns a run's value of a metric. The maximum latency is that of the worst part, and the others are means.
+    fn sample(self, metric: &Metric, level: f64, rng: &mut ChaCha8Rng) -> f64 {
+        let level = level * log_normal(self.between_runs, rng);
+        let parts = [(); PART_COUNT].map(|()| level * log_normal(self.within_runs, rng));
+        if *metric == Metric::Max {
+            parts.into_iter().fold(0.0, f64::max)
+        } else {
+            statistics::mean(&parts)
+        }
+    }
+}
+
+/// The noise is far above the thresholds, so that they hide no false change.
+const SCENARIOS: [(Bench, Noise); 5] = [
+    (Bench::Simulated, Noise::new(0.0, 0.0, 0.6)),
+    (Bench::Simulated, Noise::new(0.0, 0.2, 0.0)),
+    (Bench::Simulated, Noise::new(0.2, 0.2, 0.3)),
+    (Bench::Maelstrom, Noise::new(0.0, 0.2, 0.3)),
+    (Bench::Maelstrom, Noise::new(0.0, 0.8, 0.6)),
+];
+
+fn log_normal(deviation: f64, rng: &mut ChaCha8Rng) -> f64 {
+    (deviation * rng.sample::<f64, _>(StandardNormal)).exp()
+}
+
+fn is_change(finding: Finding) -> bool {
+    matches!(finding, Finding::Lower | Finding::Higher)
+}
+
+/// The results of comparing many pairs of builds, in percent.
+#[derive(Debug)]
+struct Rates {
+    /// The pairs in which any metric is reported as changed.
+    false_changes: f64,
+    /// The intervals that contain the true difference, once a change has been added.
+    coverage: f64,
+}
+
+/// Compares pairs of builds whose five metrics vary independently, which is the worst case for false changes.
+fn measure_rates(bench: Bench, noise: Noise, run_count: usize) -> Rates {
+    const TRUE_DIFFERENCE: f64 = 30.0;
+    let metrics = [&Metric::MAIN[..], &[bytes_per_op(), Metric::Ok]].concat();
+    let rng = &mut Seed(1).stream(&format!("{noise:?} {run_count}"));
+    let mut pair = compare(&["old", "new"].map(|stamp| runs(bench, stamp, &vec![1.0; run_count])));
+    let (mut false_changes, mut intervals, mut hits) = (0, 0, 0);
+    for _ in 0..PAIR_COUNT {
+        let mut has_change = false;
+        for metric in &metrics {
+            for index in 0..run_count {
+                let level = 100.0 * log_normal(noise.seed, rng);
+                for build in &mut pair.builds {
+                    let run = &mut build.sample[index];
+                    let value = noise.sample(metric, level, rng);
+                    run.metrics.insert(metric.name().to_owned(), value);
+                }
+            }
+            has_change |= is_change(finding(&pair, metric).unwrap());
+
+            for run in &mut pair.builds[1].sample {
+                *run.metrics.get_mut(metric.name()).unwrap() += TRUE_DIFFERENCE;
+            }
+            let change = pair.contrasts().next().unwrap().change(metric).unwrap();
+            if let Some(margin) = change.margin() {
+                intervals += 1;
+                hits += u32::from((change.difference - TRUE_DIFFERENCE).abs() <= margin);
+            }
+        }
+        false_changes += u32::from(has_change);
+    }
+    Rates {
+        false_changes: 100.0 * f64::from(false_changes) / PAIR_COUNT as f64,
+        coverage: 100.0 * f64::from(hits) / f64::from(intervals),
+    }
+}
+
+#[test]
+fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
+    let mut failures = 0;
+    for (bench, noise) in SCENARIOS {
+        for run_count in [2, 3, 10] {
+            let rates = measure_rates(bench, noise, run_count);
+            println!("{bench:?}, {noise:?}, {run_count} runs: {rates:.1?}");
+            let is_calibrated = rates.false_changes <= 5.0
+                && rates.coverage >= f64::from(statistics::CONFIDENCE_PERCENT);
+            failures += u32::from(!is_calibrated);
+        }
+    }
+    assert_eq!(failures, 0);
+}
+
+/// Each node samples the length of its rounds once, so a whole run is cheap or expensive.
+#[test]
+fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
+    let make_node = |cx: &Context| {
+        let round = Duration::from_millis(cx.rng().random_range(200..400));
+        Broadcast::new(cx, Windows::every(round))
+    };
+    let options = "-w broadcast --node-count 2 --time-limit 10 --rate 30";
+    let builds = Vec::from_iter((0..40).map(|version| {
+        let run = |seed| {
+            let result = simulate(options, [seed, 1000 * version + seed], make_node);
+            measurement(&result, Bench::Simulated, &version.to_string(), seed)
+        };
+        [1, 2, 3].map(run)
+    }));
+    let costs = Vec::from_iter(
+        builds
+            .iter()
+            .filter_map(|runs| runs[0].value(&Metric::MsgsPerOp)),
+    );
+    assert!(
+        costs
+            .iter()
+            .any(|cost| contrast::ratio([*cost, costs[0]]) > 1.1),
+        "the builds hardly differ on one seed: {costs:?}"
+    );
+
+    let rates = [2, 3].map(|run_count| {
+        let has_change = |[before, after]: [usize; 2]| {
+            let runs = [&builds[before][..run_count], &builds[after][..run_count]].concat();
+            let pair = BuildComparison::of_runs(runs);
+            let metrics = pair.metrics();
+            metrics
+                .iter()
+                .filter_map(|it| finding(&pair, it))
+                .any(is_change)
+        };
+        let pairs =
+            (0..builds.len()).flat_map(|after| (0..after).map(move |before| [before, after]));
+        let count = pairs.clone().filter(|pair| has_change(*pair)).count();
+        println!(
+            "{run_count} runs: {count} of {} pairs",
+            pairs.clone().count()
+        );
+        100.0 * count as f64 / pairs.count() as f64
+    });
+    assert!(rates.iter().all(|percent| *percent <= 5.0), "{rates:.1?}");
+}
