@@ -27,7 +27,7 @@ const INDEPENDENT_DELIVERY_PHRASE: &str = "delivered independently";
 pub struct Lesson {
     /// The README, with current metrics, output and code excerpts.
     pub readme: String,
-    /// The file name and the SVG text of each picture.
+    /// The name and the text of each other generated file: the pictures, and any further pages of the lesson.
     pub pictures: Vec<(String, String)>,
     /// The metrics (numeric results), with one line of text for each run.
     pub figures: Vec<String>,
@@ -89,12 +89,18 @@ impl Lesson {
         if !problems.is_empty() {
             return Err(problems.join("\n\n"));
         }
-        lesson
-            .fill_blocks(folder, |command| {
+        let fill = |page: &str, text: &str| {
+            fill_blocks(text, folder, |command| {
                 let command = Command::parse(command, challenge)?;
                 find_report(&command, &spec, &reports)
             })
-            .map_err(|problem| format!("{challenge}/README.md: {problem}"))?;
+            .map_err(|problem| format!("{challenge}/{page}: {problem}"))
+        };
+        lesson.readme = fill("README.md", &lesson.readme)?;
+        for page in &spec.pages {
+            let text = fill(page, &read(&folder.join(page))?)?;
+            lesson.pictures.push((page.clone(), text));
+        }
         Ok(Some(lesson))
     }
 
@@ -160,42 +166,46 @@ impl Lesson {
         }
         Ok(())
     }
+}
 
-    /// Regenerates the README's fenced blocks of code and console output, and checks that its JSON blocks parse. Fails
-    /// if the README shows a `make lesson-NAME` command whose run and step have no claim.
-    fn fill_blocks<'r>(
-        &mut self,
-        folder: &Path,
-        find_report: impl Fn(&str) -> Result<&'r Report, String>,
-    ) -> Result<(), String> {
-        for command in blocks::commands(&self.readme) {
-            find_report(command)?;
-        }
-        self.readme = blocks::rewrite(&self.readme, |fence_label, content| {
-            let words: Vec<&str> = fence_label.split_whitespace().collect();
-            match words[..] {
-                ["rust", file, ref names @ ..] => {
-                    extract_items(&folder.join(file), names).map(Some)
-                }
-                ["console"] | ["console", "all"] => {
-                    let prompt = content.lines().next().unwrap_or_default();
-                    let report = find_report(prompt.trim_start_matches("$ "))?;
-                    Ok(Some(if words.contains(&"all") {
-                        format!("{prompt}\n{report}")
-                    } else {
-                        format!("{prompt}\n...\n{}", report.conclusion)
-                    }))
-                }
-                ["json"] => serde_json::Deserializer::from_str(content)
-                    .into_iter::<serde_json::Value>()
-                    .try_for_each(|value| value.map(drop))
-                    .map(|()| None)
-                    .map_err(|error| format!("{error} in the block\n{content}")),
-                _ => Ok(None),
-            }
-        })?;
-        Ok(())
+/// Regenerates a page's fenced blocks of code and console output, and checks that its JSON blocks parse. Fails
+/// if the page shows a `make lesson-NAME` command whose run and step have no claim.
+fn fill_blocks<'r>(
+    page: &str,
+    folder: &Path,
+    find_report: impl Fn(&str) -> Result<&'r Report, String>,
+) -> Result<String, String> {
+    for command in blocks::commands(page) {
+        find_report(command)?;
     }
+    blocks::rewrite(page, |fence_label, content| {
+        let words: Vec<&str> = fence_label.split_whitespace().collect();
+        match words[..] {
+            ["rust", file, "impl", name, "for", owner, ref names @ ..] => {
+                let header = format!("{name} for {owner}");
+                extract_methods(&folder.join(file), &header, owner, names).map(Some)
+            }
+            ["rust", file, "impl", owner, ref names @ ..] => {
+                extract_methods(&folder.join(file), owner, owner, names).map(Some)
+            }
+            ["rust", file, ref names @ ..] => extract_items(&folder.join(file), names).map(Some),
+            ["console"] | ["console", "all"] => {
+                let prompt = content.lines().next().unwrap_or_default();
+                let report = find_report(prompt.trim_start_matches("$ "))?;
+                Ok(Some(if words.contains(&"all") {
+                    format!("{prompt}\n{report}")
+                } else {
+                    format!("{prompt}\n...\n{}", report.conclusion)
+                }))
+            }
+            ["json"] => serde_json::Deserializer::from_str(content)
+                .into_iter::<serde_json::Value>()
+                .try_for_each(|value| value.map(drop))
+                .map(|()| None)
+                .map_err(|error| format!("{error} in the block\n{content}")),
+            _ => Ok(None),
+        }
+    })
 }
 
 fn read(path: &Path) -> Result<String, String> {
@@ -219,6 +229,29 @@ fn extract_items(file: &Path, names: &[&str]) -> Result<String, String> {
         .collect::<Result<_, _>>()
         .map_err(|problem| format!("{}: {problem}", file.display()))?;
     Ok(items.join("\n\n"))
+}
+
+/// Returns the block `impl HEADER` with the named methods of the type `owner`.
+fn extract_methods(
+    file: &Path,
+    header: &str,
+    owner: &str,
+    names: &[&str],
+) -> Result<String, String> {
+    let paths: Vec<String> = names
+        .iter()
+        .map(|name| format!("{owner}::{name}"))
+        .collect();
+    let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
+    let mut block = format!("impl {header} {{\n");
+    for line in extract_items(file, &paths)?.lines() {
+        if !line.is_empty() {
+            block.push_str("    ");
+        }
+        block.push_str(line);
+        block.push('\n');
+    }
+    Ok(block + "}")
 }
 
 fn find_report<'r>(

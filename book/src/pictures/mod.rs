@@ -105,11 +105,15 @@
 //! | info string | content |
 //! |---|---|
 //! | `rust src/node.rs learn Node::handle` | The items `learn` and `Node::handle` from the file `src/node.rs`, with their doc comments. |
+//! | `rust src/node.rs impl Server new tick` | The methods `new` and `tick` of `Server`, inside an `impl` block. `impl Node for MyNode handle` works too. |
 //! | `rust src/node.rs` | The whole file, without the module's doc comment. |
 //! | `console` | A command such as `$ make lesson-broadcast RUN=flood`, followed by the end of its output: the adversary's actions, the verdict and the verdict's explanation. |
 //! | `console all` | The same, with the whole output. |
 //! | `rust` | A handwritten excerpt that must occur in the challenge's sources. `// …` marks a gap. |
 //! | `json` | Handwritten messages that must be valid JSON. |
+//!
+//! A lesson that is too long for one page lists its other pages at the top of `lesson.toml`, as in
+//! `pages = ["RAFT.md"]`. Their blocks are generated in the same way, but only the README can quote metrics.
 //!
 //! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if any
 //! generated content is out of date, or if a *claim* is false. A claim is an expected verdict or expected output in

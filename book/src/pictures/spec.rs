@@ -25,6 +25,9 @@ use crate::response::run_simulation;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Spec {
+    /// The file names of the lesson's pages other than `README.md`.
+    #[serde(default)]
+    pub pages: Vec<String>,
     #[serde(rename = "run")]
     pub runs: Vec<LessonRun>,
     /// The `[[step]]` tables. They are ignored here, because the site generator reads and checks them.
