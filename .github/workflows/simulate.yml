@@ -52,6 +52,10 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           cargo test --locked --workspace --test workbench -- --ignored swarm::
+      - name: Every command of a lesson gives the result in its comment
+        if: ${{ !cancelled() }}
+        run: |
+          cargo test --locked --workspace --test project -- --ignored lesson_commands::
   audit:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -1,178 +1,158 @@
 //! Follows each lesson's text as a reader does, and checks that this produces the program of each step.
-//!
-//! The challenges' own tests compile and run those programs.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The part of a program that contains an item.
-#[derive(Clone, Copy, PartialEq)]
-enum Place {
-    Module,
-    NodeImpl,
-    InherentImpl,
+use crate::program::Program;
+
+/// A numbered section with code, or "The one-file solution" if the reader can type and test it.
+pub struct Step {
+    /// The challenge and the heading, such as `broadcast: 2. Retry`.
+    pub title: String,
+    /// The file that the code comes from, relative to the challenge.
+    file: String,
+    /// The reader's program at the end of the step.
+    pub source: String,
+    pub commands: Vec<Command>,
 }
 
-impl Place {
-    /// Returns where "Following along" puts an item.
-    fn of(name: &str, text: &str) -> Place {
-        match name {
-            "fn handle" | "fn background" | "type Request" | "type Reply" => Place::NodeImpl,
-            _ if name == "fn new" || text.contains("&self") => Place::InherentImpl,
-            _ => Place::Module,
-        }
-    }
+/// A line such as `eddy test 3c --bin target/debug/my-node    # not solved`.
+pub struct Command {
+    pub line: String,
+    pub comment: String,
+    /// The reader's program at that point of the text.
+    pub source: String,
 }
 
-/// The reader's `src/lib.rs`.
-#[derive(Default)]
-pub struct Program {
-    /// The unindented text of each item, by a name such as `fn learn`.
-    items: BTreeMap<String, String>,
-}
-
-impl Program {
-    /// Adds the items of formatted code. Each replaces the item of the same name.
-    fn paste(&mut self, code: &str) {
-        let indentation = |line: &str| line.len() - line.trim_start().len();
-        let mut item: Vec<&str> = Vec::new();
-        for line in code.lines() {
-            let is_between_items =
-                matches!(line, "" | "}") || line.starts_with("//!") || line.starts_with("impl ");
-            if item.is_empty() && is_between_items {
-                continue;
-            }
-            item.push(line);
-            if indentation(line) == indentation(item[0]) && line.ends_with(['}', ';']) {
-                let lines: Vec<&str> = item.drain(..).map(str::trim).collect();
-                self.items.insert(name_of(&lines), lines.join("\n"));
-            }
-        }
-        assert!(item.is_empty(), "an item is incomplete: {item:#?}");
-    }
-
-    /// Deletes the items that a section's "Delete" sentence names, and pastes its Rust blocks.
-    fn follow(&mut self, section: &str) {
-        if let Some((_, rest)) = section.split_once("\nDelete ") {
-            let (sentence, _) = rest.split_once('.').unwrap();
-            for name in sentence.split('`').skip(1).step_by(2) {
-                let count = self.items.len();
-                self.items
-                    .retain(|item, _| !item.ends_with(&format!(" {name}")));
-                assert_eq!(self.items.len() + 1, count, "cannot delete {name}");
-            }
-        }
-        self.paste(&code_of(section));
-    }
-
-    fn source(&self) -> String {
-        let items_in = |place| -> String {
-            self.items
-                .iter()
-                .filter(|(name, text)| Place::of(name, text) == place)
-                .flat_map(|(_, text)| [text.as_str(), "\n"])
-                .collect()
-        };
-        format!(
-            "{}impl Node for MyNode {{\n{}}}\nimpl MyNode {{\n{}}}\n",
-            items_in(Place::Module),
-            items_in(Place::NodeImpl),
-            items_in(Place::InherentImpl)
-        )
-    }
-}
-
-/// Returns an item's keyword and name. The name of an import is its whole line.
-fn name_of(item: &[&str]) -> String {
-    let declaration = item
+/// Returns the steps of each page of a challenge that has any. A page starts from an empty program. Panics unless the
+/// numbered steps produce exactly the files of the steps in `src/programs`.
+pub fn follow_lesson(folder: &Path) -> Vec<Vec<Step>> {
+    let pages: Vec<Vec<Step>> = files_in(folder)
         .iter()
-        .find(|line| !line.starts_with(['/', '#']))
-        .unwrap();
-    if declaration.starts_with("use ") {
-        return declaration.to_string();
+        .filter(|file| file.extension().is_some_and(|extension| extension == "md"))
+        .map(|page| follow_page(folder, &fs::read_to_string(page).unwrap()))
+        .filter(|steps| !steps.is_empty())
+        .collect();
+    let reached: BTreeSet<PathBuf> = pages
+        .iter()
+        .flatten()
+        .map(|step| folder.join(&step.file))
+        .collect();
+    for file in step_files(&folder.join("src/programs")) {
+        assert!(reached.contains(&file), "no step leads to {file:?}");
     }
-    let words: Vec<&str> = declaration
-        .split(|c: char| !c.is_alphanumeric() && c != '_')
-        .skip_while(|word| ["pub", "async"].contains(word))
-        .take(2)
-        .collect();
-    words.join(" ")
+    pages
 }
 
-fn challenges() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges")
+/// Returns the pages of all lessons that can be typed along.
+pub fn all_pages() -> Vec<Vec<Step>> {
+    files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges"))
+        .iter()
+        .filter(|folder| folder.join("src/programs").is_dir())
+        .flat_map(|folder| follow_lesson(folder))
+        .collect()
 }
 
-/// Returns the section of a lesson whose heading starts with `heading`.
-fn section(folder: &Path, heading: &str) -> String {
-    fs::read_to_string(folder.join("README.md"))
+fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
+    fs::read_dir(directory)
         .unwrap()
-        .split("\n## ")
-        .find(|section| section.starts_with(heading))
-        .unwrap_or_else(|| panic!("{folder:?} has no section {heading}"))
-        .to_owned()
+        .map(|entry| entry.unwrap().path())
+        .collect()
 }
 
-fn code_of(section: &str) -> String {
-    let blocks = section.split("```rust").skip(1).map(|block| {
-        let (_info, rest) = block.split_once('\n').unwrap();
-        rest.split_once("```").unwrap().0
-    });
-    blocks.collect()
-}
-
-/// Returns the reader's program after the last numbered step. Panics unless each step produces its file in
-/// `src/programs`, in the order in which those files sort.
-pub fn follow_numbered_steps(folder: &Path) -> Program {
-    let mut files: Vec<PathBuf> = fs::read_dir(folder.join("src/programs"))
-        .unwrap()
-        .map(|entry| entry.unwrap())
-        .filter(|entry| entry.file_name().to_string_lossy().starts_with("step"))
-        .map(|entry| entry.path())
-        .collect();
-    files.sort();
-    assert!(!files.is_empty(), "{folder:?} has no steps");
-
-    let mut program = Program::default();
-    for (number, file) in (1..).zip(files) {
-        program.follow(&section(folder, &format!("{number}. ")));
-        let mut expected = Program::default();
-        expected.paste(&fs::read_to_string(&file).unwrap());
-        for name in program.items.keys().chain(expected.items.keys()) {
-            assert_eq!(
-                program.items.get(name),
-                expected.items.get(name),
-                "the lesson (left) does not lead to {file:?}"
-            );
+fn step_files(directory: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for path in files_in(directory) {
+        if path.is_dir() {
+            files.extend(step_files(&path));
+        } else if path
+            .file_name()
+            .unwrap()
+            .to_string_lossy()
+            .starts_with("step")
+        {
+            files.push(path);
         }
     }
-    program
+    files
 }
 
-/// Returns the program that a lesson shows as its first step.
-pub fn first_program(challenge: &str) -> String {
-    code_of(&section(&challenges().join(challenge), "1. "))
+fn follow_page(folder: &Path, page: &str) -> Vec<Step> {
+    let challenge = folder.file_name().unwrap().to_string_lossy();
+    let mut program = Program::default();
+    let mut steps = Vec::new();
+    for section in page.split("\n## ") {
+        let heading = section.lines().next().unwrap();
+        let is_step = heading.starts_with(|c: char| c.is_ascii_digit())
+            || heading == "The one-file solution" && section.contains("\neddy test ");
+        let Some(file) = last_quoted_file(section).filter(|_| is_step) else {
+            continue;
+        };
+        let title = format!("{challenge}: {heading}");
+        let code = fs::read_to_string(folder.join(file)).unwrap();
+        // The reader keeps the starter's name for the node.
+        let section = section.replace(&format!("struct {} ", node_name(&code)), "struct MyNode ");
+        let commands = follow_section(&section, &mut program);
+        if heading != "The one-file solution" {
+            let message = format!("{title} (left) does not lead to {file}");
+            // The starter has its own `main`.
+            let library = code.split("\nfn main()").next().unwrap();
+            program.assert_eq(&Program::parse(library), &message);
+        }
+        steps.push(Step {
+            title,
+            file: file.to_owned(),
+            source: program.source(),
+            commands,
+        });
+    }
+    steps
 }
 
-/// Returns the program of a reader who has also followed "The one-file solution", which calls the node `node_name`.
-pub fn last_program(challenge: &str, node_name: &str) -> String {
-    let folder = challenges().join(challenge);
-    let mut program = follow_numbered_steps(&folder);
-    let last_step = section(&folder, "The one-file solution");
-    program.follow(&last_step.replace(&format!("struct {node_name} "), "struct MyNode "));
-    program.source()
+/// Returns the file that a section's last generated Rust block quotes.
+fn last_quoted_file(section: &str) -> Option<&str> {
+    let (_, rest) = section.rsplit_once("```rust ")?;
+    rest.split_whitespace().next()
+}
+
+fn node_name(code: &str) -> &str {
+    let (_, rest) = code.split_once("impl Node for ").unwrap();
+    rest.split(' ').next().unwrap()
+}
+
+/// Deletes the items that a "Delete" sentence names, and pastes the Rust blocks. Returns the tests that state a result.
+fn follow_section(section: &str, program: &mut Program) -> Vec<Command> {
+    let mut commands = Vec::new();
+    for (index, part) in section.split("```").enumerate() {
+        if index % 2 == 0 {
+            for rest in part.split("\nDelete ").skip(1) {
+                let (sentence, _) = rest.split_once('.').unwrap();
+                for name in sentence.split('`').skip(1).step_by(2) {
+                    program.delete(name);
+                }
+            }
+            continue;
+        }
+        let (info, content) = part.split_once('\n').unwrap();
+        if info.starts_with("rust") {
+            program.paste(content);
+        }
+        let tests = content
+            .lines()
+            .filter(|line| line.starts_with("eddy test "))
+            .filter_map(|line| line.split_once(" # "));
+        commands.extend(tests.map(|(line, comment)| Command {
+            line: line.trim().to_owned(),
+            comment: comment.to_owned(),
+            source: program.source(),
+        }));
+    }
+    commands
 }
 
 #[test]
 fn following_a_lesson_produces_the_program_of_each_step() {
-    let folders: Vec<PathBuf> = fs::read_dir(challenges())
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .filter(|folder| folder.join("src/programs").is_dir())
-        .collect();
-    assert!(folders.len() >= 4, "{folders:?}");
-    for folder in folders {
-        follow_numbered_steps(&folder);
-    }
+    let page_count = all_pages().len();
+    assert!(page_count >= 6, "only {page_count} pages have steps");
 }

@@ -1,10 +1,13 @@
 //! Checks of the repository itself: its documents and its scripts.
 
 mod build;
+mod compile;
+mod lesson_commands;
 mod lesson_steps;
 mod links;
 mod new_challenge;
 mod one_file;
+mod program;
 mod results;
 mod shards;
 mod suites;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use crate::lesson_steps::follow_numbered_steps;
+use crate::lesson_steps::follow_lesson;
 
 /// Creates a workspace for one test, with the files that the script reads.
 fn workspace(test: &str) -> PathBuf {
@@ -75,7 +75,7 @@ fn new_challenge_is_complete_and_has_its_name_everywhere() {
     let folder = place.join("challenges/two-words");
     assert!(folder.join("pictures").is_dir());
     assert!(folder.join("src/strategy.rs").is_file());
-    follow_numbered_steps(&folder);
+    follow_lesson(&folder);
 
     let suites = read(&place, "maelstrom/suites.toml");
     let added = suites

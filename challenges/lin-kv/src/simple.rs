@@ -44,8 +44,8 @@ pub struct Server {
 
     pub commit_index: Index,
     last_applied: Index,
-    /// The state machine: a map from each key, serialized as JSON, to its value.
-    store: BTreeMap<String, Value>,
+    /// The state machine, to which the entries up to `last_applied` have been applied.
+    store: Store,
     pub role: Role,
     /// The leader of the current term, once it is known.
     leader_id: Option<NodeId>,
@@ -230,7 +230,7 @@ impl Server {
         self.commit_index = self.commit_index.max(index);
         while self.last_applied < self.commit_index {
             self.last_applied += 1;
-            let result = self.log[self.last_applied].operation.apply(&mut self.store);
+            let result = apply(&self.log[self.last_applied].operation, &mut self.store);
             if let Some(client) = self.clients.remove(&self.last_applied) {
                 let _ = client.send(result);
             }
@@ -373,6 +373,9 @@ impl Server {
 
 // The state machine
 
+/// A map from each key, serialized as JSON, to its value.
+type Store = BTreeMap<String, Value>;
+
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Operation {
@@ -389,22 +392,25 @@ pub enum Reply {
     CasOk,
 }
 
-impl Operation {
-    /// Executes the operation. This is deterministic, so equal logs give equal stores.
-    fn apply(&self, store: &mut BTreeMap<String, Value>) -> Result<Reply> {
-        let (Self::Read { key } | Self::Write { key, .. } | Self::Cas { key, .. }) = self;
-        match (self, store.get(&key.to_string()).cloned()) {
-            (Self::Write { value, .. }, _) => {
-                store.insert(key.to_string(), value.clone());
-                Ok(Reply::WriteOk)
+/// Executes an operation. This is deterministic, so equal logs give equal stores.
+fn apply(operation: &Operation, store: &mut Store) -> Result<Reply> {
+    let missing = || Error::key_does_not_exist("this key was never written");
+    match operation {
+        Operation::Read { key } => {
+            let value = store.get(&key.to_string()).ok_or_else(missing)?.clone();
+            Ok(Reply::ReadOk { value })
+        }
+        Operation::Write { key, value } => {
+            store.insert(key.to_string(), value.clone());
+            Ok(Reply::WriteOk)
+        }
+        Operation::Cas { key, from, to } => {
+            let value = store.get_mut(&key.to_string()).ok_or_else(missing)?;
+            if value != from {
+                return Err(Error::precondition_failed(format!("the value is {value}")));
             }
-            (_, None) => Err(Error::key_does_not_exist("this key was never written")),
-            (Self::Read { .. }, Some(value)) => Ok(Reply::ReadOk { value }),
-            (Self::Cas { from, to, .. }, Some(value)) if value == *from => {
-                store.insert(key.to_string(), to.clone());
-                Ok(Reply::CasOk)
-            }
-            (_, Some(value)) => Err(Error::precondition_failed(format!("the value is {value}"))),
+            *value = to.clone();
+            Ok(Reply::CasOk)
         }
     }
 }
@@ -424,13 +430,13 @@ pub enum Request {
     AppendEntriesReply(AppendEntriesReply),
 }
 
-pub struct Raft {
+pub struct MyNode {
     pub server: RefCell<Server>,
     /// The IDs of the operations that other nodes have forwarded to this one.
     forwarded: RefCell<BTreeSet<u64>>,
 }
 
-impl Node for Raft {
+impl Node for MyNode {
     type Request = Request;
     type Reply = Option<Reply>;
 
@@ -473,7 +479,7 @@ impl Node for Raft {
     }
 }
 
-impl Raft {
+impl MyNode {
     pub fn new(cx: &Context) -> Self {
         Self {
             server: RefCell::new(Server::new(cx)),
@@ -508,5 +514,5 @@ impl Raft {
 }
 
 fn main() -> std::process::ExitCode {
-    run(Raft::new)
+    run(MyNode::new)
 }

@@ -6,11 +6,9 @@ use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
 use crate::LinKv;
-use crate::steps::copies::Copies;
-use crate::steps::node::StepNode;
-use crate::steps::primary::Primary;
-use crate::steps::successor::Successor;
+use crate::programs::{step1_copies, step2_primary, step3_successor, step4_majority};
 use crate::steps::watched::Watched;
+use crate::watched::{show_replica, watched};
 
 /// How the store is replicated: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -39,11 +37,16 @@ impl Strategy {
         options: Options,
     ) -> Result<AnyNode> {
         Ok(match self {
-            Self::Copies => AnyNode::new(StepNode(Copies::default())),
-            Self::Primary => AnyNode::new(StepNode(Primary::default())),
-            // `alone` means that the primary does not wait for a quorum.
-            Self::Successor => AnyNode::new(StepNode(Successor::alone())),
-            Self::Majority => AnyNode::new(StepNode(Successor::with_majority(cx))),
+            Self::Copies => AnyNode::new(step1_copies::MyNode::new(cx)),
+            Self::Primary => AnyNode::new(step2_primary::MyNode::new(cx)),
+            Self::Successor => watched(step3_successor::MyNode::new(cx), |node, cx| {
+                let store = &node.replica.borrow().store;
+                show_replica(node.is_primary.get(), node.view.get(), store, cx);
+            }),
+            Self::Majority => watched(step4_majority::MyNode::new(cx), |node, cx| {
+                let store = &node.replica.borrow().store;
+                show_replica(node.is_primary.get(), node.view.get(), store, cx);
+            }),
             // `Watched` wraps the Raft node in `simple.rs`, and reports that node's state for the lesson's diagrams.
             Self::Simple => AnyNode::new(Watched::new(cx)),
             Self::Raft => AnyNode::new(LinKv::new(cx, disk()?, options)?),

@@ -1,5 +1,7 @@
 //! Public items that exist only for backward compatibility. The lin-kv lesson and the `lin-kv` binary do not use them.
 
+#![allow(deprecated, reason = "these items extend the old steps")]
+
 pub mod small_raft;
 
 use glomers::{Context, Node, Result};

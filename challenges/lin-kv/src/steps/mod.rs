@@ -1,11 +1,23 @@
-//! The node implementations that the lesson (`README.md`) presents. Each implementation is one *step* of the lesson.
+//! [`watched`] runs the one-file solution for the lesson's pictures.
+//!
+//! The other modules are kept only for backward compatibility. The lesson and `--strategy` use the programs in
+//! `src/programs/`.
 
-// The files are named so that they sort in the order of the lesson.
+#![allow(deprecated, reason = "the old steps use each other")]
+
+#[doc(hidden)]
+#[deprecated(note = "use `Strategy`")]
 #[path = "step1_copies.rs"]
 pub mod copies;
+#[doc(hidden)]
+#[deprecated(note = "use `Strategy`")]
 pub mod node;
+#[doc(hidden)]
+#[deprecated(note = "use `Strategy`")]
 #[path = "step2_primary.rs"]
 pub mod primary;
+#[doc(hidden)]
+#[deprecated(note = "use `Strategy`")]
 #[path = "step3_successor.rs"]
 pub mod successor;
 pub mod watched;

@@ -1,5 +1,5 @@
-//! The lesson (`README.md`) presents a series of implementations, called *steps*. The first four steps share the node
-//! type in this module. The node parses requests, and passes client operations and peer messages to a [`Step`].
+//! The node type that the steps of this library share. It parses requests, and passes client operations and
+//! peer messages to a [`Step`].
 
 use glomers::Call;
 use glomers::prelude::*;

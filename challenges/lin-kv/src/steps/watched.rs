@@ -1,19 +1,17 @@
 //! Wraps the Raft implementation in `simple.rs`, so that the lesson's diagrams can show each node's state. The wrapper
 //! can also reproduce the bug in Figure 8 of the Raft paper.
 
-use std::future::poll_fn;
-use std::pin::pin;
-
 use glomers::prelude::*;
 
-use crate::simple::{Entry, Operation, Raft, Reply, Request, Role};
+use crate::simple::{Entry, MyNode, Operation, Reply, Request, Role};
+use crate::watched::inspect_polls;
 
 /// The maximum number of log entries in a diagram. Only the newest entries are shown.
 const MAX_DISPLAYED_ENTRIES: usize = 12;
 
 /// A Raft node that reports its state for the diagrams.
 pub struct Watched {
-    raft: Raft,
+    raft: MyNode,
     /// Whether to enable the Figure 8 bug: a leader commits entries without checking that they are from its own term.
     skips_term_check: bool,
 }
@@ -22,7 +20,7 @@ impl Watched {
     /// Creates a follower with an empty log.
     pub fn new(cx: &Context) -> Self {
         Self {
-            raft: Raft::new(cx),
+            raft: MyNode::new(cx),
             skips_term_check: false,
         }
     }
@@ -34,17 +32,6 @@ impl Watched {
             skips_term_check: true,
             ..Self::new(cx)
         }
-    }
-
-    /// Runs `task`, and calls `after_poll` each time the task has been polled.
-    async fn run_and_report_state<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
-        let mut task = pin!(task);
-        poll_fn(|task_cx| {
-            let poll = task.as_mut().poll(task_cx);
-            self.after_poll(cx);
-            poll
-        })
-        .await
     }
 
     /// Reports the node's state for the diagrams. If the Figure 8 bug is enabled, a leader first commits every entry
@@ -74,13 +61,11 @@ impl Node for Watched {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        self.run_and_report_state(self.raft.handle(request, cx), cx)
-            .await
+        inspect_polls(self.raft.handle(request, cx), || self.after_poll(cx)).await
     }
 
     async fn background(&self, cx: &Context) {
-        self.run_and_report_state(self.raft.background(cx), cx)
-            .await;
+        inspect_polls(self.raft.background(cx), || self.after_poll(cx)).await;
     }
 }
 

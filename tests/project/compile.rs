@@ -1,0 +1,92 @@
+//! Compiles the programs that readers copy, with nothing but the dependencies of the Rust starter.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+use serde_json::Value;
+
+/// The only crates that a one-file solution or a step may use.
+const DEPENDENCIES: [&str; 2] = ["glomers", "serde"];
+
+static ARTIFACTS: LazyLock<Artifacts> = LazyLock::new(Artifacts::find);
+
+#[derive(Default)]
+struct Artifacts {
+    /// The arguments with which rustc links a crate to [`DEPENDENCIES`].
+    rustc_arguments: Vec<String>,
+    eddy: PathBuf,
+}
+
+impl Artifacts {
+    /// Asks Cargo for the artifacts of this very test and of Eddy, which `make test` has already built. In a new Cargo
+    /// package, it would compile the runtime and everything below it again.
+    fn find() -> Artifacts {
+        let output = Command::new(env!("CARGO"))
+            .args(["build", "--locked", "--offline", "--workspace"])
+            .args([
+                "--test",
+                "project",
+                "--bin",
+                "eddy",
+                "--message-format=json",
+            ])
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+            .unwrap();
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{errors}");
+
+        let mut artifacts = Artifacts::default();
+        let arguments = &mut artifacts.rustc_arguments;
+        for line in String::from_utf8(output.stdout).unwrap().lines() {
+            let message: Value = serde_json::from_str(line).unwrap();
+            if message["reason"] != "compiler-artifact" {
+                continue;
+            }
+            let name = message["target"]["name"].as_str().unwrap();
+            let file = Path::new(message["filenames"][0].as_str().unwrap());
+            let search = format!("-Ldependency={}", file.parent().unwrap().display());
+            if !arguments.contains(&search) {
+                arguments.push(search);
+            }
+            if DEPENDENCIES.contains(&name) {
+                arguments.push(format!("--extern={name}={}", file.display()));
+            }
+            if let ("eddy", Some(executable)) = (name, message["executable"].as_str()) {
+                artifacts.eddy = executable.into();
+            }
+        }
+        artifacts
+    }
+}
+
+/// Returns the path of the `eddy` program.
+pub fn eddy() -> &'static Path {
+    &ARTIFACTS.eddy
+}
+
+/// Compiles a `src/lib.rs` of the starter. The starter's library is called `node`, and a module of that name stands in
+/// for it.
+pub fn compile_in_starter(name: &str, library: &str) -> PathBuf {
+    let main = include_str!("../../maelstrom/starters/rust/src/main.rs");
+    compile(name, &format!("mod node {{\n{library}}}\n{main}"))
+}
+
+/// Compiles a `main.rs`, and returns the program's path. Each test must use its own `name`.
+pub fn compile(name: &str, text: &str) -> PathBuf {
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("one-file/{name}"));
+    fs::create_dir_all(&directory).unwrap();
+    fs::write(directory.join("main.rs"), text).unwrap();
+
+    let output = Command::new(std::env::var_os("RUSTC").unwrap_or("rustc".into()))
+        .args(["main.rs", "--edition=2024", "--deny=warnings", "-o", "node"])
+        .args(&ARTIFACTS.rustc_arguments)
+        .current_dir(&directory)
+        .output()
+        .unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{name}: {errors}");
+    directory.join("node")
+}

@@ -1,0 +1,209 @@
+//! Runs the lessons' `eddy test` commands on the programs that a reader has typed at that point.
+//!
+//! A command's comment starts with its result: an assessment (`solved`, `not solved` or `inconclusive`) or, where only
+//! the checker tells two steps apart, a verdict (`valid` or `invalid`).
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process;
+use std::thread;
+
+use eddy_harness::skip::skipped;
+use serde_json::Value;
+
+use crate::compile::{compile_in_starter, eddy};
+use crate::lesson_steps::{Command, Step, all_pages};
+
+/// The steps after the first that fix no failure of a test, with what they do instead.
+const STEPS_WITHOUT_A_FIX: &[(&str, &str)] = &[
+    ("broadcast: The one-file solution", "cheaper"),
+    ("g-counter: 4.", "cheaper"),
+    ("g-counter: 5.", "cheaper"),
+    ("g-set: The one-file solution", "cheaper"),
+    ("kafka: 4.", "cheaper"),
+    ("kafka: The one-file solution", "cheaper"),
+    ("txn-list-append: 3.", "cheaper"),
+    ("txn-list-append: The one-file solution", "cheaper"),
+    ("txn-rw-register: 5.", "no test checks which write wins"),
+    ("txn-rw-register: The one-file solution", "cheaper"),
+];
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Claim {
+    Solved,
+    NotSolved,
+    Inconclusive,
+    Valid,
+    Invalid,
+}
+
+impl Claim {
+    fn of(command: &Command) -> Claim {
+        let Command { line, comment, .. } = command;
+        match comment.split([',', ':']).next().unwrap() {
+            "solved" => Claim::Solved,
+            "not solved" => Claim::NotSolved,
+            "inconclusive" => Claim::Inconclusive,
+            "valid" => Claim::Valid,
+            "invalid" => Claim::Invalid,
+            _ => panic!("the comment of `{line}` should start with its result: {comment}"),
+        }
+    }
+
+    /// Returns whether the claim is true of one challenge in the output of `--json`.
+    fn holds(self, challenge: &Value) -> bool {
+        let mut verdicts = challenge["runs"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|run| &run["valid?"]);
+        match self {
+            Claim::Solved => challenge["status"] == "solved",
+            Claim::NotSolved => challenge["status"] == "not solved",
+            Claim::Inconclusive => challenge["status"] == "inconclusive",
+            Claim::Valid => verdicts.all(|verdict| verdict == true),
+            Claim::Invalid => verdicts.any(|verdict| verdict == false),
+        }
+    }
+}
+
+/// Returns the first command that rejects `before` and accepts `after`, as each of the two steps shows it.
+fn fix<'a>(before: &'a Step, after: &'a Step) -> Option<[&'a Command; 2]> {
+    after.commands.iter().find_map(|accepts| {
+        let rejects = before.commands.iter().rfind(|it| it.line == accepts.line)?;
+        matches!(
+            (Claim::of(rejects), Claim::of(accepts)),
+            (Claim::NotSolved, Claim::Solved) | (Claim::Invalid, Claim::Valid)
+        )
+        .then_some([rejects, accepts])
+    })
+}
+
+/// Runs commands in order, and compiles the reader's program whenever it has changed.
+struct Reader {
+    name: String,
+    /// The source that was compiled last, and the program.
+    build: Option<(String, PathBuf)>,
+}
+
+impl Reader {
+    /// Runs `arguments` in place of the command's own, and returns an error unless the command's comment is true.
+    fn run(&mut self, command: &Command, arguments: &str) -> Result<(), String> {
+        self.build.take_if(|(source, _)| *source != command.source);
+        let (_, program) = self.build.get_or_insert_with(|| {
+            let program = compile_in_starter(&self.name, &command.source);
+            (command.source.clone(), program)
+        });
+        // An earlier run would be a "previous build", and could make Eddy try more seeds.
+        let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        let build_directory = directory.path().join("target/debug");
+        fs::create_dir_all(&build_directory).unwrap();
+        fs::hard_link(program, build_directory.join("my-node")).unwrap();
+
+        let report = eddy_report(arguments, directory.path());
+        let challenges = report["challenges"].as_array().unwrap();
+        if challenges.iter().all(|it| Claim::of(command).holds(it)) {
+            return Ok(());
+        }
+        Err(format!(
+            "{}: `{arguments}` is not \"{}\": {report:#}",
+            self.name, command.comment
+        ))
+    }
+}
+
+fn eddy_report(line: &str, directory: &Path) -> Value {
+    let output = process::Command::new(eddy())
+        .args(line.split_whitespace().skip(1))
+        .args(["--json", "--quiet"])
+        .current_dir(directory)
+        .output()
+        .unwrap();
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("`{line}`: {output:?}"))
+}
+
+/// Returns whether Eddy chooses simulation for a challenge. The results in the lessons depend on its seeds.
+fn can_simulate() -> bool {
+    let directory = tempfile::tempdir().unwrap();
+    let report = eddy_report(
+        "eddy test 1 --bin /usr/bin/true --seeds 1",
+        directory.path(),
+    );
+    report["bench"] == "simulated"
+}
+
+/// Runs the commands that `select` picks from each page, with the pages side by side.
+fn run_pages(test: &str, select: fn(&[Step]) -> Vec<(&Command, String)>) {
+    if !can_simulate() {
+        return skipped("the lessons' commands need ptrace on Linux");
+    }
+    let failures: Vec<String> = thread::scope(|scope| {
+        let run_page = |(number, steps): (usize, Vec<Step>)| {
+            scope.spawn(move || {
+                let (challenge, _) = steps[0].title.split_once(':').unwrap();
+                let mut reader = Reader {
+                    name: format!("{test}-{number}-{challenge}"),
+                    build: None,
+                };
+                select(&steps)
+                    .into_iter()
+                    .filter_map(|(command, line)| reader.run(command, &line).err())
+                    .collect::<Vec<_>>()
+            })
+        };
+        let pages: Vec<_> = all_pages().into_iter().enumerate().map(run_page).collect();
+        pages
+            .into_iter()
+            .flat_map(|page| page.join().unwrap())
+            .collect()
+    });
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn each_step_shows_a_test_and_each_fix_one_that_rejects_the_step_before() {
+    for steps in all_pages() {
+        for step in &steps {
+            let claims: Vec<Claim> = step.commands.iter().map(Claim::of).collect();
+            assert!(!claims.is_empty(), "{} has no test", step.title);
+        }
+        for (before, after) in steps.iter().zip(&steps[1..]) {
+            let should_fix = !STEPS_WITHOUT_A_FIX
+                .iter()
+                .any(|(title, _)| after.title.starts_with(title));
+            assert_eq!(fix(before, after).is_some(), should_fix, "{}", after.title);
+        }
+    }
+}
+
+/// Only the first seed runs, so a command has to reject a step with that seed.
+#[test]
+fn test_of_each_fix_rejects_the_step_before_and_accepts_the_step() {
+    run_pages("fixes", |steps| {
+        let fixes = steps
+            .iter()
+            .zip(&steps[1..])
+            .filter_map(|(before, after)| fix(before, after));
+        let with_one_seed = |line: &str| match line.split_once(" --seeds ") {
+            Some((options, _)) => format!("{options} --seeds 1"),
+            None if line.contains(" --seed ") => line.to_owned(),
+            None => format!("{line} --seeds 1"),
+        };
+        fixes
+            .flatten()
+            .map(|command| (command, with_one_seed(&command.line)))
+            .collect()
+    });
+}
+
+#[test]
+#[ignore = "runs whole official tests; the weekly workflow runs it"]
+fn every_command_gives_the_result_in_its_comment() {
+    run_pages("commands", |steps| {
+        steps
+            .iter()
+            .flat_map(|step| &step.commands)
+            .map(|command| (command, command.line.clone()))
+            .collect()
+    });
+}
