@@ -1,5 +1,7 @@
 //! Public items that exist only for backward compatibility. Nothing else in this crate needs them.
 
+#![allow(deprecated, reason = "these items build on `steps`")]
+
 use crate::Strategy;
 
 /// Exposes the solution in `simple.rs` under its former name, and implements the `Step` trait for it.
@@ -10,7 +12,7 @@ pub mod node_count {
 
     /// Builds each ID from the node's name and a counter (hence the name `NodeCount`). For example, node `n0` issues
     /// `n0-1`, `n0-2` and so on.
-    pub type NodeCount = crate::simple::Generator;
+    pub type NodeCount = crate::simple::MyNode;
 
     impl Step for NodeCount {
         fn generate(&self, cx: &Context) -> String {

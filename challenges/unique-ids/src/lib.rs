@@ -1,18 +1,26 @@
 //! Gossip Glomers challenge 2: generate unique IDs without coordination between nodes.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the early attempts from the lesson in `README.md`: `count`, `clock` and `timestamp`.
+//! - `programs/` has a complete program for each other step of the lesson (`README.md`).
 //! - [`hardened`] has [`UniqueIds`], the default solution.
 
 pub mod hardened;
+#[doc(hidden)]
+#[deprecated(note = "use `Strategy`")]
 pub mod steps;
 
 mod compat;
+mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
+mod watched;
 
-pub use hardened::UniqueIds;
-pub use steps::node;
-pub use steps::node::{Reply, Request};
+pub use hardened::{Reply, Request, UniqueIds};
 pub use strategy::Strategy;
+
+// Kept only for backward compatibility.
+#[doc(hidden)]
+#[deprecated]
+#[allow(deprecated, reason = "this path is deprecated too")]
+pub use steps::node;

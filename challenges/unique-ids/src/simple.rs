@@ -19,11 +19,15 @@ pub enum Reply {
 }
 
 #[derive(Default)]
-pub struct Generator {
+pub struct MyNode {
     count: Cell<u64>,
 }
 
-impl Generator {
+impl MyNode {
+    pub fn new(_cx: &Context) -> MyNode {
+        MyNode::default()
+    }
+
     /// Returns a new ID. For example, node n0 returns n0-1, n0-2, n0-3 and so on.
     pub fn next_id(&self, cx: &Context) -> String {
         self.count.set(self.count.get() + 1);
@@ -31,7 +35,7 @@ impl Generator {
     }
 }
 
-impl Node for Generator {
+impl Node for MyNode {
     type Request = Request;
     type Reply = Reply;
 
@@ -42,5 +46,5 @@ impl Node for Generator {
 }
 
 fn main() -> std::process::ExitCode {
-    run(|_| Generator::default())
+    run(MyNode::new)
 }

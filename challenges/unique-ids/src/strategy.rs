@@ -4,12 +4,9 @@
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 
-use crate::UniqueIds;
-use crate::simple::Generator;
-use crate::steps::clock::Clock;
-use crate::steps::count::Count;
-use crate::steps::node::StepNode;
-use crate::steps::timestamp::Timestamp;
+use crate::programs::{step1_count, step3_clock, step4_timestamp};
+use crate::watched::Watched;
+use crate::{UniqueIds, simple};
 
 /// How IDs are built. The variants appear in the same order as in the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -36,10 +33,10 @@ impl Strategy {
     /// For [`Incarnation`](Self::Incarnation), returns any error from [`UniqueIds::new`].
     pub fn node(self, cx: &Context) -> Result<AnyNode> {
         Ok(match self {
-            Self::Count => AnyNode::new(StepNode(Count::default())),
-            Self::Simple => AnyNode::new(Generator::default()),
-            Self::Clock => AnyNode::new(StepNode(Clock)),
-            Self::Timestamp => AnyNode::new(StepNode(Timestamp::default())),
+            Self::Count => AnyNode::new(Watched(step1_count::MyNode::new(cx))),
+            Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
+            Self::Clock => AnyNode::new(Watched(step3_clock::MyNode::new(cx))),
+            Self::Timestamp => AnyNode::new(Watched(step4_timestamp::MyNode::new(cx))),
             Self::Incarnation => AnyNode::new(UniqueIds::new(cx)?),
         })
     }

@@ -1,4 +1,4 @@
-//! The final solution to the unique-ids challenge (step 5 of its lesson). Every time a node starts, it begins a new
+//! The hardened solution to the unique-ids challenge. Every time a node starts, it begins a new
 //! *incarnation* and picks a random incarnation number. The node therefore does not need to remember which IDs it
 //! issued before a restart.
 //!
@@ -9,8 +9,6 @@
 
 use glomers::prelude::*;
 
-use crate::steps::node::{Reply, Request};
-
 /// The number of bits in the counter that distinguishes IDs within one millisecond. The other 48 bits of a timestamp
 /// hold the Unix time in milliseconds, and will not overflow until the year 10889.
 const COUNT_BITS: u32 = 16;
@@ -18,6 +16,25 @@ const COUNT_BITS: u32 = 16;
 const NODE_BITS: u32 = 16;
 /// The number of bits in the incarnation number.
 const INCARNATION_BITS: u32 = 48;
+
+/// A request from a client.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    /// Asks for a new ID.
+    Generate,
+}
+
+/// A reply to a client.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    /// The reply to `generate`.
+    GenerateOk {
+        /// The ID.
+        id: String,
+    },
+}
 
 /// A node that issues IDs.
 pub struct UniqueIds {

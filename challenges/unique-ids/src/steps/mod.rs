@@ -1,7 +1,5 @@
-//! The crate's README is a lesson, and this module contains the lesson's early steps. Each step is a way to generate
-//! IDs, and [`StepNode`](node::StepNode) turns a step into a node.
+//! Kept only for backward compatibility. The lesson and `--strategy` use the programs in `src/programs/`.
 
-// The files are named so that they sort in the order of the lesson.
 #[path = "step3_clock.rs"]
 pub mod clock;
 #[path = "step1_count.rs"]

@@ -1,28 +1,10 @@
-//! Defines the client protocol and `StepNode`. The crate's README is a lesson that develops a solution in steps, and
-//! `StepNode` turns each of the early steps into a node.
+//! Kept only for backward compatibility. This is the node that runs a [`Step`].
 
 use glomers::prelude::*;
 
-/// A request from a client.
-#[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Request {
-    /// Asks for a new ID.
-    Generate,
-}
+pub use crate::hardened::{Reply, Request};
 
-/// A reply to a client.
-#[derive(Serialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-pub enum Reply {
-    /// The reply to `generate`.
-    GenerateOk {
-        /// The ID.
-        id: String,
-    },
-}
-
-/// An ID generation strategy. Each early step of the lesson implements this trait.
+/// An ID generation strategy.
 pub trait Step: 'static {
     /// Returns the next ID.
     fn generate(&self, cx: &Context) -> String;

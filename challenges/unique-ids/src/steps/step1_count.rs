@@ -1,6 +1,4 @@
-//! Step 1 of the lesson: generate IDs with a counter.
-//!
-//! This step is **wrong**: every node counts from 1, so all nodes issue the same IDs.
+//! Kept only for backward compatibility. Read `src/programs/step1_count.rs` instead.
 
 use glomers::prelude::*;
 

@@ -1,7 +1,4 @@
-//! Step 3 of the lesson: use the wall clock instead of a counter. Unlike a counter, the clock does not start over when
-//! a node restarts.
-//!
-//! This step is **wrong**: if a node receives two requests in the same millisecond, both get the same ID.
+//! Kept only for backward compatibility. Read `src/programs/step3_clock.rs` instead.
 
 use glomers::prelude::*;
 

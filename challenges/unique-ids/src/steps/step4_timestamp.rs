@@ -1,7 +1,4 @@
-//! Step 4 of the lesson: use a monotonic timestamp, which increases even if the clock stands still or jumps backward.
-//!
-//! This step is **wrong** if a node restarts after its clock has jumped backward. The restarted node has forgotten its
-//! last timestamp, so it can issue the same timestamps again.
+//! Kept only for backward compatibility. Read `src/programs/step4_timestamp.rs` instead.
 
 use glomers::prelude::*;
 
