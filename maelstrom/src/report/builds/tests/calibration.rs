@@ -108,17 +108,19 @@ fn measure_rates(bench: Bench, noise: Noise, run_count: usize) -> Rates {
 
 #[test]
 fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
-    let mut failures = 0;
+    let mut failures = Vec::new();
     for (bench, noise) in SCENARIOS {
         for run_count in [2, 3, 10] {
             let rates = measure_rates(bench, noise, run_count);
-            println!("{bench:?}, {noise:?}, {run_count} runs: {rates:.1?}");
-            let is_calibrated = rates.false_changes <= 5.0
-                && rates.coverage >= f64::from(statistics::CONFIDENCE_PERCENT);
-            failures += u32::from(!is_calibrated);
+            let covers = rates.coverage >= f64::from(statistics::CONFIDENCE_PERCENT);
+            if rates.false_changes > 5.0 || !covers {
+                failures.push(format!(
+                    "{bench:?}, {noise:?}, {run_count} runs: {rates:.1?}"
+                ));
+            }
         }
     }
-    assert_eq!(failures, 0);
+    assert!(failures.is_empty(), "{failures:#?}");
 }
 
 /// Each node samples the length of its rounds once, so a whole run is cheap or expensive.
@@ -161,10 +163,6 @@ fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
         let pairs =
             (0..builds.len()).flat_map(|after| (0..after).map(move |before| [before, after]));
         let count = pairs.clone().filter(|pair| has_change(*pair)).count();
-        println!(
-            "{run_count} runs: {count} of {} pairs",
-            pairs.clone().count()
-        );
         100.0 * count as f64 / pairs.count() as f64
     });
     assert!(rates.iter().all(|percent| *percent <= 5.0), "{rates:.1?}");
