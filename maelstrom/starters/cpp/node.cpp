@@ -52,21 +52,21 @@ void send(const std::string& dest, const std::string& fields) {
     std::cout << R"({"src":")" << node_id << R"(","dest":")" << dest << R"(","body":{)" << fields << "}}" << std::endl;
 }
 
-std::mutex pending; // guards the variables below
-long last_id = 0;
-std::map<std::string, std::shared_ptr<std::promise<Object>>> calls;
+std::mutex open_calls_mutex; // guards the variables below
+long last_msg_id = 0;
+std::map<std::string, std::shared_ptr<std::promise<Object>>> open_calls;
 
 std::optional<Object> call(const std::string& dest, const std::string& fields, int timeout_ms) {
     auto reply = std::make_shared<std::promise<Object>>();
-    std::unique_lock lock(pending);
-    std::string id = std::to_string(++last_id);
-    calls[id] = reply;
+    std::unique_lock lock(open_calls_mutex);
+    std::string id = std::to_string(++last_msg_id);
+    open_calls[id] = reply;
     lock.unlock();
     send(dest, fields + R"(,"msg_id":)" + id);
     auto arrived = reply->get_future();
     bool in_time = arrived.wait_for(std::chrono::milliseconds(timeout_ms)) == std::future_status::ready;
     lock.lock();
-    calls.erase(id);
+    open_calls.erase(id);
     return in_time ? std::optional(arrived.get()) : std::nullopt;
 }
 
@@ -77,7 +77,7 @@ void deliver(const std::string& dest, const std::string& fields) {
 std::string text(const std::string& json) { return json.size() < 2 ? "" : json.substr(1, json.size() - 2); }
 
 // Splits what is between the outer brackets at a separator, but not inside strings and inner brackets.
-std::vector<std::string> split(const std::string& json, char separator) {
+std::vector<std::string> split_json(const std::string& json, char separator) {
     std::vector<std::string> parts;
     auto add = [&](size_t start, size_t end) {
         size_t first = json.find_first_not_of(" \t\r", start);
@@ -98,12 +98,12 @@ std::vector<std::string> split(const std::string& json, char separator) {
     return parts;
 }
 
-std::vector<std::string> array(const std::string& json) { return split(json, ','); }
+std::vector<std::string> array(const std::string& json) { return split_json(json, ','); }
 
 Object object(const std::string& json) {
     Object fields;
-    for (auto& field : split(json, ',')) {
-        auto pair = split("{" + field + "}", ':');
+    for (auto& field : split_json(json, ',')) {
+        auto pair = split_json("{" + field + "}", ':');
         fields[text(pair[0])] = pair[1];
     }
     return fields;
@@ -115,7 +115,7 @@ std::string fields(const Object& body) {
     return text;
 }
 
-void answer(std::string src, Object request) {
+void handle_and_reply(std::string src, Object request) {
     std::string id = request["msg_id"];
     request.erase("msg_id");
     auto reply = handle(src, request);
@@ -127,18 +127,18 @@ int main() {
         Object message = object(line), body = object(message["body"]);
         std::string src = text(message["src"]);
         if (auto id = body.extract("in_reply_to")) {
-            std::lock_guard lock(pending);
-            auto call = calls.find(id.mapped());
-            if (call == calls.end()) continue;
+            std::lock_guard lock(open_calls_mutex);
+            auto call = open_calls.find(id.mapped());
+            if (call == open_calls.end()) continue;
             call->second->set_value(body);
-            calls.erase(call); // a second reply finds nothing
+            open_calls.erase(call); // a second reply finds nothing
         } else if (text(body["type"]) == "init") {
             node_id = text(body["node_id"]);
             for (auto& id : array(body["node_ids"])) node_ids.push_back(text(id));
             send(src, R"("type":"init_ok","in_reply_to":)" + body["msg_id"]);
             std::thread(background).detach();
         } else {
-            std::thread(answer, src, body).detach();
+            std::thread(handle_and_reply, src, body).detach();
         }
     }
     std::_Exit(0); // other threads still use what a normal exit destroys

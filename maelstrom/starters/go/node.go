@@ -46,23 +46,23 @@ func integer(value any) int {
 
 // send sends a message, which the network may lose.
 func send(dest string, body Body) {
-	output.Lock()
-	defer output.Unlock()
+	stdoutMutex.Lock()
+	defer stdoutMutex.Unlock()
 	json.NewEncoder(os.Stdout).Encode(Body{"src": nodeID, "dest": dest, "body": body})
 }
 
 // call sends a request and returns the reply; nil if none arrives in time.
 func call(dest string, request Body, timeout time.Duration) Body {
 	reply := make(chan Body, 1)
-	pending.Lock()
-	lastID++
-	id := fmt.Sprint(lastID)
-	calls[id] = reply
-	pending.Unlock()
+	openCallsMutex.Lock()
+	lastMsgID++
+	id := fmt.Sprint(lastMsgID)
+	openCalls[id] = reply
+	openCallsMutex.Unlock()
 	defer func() {
-		pending.Lock()
-		delete(calls, id)
-		pending.Unlock()
+		openCallsMutex.Lock()
+		delete(openCalls, id)
+		openCallsMutex.Unlock()
 	}()
 	send(dest, with(request, "msg_id", json.Number(id)))
 	select {
@@ -82,10 +82,10 @@ func deliver(dest string, request Body) {
 }
 
 var (
-	output  sync.Mutex // guards stdout
-	pending sync.Mutex // guards the variables below
-	lastID  int
-	calls   = map[string]chan Body{}
+	stdoutMutex    sync.Mutex // guards stdout
+	openCallsMutex sync.Mutex // guards the variables below
+	lastMsgID      int
+	openCalls      = map[string]chan Body{}
 )
 
 // with returns a copy of a body with one more field.
@@ -99,7 +99,7 @@ func with(body Body, name string, value any) Body {
 	return copied
 }
 
-func answer(src string, request Body) {
+func handleAndReply(src string, request Body) {
 	id, ok := request["msg_id"]
 	delete(request, "msg_id") // so that the request can be forwarded unchanged
 	if reply := handle(src, request); ok && reply != nil {
@@ -120,14 +120,14 @@ func main() {
 		}
 		src, body := message.Src, message.Body
 		if id, ok := body["in_reply_to"]; ok {
-			pending.Lock()
-			if reply := calls[fmt.Sprint(id)]; reply != nil {
+			openCallsMutex.Lock()
+			if reply := openCalls[fmt.Sprint(id)]; reply != nil {
 				select {
 				case reply <- body:
 				default: // a second reply
 				}
 			}
-			pending.Unlock()
+			openCallsMutex.Unlock()
 		} else if body["type"] == "init" {
 			nodeID = body["node_id"].(string)
 			for _, id := range body["node_ids"].([]any) {
@@ -136,7 +136,14 @@ func main() {
 			send(src, Body{"type": "init_ok", "in_reply_to": body["msg_id"]})
 			go background()
 		} else {
-			go answer(src, body)
+			// Go runs the newest goroutine first. Without this wait, a read could overtake the message before it, and
+			// miss the values in that message.
+			started := make(chan struct{})
+			go func() {
+				close(started)
+				handleAndReply(src, body)
+			}()
+			<-started
 		}
 	}
 }

@@ -31,21 +31,21 @@ public class Node {
 
     /** Sends a message with these fields, such as {@code "type":"news"}. The network may lose it. */
     static void send(String dest, String fields) {
-        output.println("{\"src\":\"" + nodeId + "\",\"dest\":\"" + dest + "\",\"body\":{" + fields + "}}");
+        stdout.println("{\"src\":\"" + nodeId + "\",\"dest\":\"" + dest + "\",\"body\":{" + fields + "}}");
     }
 
     /** Sends a request and returns the reply; null if none arrives in time. */
     static Map<String, String> call(String dest, String fields, long timeoutMs) {
-        String id = String.valueOf(lastId.incrementAndGet());
+        String id = String.valueOf(lastMsgId.incrementAndGet());
         CompletableFuture<Map<String, String>> reply = new CompletableFuture<>();
-        calls.put(id, reply);
+        openCalls.put(id, reply);
         try {
             send(dest, fields + ",\"msg_id\":" + id);
             return reply.get(timeoutMs, TimeUnit.MILLISECONDS);
         } catch (TimeoutException | InterruptedException | ExecutionException e) {
             return null;
         } finally {
-            calls.remove(id);
+            openCalls.remove(id);
         }
     }
 
@@ -54,10 +54,10 @@ public class Node {
         spawn(() -> { while (call(dest, fields, 1000) == null); });
     }
 
-    static final PrintStream output = // flushes every line
+    static final PrintStream stdout = // flushes every line
         new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8);
-    static final AtomicLong lastId = new AtomicLong();
-    static final Map<String, CompletableFuture<Map<String, String>>> calls = new ConcurrentHashMap<>();
+    static final AtomicLong lastMsgId = new AtomicLong();
+    static final Map<String, CompletableFuture<Map<String, String>>> openCalls = new ConcurrentHashMap<>();
 
     interface Task { void run() throws Exception; }
 
@@ -76,8 +76,8 @@ public class Node {
     /** Returns the fields of a JSON object, each value as JSON. */
     static Map<String, String> object(String json) {
         Map<String, String> fields = new LinkedHashMap<>();
-        for (String field : split(json, ',')) {
-            List<String> pair = split("{" + field + "}", ':');
+        for (String field : splitJson(json, ',')) {
+            List<String> pair = splitJson("{" + field + "}", ':');
             fields.put(text(pair.get(0)), pair.get(1));
         }
         return fields;
@@ -91,10 +91,10 @@ public class Node {
     }
 
     /** Returns the values of a JSON array, each as JSON. */
-    static List<String> array(String json) { return split(json, ','); }
+    static List<String> array(String json) { return splitJson(json, ','); }
 
     /** Splits what is between the outer brackets at a separator, but not inside strings and inner brackets. */
-    static List<String> split(String json, char separator) {
+    static List<String> splitJson(String json, char separator) {
         List<String> parts = new ArrayList<>();
         int depth = 0, start = 1, end = json.length() - 1;
         boolean quoted = false;
@@ -115,7 +115,7 @@ public class Node {
         return parts;
     }
 
-    static void answer(String src, Map<String, String> request) {
+    static void handleAndReply(String src, Map<String, String> request) {
         String id = request.remove("msg_id");
         String reply = handle(src, request);
         if (reply != null && id != null) send(src, reply + ",\"in_reply_to\":" + id);
@@ -128,7 +128,7 @@ public class Node {
             String src = text(message.get("src"));
             String repliesTo = body.remove("in_reply_to");
             if (repliesTo != null) {
-                CompletableFuture<Map<String, String>> call = calls.get(repliesTo);
+                CompletableFuture<Map<String, String>> call = openCalls.get(repliesTo);
                 if (call != null) call.complete(body);
             } else if (text(body.get("type")).equals("init")) {
                 nodeId = text(body.get("node_id"));
@@ -137,7 +137,7 @@ public class Node {
                 send(src, "\"type\":\"init_ok\",\"in_reply_to\":" + body.get("msg_id"));
                 spawn(Node::background);
             } else {
-                spawn(() -> answer(src, body));
+                spawn(() -> handleAndReply(src, body));
             }
         }
     }

@@ -36,14 +36,14 @@ def send(dest, body):
 async def call(dest, request, timeout=1.0):
     """Sends a request and returns the reply; None if none arrives in time."""
     msg_id = next(msg_ids)
-    calls[msg_id] = asyncio.get_running_loop().create_future()
+    open_calls[msg_id] = asyncio.get_running_loop().create_future()
     send(dest, {**request, "msg_id": msg_id})
     try:
-        return await asyncio.wait_for(calls[msg_id], timeout)
+        return await asyncio.wait_for(open_calls[msg_id], timeout)
     except asyncio.TimeoutError:
         return None
     finally:
-        del calls[msg_id]
+        del open_calls[msg_id]
 
 
 def deliver(dest, request):
@@ -57,14 +57,14 @@ def deliver(dest, request):
 def spawn(coroutine):
     """Runs a coroutine in the background."""
     task = asyncio.ensure_future(coroutine)
-    tasks.add(task)  # asyncio forgets tasks that nothing refers to
-    task.add_done_callback(tasks.discard)
+    spawned_tasks.add(task)  # asyncio forgets tasks that nothing refers to
+    task.add_done_callback(spawned_tasks.discard)
 
 
-msg_ids, calls, tasks = itertools.count(1), {}, set()
+msg_ids, open_calls, spawned_tasks = itertools.count(1), {}, set()
 
 
-async def answer(src, request):
+async def handle_and_reply(src, request):
     msg_id = request.pop("msg_id", None)  # so that the request can be forwarded unchanged
     try:
         reply = await handle(src, request)
@@ -93,7 +93,7 @@ async def main():
         message = json.loads(line)
         src, body = message["src"], message["body"]
         if "in_reply_to" in body:
-            call = calls.get(body["in_reply_to"])
+            call = open_calls.get(body["in_reply_to"])
             if call and not call.done():
                 call.set_result(body)
         elif body["type"] == "init":
@@ -101,7 +101,7 @@ async def main():
             send(src, {"type": "init_ok", "in_reply_to": body["msg_id"]})
             spawn(background())
         else:
-            spawn(answer(src, body))
+            spawn(handle_and_reply(src, body))
 
 
 asyncio.run(main())
