@@ -22,6 +22,9 @@ const TYPE_CHARS_MAX: usize = 40;
 const INVALID_NOTE: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that \
                             first; the run's page explains the failure.";
 
+const NO_ADVICE_NOTE: &str = "Eddy recognizes only a few kinds of waste, and found none of them. A cheaper design may \
+                              still exist.";
+
 const PATH_NOTE: &str = "This time ends when the value arrives. It can exceed the maximum latency, which ends at the \
                          last read that missed the value.";
 
@@ -59,7 +62,11 @@ impl Report<'_> {
         parts.extend(self.slowest_path().map(format_slowest_path));
         parts.extend(caveats(traffic).iter().map(|caveat| wrap_text(caveat, "")));
         parts.push(self.conclusion());
-        let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
+        let parts: Vec<&str> = parts
+            .iter()
+            .map(|part| part.trim_end())
+            .filter(|part| !part.is_empty())
+            .collect();
         parts.join("\n\n")
     }
 
@@ -165,12 +172,28 @@ impl Report<'_> {
             .collect();
         if !parts.is_empty() {
             parts.join("\n\n")
+        } else if self.traffic.messages == 0 {
+            String::new()
         } else if self.traffic.dropped > 0 {
             "Faults distort the costs of this run. For advice, run the test without faults."
                 .to_owned()
         } else {
-            "Eddy has no advice for this run: no avoidable cost stands out.".to_owned()
+            let comparison = self.one_file_comparison().unwrap_or_default();
+            wrap_text(&format!("{NO_ADVICE_NOTE}{comparison}"), "")
         }
+    }
+
+    /// Returns a sentence with the cost of our one-file solution, if the run is of an official test.
+    fn one_file_comparison(&self) -> Option<String> {
+        let suite = self.suites().next()?;
+        let msgs_per_op = Reference::for_suite(suite)
+            .iter()
+            .find(|reference| reference.is_one_file_solution())?
+            .to_result(suite, usize::MAX)
+            .worst(&Metric::MsgsPerOp)?;
+        Some(format!(
+            " For comparison, our one-file solution sends up to {msgs_per_op:.2} msgs/op in this test."
+        ))
     }
 }
 
@@ -237,7 +260,11 @@ fn summary_rows(traffic: &Traffic) -> Vec<Vec<String>> {
             format_percent(count, traffic.messages)
         )
     };
-    let mut retries = share(traffic.retries);
+    // A protocol without `msg_id`, such as Raft's, can retry in ways that Eddy does not see.
+    let mut retries = match traffic.retries {
+        0 => "none recognized".to_owned(),
+        count => share(count),
+    };
     if traffic.needless_retries > 0 {
         retries += &format!(
             "; {} of {} were needless, because nothing was lost",

@@ -27,6 +27,10 @@ const MIN_DELIBERATE_WAIT_SHARE: f64 = 0.1;
 /// The maximum number of hops between two nodes in a star topology. In a star, all nodes connect to one hub.
 const STAR_HOPS: usize = 2;
 
+/// Kafka's use of a service is worth removing from this many messages per operation. Keeping the committed offsets
+/// there costs about one, and keeping only the leaders' names costs almost none.
+const MIN_KAFKA_SERVICE_MSGS_PER_OP: f64 = 0.25;
+
 /// A recommended step of a lesson, and the reason for recommending it.
 #[derive(Debug, Serialize)]
 pub struct Advice {
@@ -319,13 +323,22 @@ fn counter_advice(traffic: &Traffic) -> Option<Advice> {
 }
 
 fn kafka_advice(traffic: &Traffic) -> Option<Advice> {
-    let remedy =
-        "Give each log a leader that assigns offsets in memory, and forward requests to it.";
-    Some(Advice::new(
-        "leader",
-        describe_service_load(traffic)?,
-        remedy,
-    ))
+    if let Some(finding) = describe_service_load(traffic) {
+        let remedy =
+            "Give each log a leader that assigns offsets in memory, and forward requests to it.";
+        return Some(Advice::new("leader", finding, remedy));
+    }
+    let share = traffic.share(traffic.with_services);
+    let per_op = traffic.per_op(traffic.with_services);
+    (share >= MIN_REPORTED_SHARE && per_op >= MIN_KAFKA_SERVICE_MSGS_PER_OP).then(|| {
+        let finding = format!(
+            "{} of the messages go to or come from a key-value service.",
+            format_percent(share)
+        );
+        let remedy = "Replicate the logs and the committed offsets to every node in periodic batches, so that polls \
+                      and commits need no message.";
+        Advice::new("simple", finding, remedy)
+    })
 }
 
 fn txn_rw_register_advice(traffic: &Traffic) -> Option<Advice> {

@@ -5,10 +5,12 @@
 
 mod advice;
 mod net_journal;
+mod retries;
 mod spread;
 #[cfg(test)]
 mod tests;
 mod values;
+mod variants;
 
 use std::collections::BTreeMap;
 
@@ -63,7 +65,8 @@ pub struct Traffic {
 /// The number and size of the messages of one type.
 #[derive(Debug, Serialize)]
 pub struct TypeCount {
-    /// The message type. If a service is involved, its name follows in parentheses, as in `read (seq-kv)`.
+    /// The message type. If a service is involved, its name follows in parentheses, as in `read (seq-kv)`. If the type
+    /// only wraps other messages, the name of the wrapped message follows, as in `raft (request_vote)`.
     pub name: String,
     /// The number of messages.
     pub messages: usize,
@@ -113,8 +116,16 @@ impl Traffic {
                 .filter(|message| is_counted(message))
                 .count()
         };
-        let types = count_by_type(table, &messages);
-        let retried_requests = retried_requests(table, &messages);
+        let variants = variants::variants(table, &messages);
+        let types = count_by_type(table, &messages, &variants);
+        let replies = messages
+            .iter()
+            .zip(&variants)
+            .filter(|(message, variant)| {
+                message.is_reply || names_a_reply(variant.as_deref().unwrap_or(message.kind))
+            })
+            .count();
+        let retried_requests = retries::retried_requests(table, &messages);
         let is_needless = |earlier_attempt: &&&MessageRow| {
             let reply = earlier_attempt.answer.map(|reply| &table.rows[reply]);
             !is_dropped(earlier_attempt) && !reply.is_some_and(is_dropped)
@@ -129,7 +140,7 @@ impl Traffic {
             bytes: types.iter().map(|kind| kind.bytes).sum(),
             truncated: count(&|message| table.is_body_truncated(message.row)),
             types,
-            replies: count(&|message| message.is_reply),
+            replies,
             errors: count(&|message| message.kind == "error"),
             retries: retried_requests.len(),
             needless_retries: retried_requests.iter().filter(is_needless).count(),
@@ -171,19 +182,24 @@ fn service_name<'a>(table: &'a MessageTable, row: &MessageRow) -> Option<&'a str
         .find(|name| role(name) == EndpointRole::Service)
 }
 
-fn count_by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCount> {
+fn count_by_type(
+    table: &MessageTable,
+    messages: &[Message<'_>],
+    variants: &[Option<String>],
+) -> Vec<TypeCount> {
     let mut counts: BTreeMap<(&str, Option<&str>), (usize, usize)> = BTreeMap::new();
-    for Message { row, kind, .. } in messages {
-        let (messages, bytes) = counts.entry((kind, service_name(table, row))).or_default();
+    for (Message { row, kind, .. }, variant) in messages.iter().zip(variants) {
+        let detail = service_name(table, row).or(variant.as_deref());
+        let (messages, bytes) = counts.entry((kind, detail)).or_default();
         *messages += 1;
         *bytes += table.body(row).len();
     }
     let mut types: Vec<TypeCount> = counts
         .into_iter()
-        .map(|((kind, service), (messages, bytes))| {
+        .map(|((kind, detail), (messages, bytes))| {
             let kind = if kind.is_empty() { "(no type)" } else { kind };
             TypeCount {
-                name: service.map_or_else(|| kind.to_owned(), |name| format!("{kind} ({name})")),
+                name: detail.map_or_else(|| kind.to_owned(), |name| format!("{kind} ({name})")),
                 messages,
                 bytes,
             }
@@ -193,37 +209,12 @@ fn count_by_type(table: &MessageTable, messages: &[Message<'_>]) -> Vec<TypeCoun
     types
 }
 
-/// Finds all retries, and returns the request that each retry repeats. A message is a retry if it has the same sender,
-/// receiver and content as an earlier request that is still unanswered.
-///
-/// Message types that never get a reply are excluded, so that repeated heartbeats do not count as retries. Requests to
-/// services are also excluded, because two separate operations often send identical reads at the same time.
-fn retried_requests<'a>(table: &MessageTable, messages: &[Message<'a>]) -> Vec<&'a MessageRow> {
-    let mut kind_gets_replies = vec![false; table.kinds.len()];
-    for Message { row, .. } in messages {
-        kind_gets_replies[row.kind] |= row.answer.is_some();
-    }
-    let mut last_attempts = foldhash::HashMap::default();
-    let mut retried_requests = Vec::new();
-    for &Message { row, is_reply, .. } in messages {
-        if is_reply || !kind_gets_replies[row.kind] || service_name(table, row).is_some() {
-            continue;
-        }
-        let mut content = body_fields(table, row);
-        if content.remove("msg_id").is_none() {
-            continue;
-        }
-        let attempt = (row.src, row.dest, Json::Object(content).to_string());
-        if let Some(earlier_attempt) = last_attempts.insert(attempt, row) {
-            let reply_received_us = earlier_attempt
-                .answer
-                .and_then(|reply| table.rows[reply].received_us);
-            if reply_received_us.is_none_or(|reply_received_us| reply_received_us > row.sent_us) {
-                retried_requests.push(earlier_attempt);
-            }
-        }
-    }
-    retried_requests
+/// Returns whether the name of a type or variant ends in a word for a reply, as `append_entries_reply` does.
+fn names_a_reply(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    ["reply", "response", "_ok", "_ack"]
+        .iter()
+        .any(|ending| name.ends_with(ending))
 }
 
 fn busiest_node(table: &MessageTable, messages: &[Message<'_>]) -> Option<NodeCount> {

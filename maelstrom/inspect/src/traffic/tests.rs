@@ -358,3 +358,101 @@ fn advice_on_heavy_use_of_a_service_depends_on_the_workload() {
         );
     }
 }
+
+/// The lesson's step 4 forwards requests to leaders, but still keeps the committed offsets in `lin-kv`.
+#[test]
+fn kafka_with_leaders_is_advised_to_replicate_unless_it_rarely_uses_the_service() {
+    for (service_requests, expected) in [(VALUE_COUNT / 2, Some("simple")), (2, None)] {
+        let mut log = LogBuilder::default();
+        for at_ms in 0..service_requests {
+            log.call(at_ms, ["n0", "lin-kv"], json!({ "type": "read", "key": 1 }));
+            log.call(at_ms, ["n0", "n1"], json!({ "type": "send", "msg": at_ms }));
+        }
+        let advice = advise(&log.traffic("kafka"), "kafka", None);
+        assert_eq!(advice.map(|advice| advice.step), expected);
+    }
+}
+
+#[test]
+fn equal_forwarded_requests_are_retries_only_if_one_client_waits() {
+    let poll = json!({ "type": "poll", "offsets": { "1": 0 } });
+    for (clients, retries) in [(&["c1"][..], 1), (&["c1", "c2"], 0)] {
+        let mut log = LogBuilder::default();
+        for &client in clients {
+            let id = log.send(0, [client, "n0"], poll.clone(), Some(0));
+            let reply = json!({ "type": "poll_ok", "in_reply_to": id });
+            log.send(300, ["n0", client], reply, Some(0));
+        }
+        // The second poll leaves before the reply to the first has arrived.
+        for at_ms in [0, 50] {
+            log.call(at_ms, ["n0", "n1"], poll.clone());
+        }
+        let traffic = log.traffic("kafka");
+        assert_eq!(
+            (traffic.retries, traffic.needless_retries),
+            (retries, retries),
+            "{clients:?}"
+        );
+    }
+}
+
+#[test]
+fn background_retries_count_while_several_clients_wait() {
+    let mut log = LogBuilder::default();
+    for client in ["c1", "c2"] {
+        log.send(500, [client, "n0"], json!({ "type": "send" }), Some(0));
+    }
+    log.send(0, ["n0", "n1"], gossip_body(1), None);
+    log.call(1000, ["n0", "n1"], gossip_body(1));
+    assert_eq!(log.traffic("kafka").retries, 1);
+}
+
+/// Returns the traffic of a run in which n0 sends n1 each of the bodies once.
+fn traffic_of_bodies(bodies: impl IntoIterator<Item = Json>) -> Traffic {
+    let mut log = LogBuilder::default();
+    for body in bodies {
+        log.send(0, ["n0", "n1"], body, Some(HOP_MS));
+    }
+    log.traffic("lin-kv")
+}
+
+fn type_names(traffic: &Traffic) -> Vec<&str> {
+    traffic.types.iter().map(|kind| &*kind.name).collect()
+}
+
+#[test]
+fn wrapper_type_is_split_by_the_message_that_it_holds() {
+    let wrappers: [fn(&str) -> Json; 4] = [
+        |name| json!({ "type": "peer", "note": { "founders": {} }, "rpc": { name: { "entries": [{ "type": "cas" }] } } }),
+        |name| json!({ "type": "peer", "kind": name }),
+        |name| json!({ "type": "peer", "message": { "type": name, "term": 1 } }),
+        |name| json!({ "type": "peer", "packets": [[0, { "term": 1, "rpc": { name: {} } }]] }),
+    ];
+    for wrap in wrappers {
+        let traffic = traffic_of_bodies(["append", "append", "append_reply"].map(wrap));
+        assert_eq!(
+            type_names(&traffic),
+            ["peer (append)", "peer (append_reply)"],
+            "{}",
+            wrap("append")
+        );
+        assert_eq!(traffic.replies, 1);
+    }
+    let packets = json!([{ "kind": "ping" }, { "kind": "pong" }]);
+    let traffic = traffic_of_bodies([
+        json!({ "type": "peer", "kind": "ping" }),
+        json!({ "type": "peer", "packets": packets }),
+    ]);
+    assert_eq!(type_names(&traffic), ["peer (mixed)", "peer (ping)"]);
+}
+
+#[test]
+fn type_is_not_split_by_its_data() {
+    let traffic = traffic_of_bodies([
+        json!({ "type": "append", "entries": [{ "type": "read" }] }),
+        json!({ "type": "append", "entries": [{ "type": "write" }] }),
+        json!({ "type": "gossip", "totals": { "n0": { "added": 1 } } }),
+        json!({ "type": "gossip", "totals": { "n1": { "added": 2 } } }),
+    ]);
+    assert_eq!(type_names(&traffic), ["append", "gossip"]);
+}
