@@ -95,7 +95,7 @@ impl Node for Kafka {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
             Request::Send { key, msg } => Reply::SendOk {
-                offset: self.send(key, msg, cx).await?,
+                offset: self.produce(key, msg, cx).await?,
             },
             Request::Poll { offsets } => Reply::PollOk {
                 msgs: self.poll(offsets),
@@ -125,7 +125,7 @@ impl Node for Kafka {
 
 impl Kafka {
     /// Appends a message at the leader of its key, and returns its offset.
-    async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
+    async fn produce(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
         let leader = leader_of(&key, cx);
         if leader == cx.id() {
             return Ok(self.append(key, msg));

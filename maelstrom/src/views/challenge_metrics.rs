@@ -88,7 +88,5 @@ fn describe_our_runs(ours: &SuiteResult, yours: &SuiteResult) -> String {
     } else {
         ""
     };
-    format!(
-        "Ours were simulated in process{conditions}, so their latencies lack the time that yours spends on I/O."
-    )
+    format!("Ours were simulated in process{conditions}, where I/O takes no time.")
 }

@@ -42,7 +42,7 @@ impl Node for MyNode {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
             Request::Send { key, msg } => Reply::SendOk {
-                offset: self.send(key, msg, cx).await?,
+                offset: self.produce(key, msg, cx).await?,
             },
             Request::Poll { offsets } => {
                 let mut msgs = self.poll(offsets, cx).await?;
@@ -67,7 +67,7 @@ impl MyNode {
     }
 
     /// Appends a message to a log, and returns its offset.
-    async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
+    async fn produce(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
         let mut log: Vec<Value> = cx.lin_kv().read(&key).await?.unwrap_or_default();
         log.push(msg);
         cx.lin_kv().write(&key, &log).await?;

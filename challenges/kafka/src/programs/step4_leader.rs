@@ -55,7 +55,7 @@ impl Node for MyNode {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
             Request::Send { key, msg } => Reply::SendOk {
-                offset: self.send(key, msg, cx).await?,
+                offset: self.produce(key, msg, cx).await?,
             },
             Request::Poll { offsets } => {
                 let mut msgs = self.poll(offsets, cx).await?;
@@ -80,7 +80,7 @@ impl MyNode {
     }
 
     /// Appends a message at the leader of its key, and returns its offset.
-    async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
+    async fn produce(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
         let leader = leader_of(&key, cx);
         if leader == cx.id() {
             return Ok(self.append(key, msg));

@@ -88,7 +88,7 @@ impl Node for MyNode {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
             Request::Send { key, msg } => Reply::SendOk {
-                offset: self.send(key, msg, cx).await?,
+                offset: self.produce(key, msg, cx).await?,
             },
             Request::Poll { offsets } => {
                 let mut msgs = self.poll(offsets, cx).await?;
@@ -119,7 +119,7 @@ impl MyNode {
     }
 
     /// Appends a message at the leader of its key, which first replicates it to all other nodes.
-    async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
+    async fn produce(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
         self.recover(cx).await;
         let leader = leader_of(&key, cx);
         if leader != cx.id() {
