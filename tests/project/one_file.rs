@@ -37,10 +37,15 @@ fn last_reply(program: &Path, requests: &[Value]) -> Value {
             if sent["dest"] == "c1" {
                 return sent["body"].take();
             }
-            // The services have no keys.
-            let body = json!({"type": "error", "code": 20, "in_reply_to": sent["body"]["msg_id"]});
-            let error = json!({"src": sent["dest"], "dest": "n0", "body": body});
-            writeln!(input, "{error}").unwrap();
+            // The services are empty, and forget what is written to them.
+            let mut body = match sent["body"]["type"].as_str() {
+                Some("ts") => json!({"type": "ts_ok", "ts": 0}),
+                Some("cas") => json!({"type": "cas_ok"}),
+                _ => json!({"type": "error", "code": 20}),
+            };
+            body["in_reply_to"] = sent["body"]["msg_id"].take();
+            let reply = json!({"src": sent["dest"], "dest": "n0", "body": body});
+            writeln!(input, "{reply}").unwrap();
         }
     };
     let mut reply = ask(&json!({"type": "init", "node_id": "n0", "node_ids": ["n0"]}));
@@ -175,4 +180,23 @@ fn txn_rw_register_runs_in_a_crate_of_its_own() {
     let txn = json!({"type": "txn", "txn": [["w", 1, 7], ["r", 1, null]]});
     let reply = solution_reply("txn-rw-register", &[txn]);
     assert_eq!(reply["txn"], json!([["w", 1, 7], ["r", 1, 7]]));
+}
+
+#[test]
+fn leader_election_runs_in_a_crate_of_its_own() {
+    let reply = solution_reply("leader-election", &[json!({"type": "leader"})]);
+    assert_eq!(reply["leader"], "n0");
+}
+
+#[test]
+fn orders_runs_in_a_crate_of_its_own() {
+    let order = json!({"type": "order", "order": "o1", "lines": [["tea", 1]]});
+    assert_eq!(solution_reply("orders", &[order])["status"], "rejected");
+}
+
+#[test]
+fn jobs_runs_in_a_crate_of_its_own() {
+    let capacity = json!({"type": "capacity", "slots": 1, "ms_per_unit": 1});
+    let job = json!({"type": "job", "job": "j1", "units": 1});
+    assert_eq!(solution_reply("jobs", &[capacity, job])["worker"], "n0");
 }

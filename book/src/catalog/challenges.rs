@@ -111,9 +111,7 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "jobs",
             workload::Jobs,
-            steps_from_enum(FIVE_NODES, |policy: jobs::policy::Kind, cx| {
-                any_node(jobs::Jobs::new(cx, policy))
-            }),
+            steps_from_enum(FIVE_NODES, |step: jobs::Variant, cx| Ok(step.node(cx))),
         )
         // With 100 ms per unit of work, an average job takes about a third of a second. Such slow jobs keep the number
         // of jobs in a run small.
@@ -230,32 +228,32 @@ fn list_append_steps() -> Vec<Step> {
 }
 
 fn leader_election_steps() -> Vec<Step> {
-    use leader_election::{Clock, Strategy, Timing};
+    use leader_election::{Clock, Timing, Variant};
 
     let setting = Setting {
         nodes: 5,
         ..THREE_NODES
     };
-    steps_with_disks(setting, |step: Strategy, cx, disk| {
+    steps_with_disks(setting, |step: Variant, cx, disk| {
         let clock = Clock::at_rate(1.0);
-        any_node(step.node(cx, || Ok(disk), Timing::default(), clock))
+        step.node(cx, || Ok(disk), Timing::default(), clock)
     })
 }
 
 fn orders_steps() -> Vec<Step> {
     use orders::archive::MemoryFiles;
-    use orders::{Options, Strategy};
+    use orders::{Options, Variant};
 
     let setting = Setting {
         nodes: 5,
         ..THREE_NODES
     };
-    let steps = super::variants::<Strategy>().map(|(strategy, name, summary)| {
+    let steps = super::variants::<Variant>().map(|(strategy, name, summary)| {
         Step::with_node_factory(&name, &summary, setting, move || {
             let (disks, files) = (Disks::new(SYNC_TIME), MemoryFiles::new(SYNC_TIME));
             Rc::new(move |cx| {
                 let open_storage = || Ok((open_disk(&disks, cx), files.of(cx.id())));
-                any_node(strategy.node(cx, open_storage, &Options::default()))
+                strategy.node(cx, open_storage, &Options::default())
             })
         })
     });

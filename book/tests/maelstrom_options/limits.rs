@@ -59,7 +59,12 @@ impl Limits {
                 anomaly_if_slow: Some("no-agreement"),
                 ..raft
             },
-            ("orders", _) => Self {
+            ("orders", false) => Self {
+                anomaly_if_slow: Some("no-final-answer"),
+                max_cut_off: nodes,
+                ..raft
+            },
+            ("orders", true) => Self {
                 anomaly_if_slow: Some("no-final-answer"),
                 max_cut_off: raft.max_cut_off.min(1),
                 ..raft

@@ -7,10 +7,18 @@
 //! Under every policy, a job runs exactly once, provided that its worker stays reachable. If the worker's reply is
 //! overdue, the balancer asks the worker for the job's status. The balancer reassigns the job only if the job
 //! definitely did not start, or if the worker is unreachable.
+//!
+//! `simple.rs` is a complete load balancer in one file, which shares no code with the policies. Read it first.
 
 mod compat;
 mod hardened;
+#[allow(
+    dead_code,
+    reason = "its `main` is used only when the file is built as a standalone program"
+)]
+mod simple;
 pub mod steps;
+mod variant;
 
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -24,6 +32,8 @@ use self::steps::Kind as PolicyKind;
 
 pub use hardened::message;
 pub use steps as policy;
+#[doc(hidden)]
+pub use variant::Variant;
 
 /// The slots that a worker may have. Every load report lists all of them. Eddy has the same limit.
 const SLOTS: RangeInclusive<u64> = 1..=10_000;

@@ -6,14 +6,22 @@
 //!    System", 1982).
 //! 3. [`FirstLive::with_majority`]: like strategy 1, but the leader must receive heartbeats from a majority.
 //! 4. [`Lease`]: a majority grants one node the leadership for a limited time. This is the default, and the only
-//!    strategy that never has two leaders at once.
+//!    one of the four that never has two leaders at once.
 //!
 //! With every strategy, clients find the leader by sending [`Request::Leader`].
+//!
+//! `simple.rs` is a complete lease-based solution in one file. It needs no disk, and shares no code with the strategies.
 
 mod compat;
 mod hardened;
+#[allow(
+    dead_code,
+    reason = "its `main` is used only when the file is built as a standalone program"
+)]
+mod simple;
 mod steps;
 mod strategy;
+mod variant;
 
 use std::collections::BTreeMap;
 
@@ -26,6 +34,8 @@ pub use steps::bully;
 pub use steps::bully::Bully;
 pub use steps::first_live::FirstLive;
 pub use strategy::Strategy;
+#[doc(hidden)]
+pub use variant::Variant;
 
 /// A number that identifies a period of leadership. Each term should have at most one leader, and a new leader should
 /// have a higher term than all earlier leaders.

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
-use leader_election::{Clock, Strategy, Timing};
+use leader_election::{Clock, Strategy, Timing, Variant};
 use raft::{Disk, FileDisk, StartMode};
 
 /// A node that takes part in leader election.
 #[derive(Parser)]
 struct Arguments {
-    /// Which step of the lesson to run. The default is the final solution.
+    /// Which step of the lesson to run. `simple` is the one-file solution, and the default is the hardened one.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "lease")]
-    strategy: Strategy,
+    strategy: Variant,
 
     /// Directory that stores election terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
     /// set. Otherwise the data is temporary and does not survive a restart. Used by --strategy lease.
@@ -47,7 +47,7 @@ fn parse_clock_rate(text: &str) -> Result<f64, String> {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if arguments.start.is_some() && arguments.strategy != Strategy::Lease {
+    if arguments.start.is_some() && arguments.strategy != Variant::Step(Strategy::Lease) {
         let text = "--start needs a strategy that stores its data: lease";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)

@@ -14,10 +14,18 @@
 //! The README builds up to this solution in steps. [`Strategy`] lists the steps, and module `steps` implements them.
 //! The steps reuse as much of the final solution's code as possible. Some steps use primary-backup replication (module
 //! `steps::primary`) instead of Raft groups.
+//!
+//! `simple.rs` is a complete shop in one file, which keeps a single log in lin-kv. Read it first.
 
 mod hardened;
+#[allow(
+    dead_code,
+    reason = "its `main` is used only when the file is built as a standalone program"
+)]
+mod simple;
 mod steps;
 mod strategy;
+mod variant;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,6 +38,8 @@ pub use hardened::archive;
 pub use hardened::ring::{POINTS, Ring};
 pub use hardened::shop;
 pub use strategy::Strategy;
+#[doc(hidden)]
+pub use variant::Variant;
 
 use crate::hardened::archive::Files;
 use crate::hardened::consensus::Groups;

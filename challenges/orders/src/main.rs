@@ -7,15 +7,15 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use orders::archive::Directory;
-use orders::{Options, REQUEST_TIMEOUT, Strategy};
+use orders::{Options, REQUEST_TIMEOUT, Strategy, Variant};
 use raft::{Disk, FileDisk, StartMode};
 
 /// A sharded order service that never oversells its stock.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson to run. The default is the final solution.
+    /// The step of the lesson to run. `simple` is the one-file solution, and the default is the hardened one.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "sharded")]
-    strategy: Strategy,
+    strategy: Variant,
 
     /// Directory for the Raft logs and order archives, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
     /// that is set. Otherwise, each start uses a new temporary directory. Used by the strategies `one-log`, `parts` and
@@ -69,7 +69,7 @@ fn main() -> ExitCode {
     if arguments.start.is_some()
         && !matches!(
             arguments.strategy,
-            Strategy::OneLog | Strategy::Parts | Strategy::Sharded
+            Variant::Step(Strategy::OneLog | Strategy::Parts | Strategy::Sharded)
         )
     {
         let text = "--start needs a strategy that stores its data: one-log, parts or sharded";

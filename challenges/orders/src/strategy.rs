@@ -1,4 +1,4 @@
-//! The values of `--strategy`: the ways to implement a shop that sells products from a limited stock. The lesson
+//! The ways to implement a shop that sells products from a limited stock. The lesson
 //! (`README.md`) presents these strategies one after another.
 //!
 //! Some strategies divide the products into groups, called *shards*, which are replicated separately.

@@ -171,7 +171,7 @@ fn run_header(target: &str) -> [&str; 7] {
     ]
 }
 
-/// Returns the table of the simulated runs of Maelstrom's other workloads.
+/// Returns the table of the simulated runs of the workloads that are not Fly.io's challenges.
 pub fn simulated() -> String {
     let cells = |row: &Row<SuiteResult>| {
         let [median, p99, max] = row.latencies();

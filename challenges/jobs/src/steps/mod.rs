@@ -2,7 +2,7 @@
 //! each slot runs one job at a time.
 //!
 //! A policy uses only its node's local view, handles one job at a time, and sends no messages. To add a policy,
-//! implement [`Policy`] in a new file and add a variant to [`Kind`].
+//! implement [`Policy`] in a new file and add a variant to [`Kind`] and to the list in `variant.rs`.
 
 // The files are named so that they sort in the order of the lesson.
 #[path = "step4_best.rs"]

@@ -8,5 +8,6 @@ mod options;
 mod policies;
 mod recovery;
 mod requests;
+mod simple;
 mod steps;
 mod swarm;

@@ -8,5 +8,6 @@ mod data_dir;
 mod every_order;
 mod lease;
 mod recovery;
+mod simple;
 mod steps;
 mod swarm;

@@ -12,5 +12,6 @@ mod on_disk;
 mod recovery;
 mod restart;
 mod sharded;
+mod simple;
 mod steps;
 mod swarm;
