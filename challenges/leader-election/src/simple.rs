@@ -8,8 +8,8 @@
 //! whenever a quorum is connected and a round trip takes less than [`CALL_TIMEOUT`]. It relies on clocks in two ways:
 //!
 //! - Two nodes can lead at once if the rates of their monotonic clocks differ by more than 1%.
-//! - Nothing is stored on disk, so terms come from the wall clock. If wall clocks disagree and nodes also restart, a
-//!   new leader can get a lower term than an earlier one.
+//! - Nothing is stored on disk, so the wall clock stands in for a node's memory. If wall clocks disagree, a node that has
+//!   just started can report a lower term than it did before, or no leader until it has run for as long as they differ.
 
 use glomers::prelude::*;
 use glomers::sync::mpsc;
@@ -39,7 +39,7 @@ pub enum Request {
     Leader,
     PreVote { term: Term },
     Vote { term: Term },
-    Renew { term: Term },
+    Renew { term: Term, sent_ms: u64 },
 }
 
 #[derive(Serialize)]
@@ -70,6 +70,7 @@ struct Tenure {
 }
 
 pub struct Election {
+    started_at: Instant,
     promise: RefCell<Promise>,
     /// The highest term that this node has voted in or renewed. It votes only in higher terms.
     highest_term: Cell<Term>,
@@ -88,7 +89,7 @@ impl Node for Election {
             Request::Leader => return self.leader(),
             Request::PreVote { term } => self.would_vote(cx.sender(), term),
             Request::Vote { term } => self.vote(cx.sender(), term),
-            Request::Renew { term } => self.follow(cx.sender(), term),
+            Request::Renew { term, sent_ms } => self.follow(term, sent_ms, cx),
         };
         Ok(Reply::Answer(Answer { agrees }))
     }
@@ -106,11 +107,12 @@ impl Election {
     /// Creates a node that assumes the worst about its past: it has just made a promise, and voted in every term so far.
     pub fn new(cx: &Context) -> Self {
         Self {
+            started_at: Instant::now(),
             promise: RefCell::new(Promise {
                 to: None,
                 until: Instant::now() + PROMISE,
             }),
-            highest_term: Cell::new(wall_clock_term(cx)),
+            highest_term: Cell::new(wall_clock_ms(cx)),
             tenure: RefCell::new(None),
         }
     }
@@ -128,7 +130,7 @@ impl Election {
 
     /// Runs for election, unless this node has made a promise to another node. If it wins, it leads as long as it can.
     async fn campaign(&self, cx: &Context) {
-        let term = wall_clock_term(cx).max(self.highest_term.get() + 1);
+        let term = wall_clock_ms(cx).max(self.highest_term.get() + 1);
         // A pre-vote binds nobody. Without it, a node that can send but not receive would tie up the votes forever.
         if !self.would_vote(cx.id(), term) || !quorum_agrees(Request::PreVote { term }, cx).await {
             return;
@@ -144,7 +146,9 @@ impl Election {
         while Instant::now() < lease_end {
             // Every promise begins after this moment, so the lease ends first, however late the answers arrive.
             let sent_at = Instant::now();
-            if self.promise(cx.id(), term) && quorum_agrees(Request::Renew { term }, cx).await {
+            let sent_ms = wall_clock_ms(cx);
+            let renew = Request::Renew { term, sent_ms };
+            if self.promise(cx.id(), term) && quorum_agrees(renew, cx).await {
                 lease_end = sent_at + LEASE;
                 self.record_tenure(cx.id(), term, lease_end);
             }
@@ -162,11 +166,14 @@ impl Election {
         self.would_vote(candidate, term) && self.promise(candidate, term)
     }
 
-    /// Renews the lease of `leader` if this node can, and returns whether it did.
-    fn follow(&self, leader: &str, term: Term) -> bool {
-        let has_promised = self.promise(leader, term);
-        if has_promised {
-            self.record_tenure(leader, term, Instant::now() + LEASE);
+    /// Renews the sender's lease if this node can, and returns whether it did.
+    fn follow(&self, term: Term, sent_ms: u64, cx: &Context) -> bool {
+        let has_promised = self.promise(cx.sender(), term);
+        // A renewal from before a restart may be from a leader whose successor this node has already reported.
+        let age = Duration::from_millis(wall_clock_ms(cx).saturating_sub(sent_ms));
+        let may_be_outdated = self.tenure.borrow().is_none() && age > self.started_at.elapsed();
+        if has_promised && !may_be_outdated {
+            self.record_tenure(cx.sender(), term, Instant::now() + LEASE);
         }
         has_promised
     }
@@ -226,8 +233,8 @@ async fn quorum_agrees(request: Request, cx: &Context) -> bool {
 }
 
 /// Returns the milliseconds since the Unix epoch. Unlike a counter in memory, they keep growing across a restart.
-fn wall_clock_term(cx: &Context) -> Term {
-    cx.wall_clock().as_millis() as Term
+fn wall_clock_ms(cx: &Context) -> u64 {
+    cx.wall_clock().as_millis() as u64
 }
 
 fn main() -> std::process::ExitCode {

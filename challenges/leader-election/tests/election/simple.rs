@@ -85,6 +85,15 @@ fn clock_skew_with_restarts_can_lower_the_term() {
     assert!(has_lower_term);
 }
 
+/// The adversary of this seed holds back a renewal until its receiver has led, crashed and restarted.
+#[test]
+fn renewal_that_is_delayed_across_a_restart_does_not_lower_the_term() {
+    let swarm = swarm().without(&[FaultKind::ClockSkew]).adversary(1.0);
+    let run = run(&swarm.sample(Seed(32)));
+    run.assert_safe();
+    assert!(run.kills() > 0);
+}
+
 /// A leader whose clock is more than 1% slower than this voter's would still claim to lead at the last request.
 #[test]
 fn voter_is_bound_for_1010_ms_after_its_start_and_after_a_promise() {

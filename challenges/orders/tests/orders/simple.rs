@@ -3,7 +3,7 @@
 use eddy_harness::nemesis::{Fault, Kill, Partition, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Simulation, secs};
+use eddy_harness::simulation::{FaultKind, Simulation, secs};
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
 use orders::{Options, Variant};
@@ -47,7 +47,9 @@ fn crash_of_all_nodes_loses_nothing() {
 
 #[test]
 fn random_faults_are_tolerated() {
-    swarm().time_limit(secs(6), secs(2)).for_each(3, |config| {
+    // The nodes send each other nothing, so faults of their links would have no effect.
+    let swarm = swarm().without(&FaultKind::OF_LINKS);
+    swarm.time_limit(secs(6), secs(2)).for_each(3, |config| {
         let simulation = config.simulation().nodes(config.nodes, node);
         let run = simulation.run(config.load());
         if run.failure().is_some() || !has_sold_nothing(&run) {
