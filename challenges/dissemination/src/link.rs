@@ -115,6 +115,8 @@ pub(crate) enum Action {
     Send,
     /// Call [`Link::probe`].
     Probe,
+    /// Call [`Link::send`] and ask for an answer, because the peer has never reported what it holds.
+    Hello,
     /// Call [`Link::suspect`].
     Suspect,
 }

@@ -5,8 +5,9 @@
 //! sender and its receiver, and versions and timestamps are valid only for that pair. A node that sees a new incarnation
 //! resets its link, so its next delta covers everything.
 //!
-//! In an idle cluster, no message would reveal a restart. A new node therefore sends a probe, its *hello*, to each
-//! neighbor that has not reported what it holds.
+//! In an idle cluster, no message would reveal a restart. A new node therefore sends a *hello*, which asks for an answer,
+//! to each neighbor that has not reported what it holds. A hello carries new items. If it only listed them, the first item
+//! after the node's wait for its cluster would take another round trip.
 
 use std::collections::BTreeMap;
 

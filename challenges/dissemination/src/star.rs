@@ -199,6 +199,7 @@ impl<T: Item> Star<T> {
                 match action {
                     Action::Send => _ = self.send(peer, Wants::Nothing, logs, now),
                     Action::Probe => self.probe(peer, logs, now),
+                    Action::Hello => _ = self.send(peer, Wants::Answer, logs, now),
                     Action::Suspect => {
                         self.link(peer).suspect(now);
                         self.failover.record_suspicion(peer);
@@ -214,7 +215,7 @@ impl<T: Item> Star<T> {
         self.links.iter().filter_map(|(&peer, link)| {
             let is_hub = peer == self.hub();
             let needs_hello = link.is_unexplored() && (is_hub || self.failover.is_follower(peer));
-            let hello = needs_hello.then(|| (hello_at(self.started_at, is_hub), Action::Probe));
+            let hello = needs_hello.then(|| (hello_at(self.started_at, is_hub), Action::Hello));
             let (at, action) = link
                 .next_action(&self.policy(peer))
                 .into_iter()
