@@ -18,6 +18,11 @@ pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 /// How long a link may be idle before it sends a heartbeat, which requests an acknowledgement.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
+/// The interval between heartbeats to a suspected peer. A restarted node must not send anything until it has received a
+/// message (see `Context::wait_for_cluster`), so a longer interval delays its return. A shorter one costs more messages
+/// during an outage.
+const SUSPECT_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The peer is suspected once a message has been unacknowledged for this duration plus two round trips.
 /// This node holds back client requests that depend on a suspected peer.
 const SUSPECT_AFTER: Duration = Duration::from_millis(300);
@@ -187,7 +192,12 @@ impl Link {
     /// Assigns the next number to an outgoing message that requests an acknowledgement, and records its send time.
     pub fn assign_message_number(&mut self, now: Instant) -> u64 {
         self.latest_number += 1;
-        self.heartbeat_at = now + HEARTBEAT_INTERVAL;
+        let interval = if self.is_suspected(now) {
+            SUSPECT_HEARTBEAT_INTERVAL
+        } else {
+            HEARTBEAT_INTERVAL
+        };
+        self.heartbeat_at = now + interval;
         if self.unacked_messages.len() < MAX_UNACKED_MESSAGES {
             self.unacked_messages.push_back((self.latest_number, now));
         }

@@ -65,6 +65,8 @@ impl Broker {
             return;
         }
         self.links[node].reset_for_incarnation(incarnation, now);
+        // The node cannot rejoin before it has acknowledged the entries, so it must not delay that.
+        self.links[node].schedule_request_by(now, now);
         let known_offsets = self.offsets.keys().map(|key| (key.clone(), None));
         self.links[node].unacked_offsets = known_offsets.collect();
         for shard in &mut self.shards {
@@ -133,7 +135,7 @@ impl Broker {
                 let round_trip = self.links[node].round_trip();
                 leader.update_retry(node, leadership.version, made_progress, round_trip, now);
                 if ack.resend {
-                    self.links[node].schedule_send_by(now);
+                    self.links[node].schedule_request_by(now, now);
                 } else if leader.progress[node].sent < shard.journal.len() {
                     // Schedule the next batch of entries for a node that is catching up.
                     self.links[node].schedule_send_by(now + BACKGROUND_SEND_DELAY);

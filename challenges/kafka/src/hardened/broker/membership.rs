@@ -9,7 +9,7 @@ use super::Broker;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::link::UNREACHABLE_AFTER;
 use crate::hardened::placement;
-use crate::hardened::shard::{PendingProposal, Role};
+use crate::hardened::shard::{MAX_CATCH_UP_ENTRIES, PendingProposal, Role};
 
 /// The in-sync followers that are alive take turns trying to replace their leader. This is the delay between turns.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
@@ -160,12 +160,14 @@ impl Broker {
             .retain(|joiner, _| candidate_members.contains(joiner));
         for member in candidate_members {
             let progress = &leader.progress[member.node];
-            match leader.joining.get(&member) {
-                None if progress.acked_version.is_some() && progress.acked >= committed_len => {
-                    leader.joining.insert(member, journal_len);
-                }
-                Some(required_len) if progress.acked >= *required_len => in_sync.push(member),
-                _ => {}
+            // Under load, a node outside the in-sync set always lags a little. Commits may wait for one batch.
+            let is_close = progress.acked + MAX_CATCH_UP_ENTRIES >= committed_len;
+            if progress.acked_version.is_some() && is_close {
+                leader.joining.entry(member).or_insert(journal_len);
+            }
+            let required_len = leader.joining.get(&member);
+            if required_len.is_some_and(|len| progress.acked >= *len) {
+                in_sync.push(member);
             }
         }
         let should_propose =

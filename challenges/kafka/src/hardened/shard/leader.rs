@@ -12,7 +12,7 @@ use crate::hardened::retry::RetryTimer;
 use crate::hardened::wire::{Ack, AppendEntries, Batch};
 
 /// The maximum number of entries that one batch carries to a node that is not in sync.
-const MAX_CATCH_UP_ENTRIES: usize = 10_000;
+pub const MAX_CATCH_UP_ENTRIES: usize = 10_000;
 
 /// The state of a leader.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ mod leader;
 use tokio::time::Instant;
 
 pub use follower::Follower;
-pub use leader::{Leader, Progress};
+pub use leader::{Leader, MAX_CATCH_UP_ENTRIES, Progress};
 
 use crate::hardened::journal::Journal;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
