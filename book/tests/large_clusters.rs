@@ -1,27 +1,24 @@
 //! Tests the recovery bounds of each `DESIGN.md` in clusters that are larger than those of the challenge's own test.
 
-use std::time::Duration;
-
 use book::catalog::{self, Challenge};
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use glomers::Context;
 
 use test_support::outages::{Bounds, assert_recovers};
+use test_support::search::Bound;
 
 const NODE_COUNTS: [usize; 2] = [9, 25];
 
-fn assert_bounds(name: &str, recovery: Duration, failover: Duration) {
+fn assert_bounds(name: &str, bounds: &Bounds) {
+    eprintln!("{name}:");
     let challenge = || catalog::challenge(name).expect("the challenge exists");
-    for node_count in NODE_COUNTS {
-        eprint!("{name} on {node_count} nodes, ");
-        let cluster = |seed| {
-            let hardened = challenge().steps.pop().expect("a challenge has steps");
-            let make_node = hardened.node_factory();
-            Simulation::new(seed).nodes(node_count, move |cx: &Context| make_node(cx))
-        };
-        let load = || load(challenge()).concurrency(2 * node_count);
-        assert_recovers(&Bounds { recovery, failover }, cluster, load);
-    }
+    let cluster = |seed, &node_count: &usize| {
+        let hardened = challenge().steps.pop().expect("a challenge has steps");
+        let make_node = hardened.node_factory();
+        Simulation::new(seed).nodes(node_count, move |cx: &Context| make_node(cx))
+    };
+    let load = |node_count: &usize| load(challenge()).concurrency(2 * node_count);
+    assert_recovers(bounds, &NODE_COUNTS, cluster, load);
 }
 
 fn load(challenge: Challenge) -> Load {
@@ -34,17 +31,26 @@ fn load(challenge: Challenge) -> Load {
 #[test]
 #[ignore = "simulates large clusters for minutes"]
 fn solutions_without_leaders_recover_within_their_bounds() {
-    for name in ["g-counter", "g-set", "pn-counter", "txn-rw-register"] {
-        assert_bounds(name, secs(4), ms(100));
+    for name in ["g-set", "pn-counter", "txn-rw-register"] {
+        assert_bounds(name, &Bounds::ALWAYS_AVAILABLE);
     }
+    let bounds = Bounds {
+        recovery: Bound::of(secs(4)).plus_round_trips(4),
+        failover: Bound::of(ms(100)).plus_round_trips(2),
+    };
+    assert_bounds("g-counter", &bounds);
 }
 
 /// `orders` is missing, because a larger minority can hold two of a shard's three replicas.
 #[test]
 #[ignore = "simulates large clusters for minutes"]
 fn solutions_with_leaders_recover_within_their_bounds() {
-    assert_bounds("leader-election", secs(4), secs(4));
-    for name in ["lin-kv", "txn-list-append", "kafka"] {
-        assert_bounds(name, secs(3), secs(4));
-    }
+    let bounds = |fixed_recovery, round_trips| Bounds {
+        recovery: Bound::of(fixed_recovery).plus_round_trips(round_trips),
+        failover: Bound::of(secs(4)).plus_round_trips(10),
+    };
+    assert_bounds("leader-election", &bounds(secs(4), 10));
+    assert_bounds("lin-kv", &bounds(secs(3), 30));
+    assert_bounds("txn-list-append", &bounds(secs(3), 30));
+    assert_bounds("kafka", &bounds(secs(3), 10));
 }

@@ -59,8 +59,8 @@ struct Cluster<T: Item> {
     /// The number of messages that each node has sent or received.
     message_counts_by_node: Vec<u64>,
     named_hubs: BTreeMap<(usize, bool), usize>,
-    /// A node sends nothing before this time, unless it receives a message. See `Context::wait_for_cluster`.
-    waits_until: Vec<Instant>,
+    /// When each node is polled next. As in the runtime, that happens only after an event or at the node's deadline.
+    poll_at: Vec<Option<Instant>>,
     start: Instant,
     now: Instant,
     is_lost: LossPredicate,
@@ -99,7 +99,7 @@ impl<T: Item + PartialEq> Cluster<T> {
             has_anti_entropy: true,
             message_counts_by_node: vec![0; node_count],
             named_hubs: BTreeMap::new(),
-            waits_until: vec![now; node_count],
+            poll_at: vec![Some(now); node_count],
             start: now,
             now,
             is_lost: Box::new(|_, _, _, _| false),
@@ -113,6 +113,7 @@ impl<T: Item + PartialEq> Cluster<T> {
         self.published_at.push(self.now);
         self.apply(node, self.nodes[node].origin, &item);
         self.nodes[node].publish(item, self.now);
+        self.poll_at[node] = Some(self.now);
     }
 
     /// Replaces a node with an empty one.
@@ -124,6 +125,7 @@ impl<T: Item + PartialEq> Cluster<T> {
             self.windows,
             self.now,
         );
+        self.poll_at[node] = Some(self.now);
         self.data[node].clear();
         self.received[node].clear();
         self.received_at[node].clear();
@@ -169,6 +171,7 @@ impl<T: Item + PartialEq> Cluster<T> {
             let key = (self.now + self.hop + jitter, number);
             self.in_flight.insert(key, (node, peer, gossip));
         }
+        self.poll_at[node] = self.nodes[node].next_deadline();
     }
 
     /// Runs the cluster until time `end`, which is relative to the start of the test. Returns whether any message other
@@ -176,14 +179,10 @@ impl<T: Item + PartialEq> Cluster<T> {
     fn run_until(&mut self, end: Duration) -> bool {
         let end = self.start + end;
         let sent_before = self.total_sent;
-        // As in the runtime, a node is polled only after an event or at its deadline. Polling all nodes after every
-        // event would dominate the cost of a large cluster. The caller may have changed any node, so all start as due.
-        let mut deadlines = Vec::from_iter(self.waits_until.iter().copied().map(Some));
         loop {
-            for (node, deadline) in deadlines.iter_mut().enumerate() {
-                if deadline.is_some_and(|deadline| deadline <= self.now) {
+            for node in 0..self.nodes.len() {
+                if self.poll_at[node].is_some_and(|at| at <= self.now) {
                     self.poll(node);
-                    *deadline = self.nodes[node].next_deadline();
                 }
             }
             let arrival = self
@@ -191,7 +190,7 @@ impl<T: Item + PartialEq> Cluster<T> {
                 .keys()
                 .next()
                 .map(|(arrives_at, _)| *arrives_at);
-            let timer = deadlines.iter().flatten().min().copied();
+            let timer = self.poll_at.iter().flatten().min().copied();
             let next = arrival.into_iter().chain(timer).min();
             let Some(next) = next.filter(|next| *next <= end) else {
                 self.now = end;
@@ -213,8 +212,7 @@ impl<T: Item + PartialEq> Cluster<T> {
                     self.apply(to, *origin, item);
                 }
                 self.received[to].extend(received);
-                self.waits_until[to] = self.now;
-                deadlines[to] = Some(self.now);
+                self.poll_at[to] = Some(self.now);
             }
         }
     }

@@ -2,5 +2,7 @@
 
 pub mod attack;
 pub mod book_module;
+pub mod conditions;
 pub mod controlled_node;
 pub mod outages;
+pub mod search;

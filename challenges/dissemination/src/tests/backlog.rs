@@ -98,6 +98,7 @@ fn offers_that_queue_up_during_a_pause_cause_one_repair() {
     for from in (0..4).cycle().take(12) {
         let offer = Step::Offer(cluster.nodes[from].logs.vector());
         cluster.nodes[4].receive(from, offer.into(), cluster.now);
+        cluster.poll_at[4] = Some(cluster.now);
     }
     // Reconnect the node just before its requests are due, or the fast path would send the items first.
     cluster.run_for(WINDOWS.round + ms(999));

@@ -1,7 +1,10 @@
 //! Searches for a counterexample to each bound in the README, with every profile, in a single star and in groups.
 //!
-//! Nothing is published after a fault has ended, and the network drops all offers. A bound thus holds without the luck of a
-//! later item or a well-timed offer.
+//! The start, the latency and the load vary. The network drops all offers, and many trials have no load. A bound thus holds
+//! without the luck of a well-timed offer or a later item.
+
+use test_support::conditions::{Conditions, Start, WAIT_FOR_CLUSTER};
+use test_support::search::{self, Trial};
 
 use super::*;
 use crate::groups::MAX_STAR_SIZE;
@@ -18,35 +21,63 @@ const SMALL: RangeInclusive<usize> = 2..=7;
 const LARGE: RangeInclusive<usize> = 8..=MAX_STAR_SIZE;
 const GROUPED: RangeInclusive<usize> = MAX_STAR_SIZE + 1..=100;
 
-/// Runs a scenario for each seed, profile and range of sizes, on an idle cluster whose hops take at most 100 ms.
+/// The operations per second in challenge 3d. Half of them are writes.
+const OFFICIAL_RATE: f64 = 100.0;
+
+/// Runs a scenario for each seed, profile and range of sizes, on a cluster that has been through the trial's start.
 fn search(
     seed_count: u64,
     profiles: &[Windows],
     sizes: &[RangeInclusive<usize>],
-    scenario: impl Fn(&mut Cluster<i64>) + Sync,
+    scenario: impl Fn(&mut Cluster<i64>, &Trial) + Sync,
 ) {
-    for_seeds(seed_count, |Seed(seed)| {
-        let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        for &windows in profiles {
-            for size in sizes {
-                let mut cluster =
-                    Cluster::new(rng.random_range(size.clone()), windows, rng.random());
-                cluster.has_anti_entropy = false;
-                cluster.hop = if rng.random() {
-                    HOP
-                } else {
-                    ms(rng.random_range(1..100))
-                };
-                cluster.run_for(secs(2));
-                cluster.write_for(secs(1), rng.random_range(0..3), &[]);
-                cluster.run_for(secs(7));
-                scenario(&mut cluster);
-            }
-        }
-    });
+    let cases = profiles
+        .iter()
+        .flat_map(|&windows| sizes.iter().map(move |size| (windows, size)));
+    let cases = Vec::from_iter(cases);
+    search::search(
+        seed_count,
+        OFFICIAL_RATE,
+        &cases,
+        |trial, &(windows, size)| {
+            let mut rng = trial.seed.stream("cluster");
+            let mut cluster = Cluster::new(rng.random_range(size.clone()), windows, rng.random());
+            cluster.has_anti_entropy = false;
+            cluster.go_through_start(&trial.conditions);
+            scenario(&mut cluster, trial);
+        },
+    );
+}
+
+/// Returns how many items clients publish in `duration`.
+fn write_count(trial: &Trial, duration: Duration) -> usize {
+    (trial.conditions.rate / 2.0 * duration.as_secs_f64()).round() as usize
 }
 
 impl Cluster<i64> {
+    fn go_through_start(&mut self, conditions: &Conditions) {
+        self.hop = conditions.latency;
+        if conditions.start == Start::Cold {
+            self.wait_for_cluster(0..self.nodes.len());
+        } else {
+            let count = self.rng.random_range(1..4);
+            self.write_for(secs(3), count, &[]);
+            self.run_for(secs(7));
+        }
+        if let Start::Restart(node) = conditions.start {
+            self.restart(node);
+            self.wait_for_cluster([node]);
+        }
+        self.run_for(conditions.idle);
+    }
+
+    /// Keeps nodes that have just started silent, as `Context::wait_for_cluster` does. A write or a message ends the wait.
+    fn wait_for_cluster(&mut self, nodes: impl IntoIterator<Item = usize>) {
+        for node in nodes {
+            self.poll_at[node] = Some(self.now + WAIT_FOR_CLUSTER);
+        }
+    }
+
     fn has_groups(&self) -> bool {
         self.nodes.len() > MAX_STAR_SIZE && self.windows.direct.is_none()
     }
@@ -107,56 +138,83 @@ impl Cluster<i64> {
     }
 
     /// Splits the cluster for `duration`, during which one or more items are published.
-    fn partition_for(&mut self, duration: Duration) {
+    fn partition_for(&mut self, trial: &Trial, duration: Duration) {
         let side = self.random_nodes();
         self.partition(side);
+        // The load matters most when the partition ends, and it is expensive in a large cluster.
+        let busy_time = duration.min(secs(1));
         let count = [1, 1, 3, 20][self.rng.random_range(0..4)];
-        self.write_for(duration, count, &[]);
+        self.write_for(duration - busy_time, count, &[]);
+        self.write_for(busy_time, write_count(trial, busy_time), &[]);
         self.partition(Vec::new());
     }
 
-    /// Runs until all nodes that are not `down` have the same data, and asserts that this takes at most `bound`.
-    #[track_caller]
-    fn assert_converges_within(&mut self, bound: Duration, down: &[usize]) {
-        let start = self.now;
-        while !self.agrees_without(down) && self.now < start + bound + secs(30) {
-            self.run_for(ms(50));
+    /// Runs under the trial's load until every node that is not `down` has all items that one of them has now. Returns how
+    /// long that took, and gives up after a minute.
+    fn catch_up(&mut self, trial: &Trial, down: &[usize]) -> Duration {
+        let live_nodes = Vec::from_iter((0..self.nodes.len()).filter(|node| !down.contains(node)));
+        let mut expected = Data::<i64>::new();
+        for (log, items) in live_nodes.iter().flat_map(|&node| &self.data[node]) {
+            if expected.get(log).map_or(0, Vec::len) < items.len() {
+                expected.insert(*log, items.clone());
+            }
         }
-        self.assert_at_most(self.now - start, bound);
+        let has_caught_up = |data: &Data<i64>| {
+            expected
+                .iter()
+                .all(|(log, items)| data.get(log).is_some_and(|held| held.starts_with(items)))
+        };
+        let (step, mut elapsed) = (ms(50), Duration::ZERO);
+        while !live_nodes
+            .iter()
+            .all(|&node| has_caught_up(&self.data[node]))
+            && elapsed < secs(60)
+        {
+            let count = write_count(trial, elapsed + step) - write_count(trial, elapsed);
+            self.write_for(step, count, down);
+            elapsed += step;
+        }
+        elapsed
     }
 
     #[track_caller]
-    fn assert_at_most<V: PartialOrd + std::fmt::Debug>(&self, value: V, bound: V) {
-        assert!(
-            value <= bound,
-            "{value:?} exceeds {bound:?}: {} nodes, {:?}, {:?} per hop",
-            self.nodes.len(),
-            self.windows,
-            self.hop
-        );
+    fn assert_catches_up_within(&mut self, trial: &Trial, bound: Duration, down: &[usize]) {
+        trial.assert_within("catching up", self.catch_up(trial, down), bound);
     }
 
-    /// Returns the bound on the time from the end of a partition of up to 16 s until all nodes agree, for a partition that
-    /// begins now. Until an item has been delivered, a hub knows no round trips.
-    fn recovery_bound(&self) -> Duration {
-        let bound = secs(2).max(self.windows.round + ms(1600));
-        if self.published_at.is_empty() {
-            bound + secs(2)
-        } else {
-            bound
+    /// Asserts that every item published at or after `since` reaches all nodes that are not `down` within `bound`.
+    #[track_caller]
+    fn assert_latency(&mut self, trial: &Trial, since: Instant, bound: Duration, down: &[usize]) {
+        self.run_for(bound);
+        trial.assert_within("latency", self.max_latency_since(since), bound);
+        assert!(self.agrees_without(down), "an item is overdue: {trial}");
+    }
+
+    /// Returns the bound on the time from the end of a partition of up to 16 s until all nodes agree. Until an item has been
+    /// delivered, a hub knows no round trips.
+    fn recovery_bound(&self, start: Start) -> Duration {
+        let bound = secs(2).max(2 * self.windows.round + ms(1200)) + 4 * self.hop;
+        match start {
+            Start::Warm => bound,
+            Start::Cold | Start::Restart(_) => bound + secs(2),
         }
+    }
+
+    /// Returns the bound on the time from the end of a restarted node's wait until it has all items.
+    fn restart_bound(&self, dead_count: usize) -> Duration {
+        self.windows.round + secs(4) + secs(4) * dead_count as u32
     }
 }
 
 #[test]
 fn recovery_from_a_partition() {
-    search(18, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster| {
+    search(18, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
         // The second partition meets the roles that the first has left behind.
-        let bound = cluster.recovery_bound();
+        let bound = cluster.recovery_bound(trial.conditions.start);
         for _ in 0..2 {
             let duration = ms(cluster.rng.random_range(0..=16_000));
-            cluster.partition_for(duration);
-            cluster.assert_converges_within(bound, &[]);
+            cluster.partition_for(trial, duration);
+            cluster.assert_catches_up_within(trial, bound, &[]);
             let pause = ms(cluster.rng.random_range(0..5000));
             cluster.run_for(pause);
         }
@@ -164,32 +222,18 @@ fn recovery_from_a_partition() {
 }
 
 #[test]
-fn recovery_from_a_partition_at_the_start() {
-    search(3, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster| {
-        cluster.restart_and_disconnect(&Vec::from_iter(0..cluster.nodes.len()), &[]);
-        cluster.published_at.clear();
-        let (bound, duration) = (
-            cluster.recovery_bound(),
-            ms(cluster.rng.random_range(0..=16_000)),
-        );
-        cluster.partition_for(duration);
-        cluster.assert_converges_within(bound, &[]);
-    });
-}
-
-#[test]
 fn recovery_from_a_long_partition() {
-    search(3, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster| {
+    search(3, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
         let duration = secs(cluster.rng.random_range(16..300));
-        let bound = cluster.recovery_bound() + (duration / 20).min(secs(10));
-        cluster.partition_for(duration);
-        cluster.assert_converges_within(bound, &[]);
+        let bound = cluster.recovery_bound(trial.conditions.start) + (duration / 20).min(secs(10));
+        cluster.partition_for(trial, duration);
+        cluster.assert_catches_up_within(trial, bound, &[]);
     });
 }
 
 #[test]
 fn recovery_from_restarts() {
-    search(12, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster| {
+    search(12, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
         let survivor = cluster.random_node();
         cluster.write(survivor);
         cluster.run_for(secs(7));
@@ -204,18 +248,16 @@ fn recovery_from_restarts() {
         let wait = if cluster.rng.random() {
             Duration::ZERO
         } else {
-            secs(5)
+            cluster.wait_for_cluster(restarted);
+            WAIT_FOR_CLUSTER
         };
-        for node in restarted {
-            cluster.waits_until[node] = cluster.now + wait;
-        }
-        cluster.assert_converges_within(wait + secs(4) + secs(4) * down.len() as u32, &down);
+        cluster.assert_catches_up_within(trial, wait + cluster.restart_bound(down.len()), &down);
     });
 }
 
 #[test]
 fn recovery_from_restarts_with_a_broken_link() {
-    search(12, &PROFILES, &[3..=7, LARGE, GROUPED], |cluster| {
+    search(12, &PROFILES, &[3..=7, LARGE, GROUPED], |cluster, trial| {
         let survivor = cluster.random_node();
         cluster.write(survivor);
         cluster.run_for(secs(7));
@@ -226,39 +268,57 @@ fn recovery_from_restarts_with_a_broken_link() {
         }
         let link = [cluster.random_node(), cluster.random_node()];
         cluster.break_link(link);
-        cluster.assert_converges_within(secs(8), &[]);
+        cluster.assert_catches_up_within(trial, cluster.restart_bound(1), &[]);
     });
 }
 
 #[test]
 fn latency_and_overhead_at_any_load() {
-    search(6, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster| {
-        let (start, round, hop) = (cluster.now, cluster.windows.round, cluster.hop);
-        for _ in 0..4 {
-            let count = 1 << cluster.rng.random_range(0..5);
-            cluster.write_for(round * 3, count, &[]);
-        }
-        cluster.assert_converges_within(secs(5), &[]);
+    search(6, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
+        let (round, hop) = (cluster.windows.round, cluster.hop);
         let bound = match cluster.windows.direct {
             Some(window) => window + hop,
             None if cluster.has_groups() => 3 * round + 3 * hop,
             None if round <= ms(100) => 2 * round + 2 * hop,
             None => round + 2 * hop,
-        };
-        cluster.assert_at_most(cluster.max_latency_since(start), bound + ms(20));
-        cluster.run_for(secs(7));
-        let receipts = cluster.published_at.len() * (cluster.nodes.len() - 1);
-        if !cluster.has_groups() && cluster.windows.direct.is_none() {
-            cluster.assert_at_most(cluster.sent_item_count, receipts);
+        } + ms(25);
+        let start = cluster.now;
+        cluster.write_for(Duration::ZERO, 1, &[]);
+        if let Start::Restart(_) = trial.conditions.start {
+            // New items queue behind those that the restarted node has lost.
+            cluster.assert_catches_up_within(
+                trial,
+                WAIT_FOR_CLUSTER + cluster.restart_bound(0),
+                &[],
+            );
+        } else {
+            cluster.write_for(secs(1), write_count(trial, secs(1)), &[]);
+            cluster.assert_latency(trial, start, bound, &[]);
         }
-        assert!(!cluster.run_until(secs(100)), "only offers follow");
+
+        // A hello that crosses a round can cause an item to be sent twice, so the count begins after the hellos.
+        cluster.run_for(secs(3));
+        let (start, earlier_item_count) = (cluster.now, cluster.published_at.len());
+        cluster.sent_item_count = 0;
+        for _ in 0..3 {
+            let count = 1 << cluster.rng.random_range(0..5);
+            cluster.write_for(round * 3, count, &[]);
+        }
+        cluster.assert_latency(trial, start, bound, &[]);
+        cluster.run_for(secs(7));
+        if !cluster.has_groups() && cluster.windows.direct.is_none() {
+            let item_count = cluster.published_at.len() - earlier_item_count;
+            let receipts = item_count * (cluster.nodes.len() - 1);
+            assert_eq!(cluster.sent_item_count, receipts, "{trial}");
+        }
+        assert!(!cluster.run_until(secs(100)), "only offers follow: {trial}");
     });
 }
 
 #[test]
 fn latency_and_load_of_busy_groups() {
     let profiles = [PROFILES[0], PROFILES[1], PROFILES[3]];
-    search(3, &profiles, &[GROUPED], |cluster| {
+    search(3, &profiles, &[GROUPED], |cluster, trial| {
         let round = cluster.windows.round;
         let warm_up_rounds = 2 + to_ms(secs(2)).div_ceil(to_ms(round)) as u32;
         cluster.write_for(round * warm_up_rounds, 20 * warm_up_rounds as usize, &[]);
@@ -270,18 +330,17 @@ fn latency_and_load_of_busy_groups() {
             .iter()
             .max()
             .expect("there are nodes");
-        cluster.assert_at_most(*busiest as usize / 10, 4 * cluster.group_size());
-        cluster.assert_converges_within(secs(5), &[]);
-        cluster.assert_at_most(
-            cluster.max_latency_since(start),
-            round + 3 * cluster.hop + ms(20),
+        assert!(
+            *busiest as usize / 10 <= 4 * cluster.group_size(),
+            "{busiest} messages in ten rounds: {trial}"
         );
+        cluster.assert_latency(trial, start, round + 3 * cluster.hop + ms(20), &[]);
     });
 }
 
 #[test]
 fn latency_after_the_root_and_another_hub_die() {
-    search(6, &[Windows::balanced()], &[GROUPED], |cluster| {
+    search(6, &[Windows::balanced()], &[GROUPED], |cluster, trial| {
         let down = [0, cluster.group_size() * cluster.rng.random_range(1..7)];
         cluster.write_for(secs(3), 150, &down);
         let start = cluster.now;
@@ -289,20 +348,21 @@ fn latency_after_the_root_and_another_hub_die() {
         // The group of the second hub publishes nothing, so it can only notice that the rounds have stopped.
         let silent = Vec::from_iter((down[1]..down[1] + cluster.group_size()).chain([0]));
         cluster.write_for(secs(4), 200, &silent);
-        cluster.assert_converges_within(ms(3500), &down);
-        cluster.assert_at_most(cluster.max_latency_since(start), ms(3500));
+        cluster.assert_latency(trial, start, ms(3500), &down);
     });
 }
 
 #[test]
 fn failover_past_many_dead_nodes() {
-    search(12, &PROFILES[..2], &[LARGE], |cluster| {
+    search(12, &PROFILES[..2], &[LARGE], |cluster, trial| {
         let down = Vec::from_iter(0..cluster.rng.random_range(1..cluster.nodes.len() - 1));
         cluster.restart_and_disconnect(&[], &down);
         cluster.write_for(Duration::ZERO, 1, &down);
+        // The writer may not know a round trip yet, in which case each of its probes takes 2 s to time out.
         let doublings = down.len().ilog2();
-        cluster.assert_converges_within(
-            cluster.windows.round + secs(4) + ms(1500) * doublings,
+        cluster.assert_catches_up_within(
+            trial,
+            cluster.windows.round + secs(12) + secs(4) * doublings,
             &down,
         );
     });
@@ -310,53 +370,50 @@ fn failover_past_many_dead_nodes() {
 
 #[test]
 fn latency_of_a_node_without_a_link_to_the_hub() {
-    search(6, &PROFILES[..2], &[3..=7, 8..=25], |cluster| {
+    search(6, &PROFILES[..2], &[3..=7, 8..=25], |cluster, trial| {
         let (node, round) = (cluster.random_node().max(1), cluster.windows.round);
         cluster.break_link([0, node]);
         cluster.write(node);
         cluster.write_for(secs(60), 30, &[]);
         let start = cluster.now;
         cluster.write_for(secs(10), 30, &[]);
-        cluster.assert_converges_within(secs(5), &[]);
-        cluster.assert_at_most(
-            cluster.max_latency_since(start),
-            3 * round + 3 * cluster.hop + ms(20),
-        );
+        cluster.assert_latency(trial, start, 3 * round + 3 * cluster.hop + ms(20), &[]);
     });
 }
 
 /// A follower's message is timed to arrive just before a round, so a delayed one misses it. Its items must not wait again.
 #[test]
 fn latency_when_the_network_slows_down() {
-    search(12, &PROFILES[..2], &[3..=7], |cluster| {
+    search(12, &PROFILES[..2], &[3..=7], |cluster, trial| {
         let (start, round) = (cluster.now, cluster.windows.round);
         let duration = round * 6 + ms(cluster.rng.random_range(0..to_ms(round)));
         cluster.write_for(duration, 100, &[]);
         cluster.hop += ms(cluster.rng.random_range(10..50));
         cluster.write_for(round * 3, 50, &[]);
-        cluster.assert_converges_within(secs(5), &[]);
-        cluster.assert_at_most(
-            cluster.max_latency_since(start),
-            round + 2 * cluster.hop + ms(20),
-        );
+        cluster.assert_latency(trial, start, round + 2 * cluster.hop + ms(20), &[]);
     });
 }
 
 /// The hub's side keeps its rounds going until the end, so the next scheduled round may be far off.
 #[test]
 fn recovery_of_a_busy_star_does_not_wait_for_a_round() {
-    search(12, &[Windows::frugal()], &[3..=7, 8..=25], |cluster| {
-        let (node, duration) = (
-            cluster.random_node(),
-            ms(cluster.rng.random_range(8000..16_000)),
-        );
-        cluster.write_for(secs(3), 10, &[]);
-        cluster.partition(vec![node]);
-        cluster.write(node);
-        cluster.write_for(duration, 100, &[]);
-        cluster.partition(Vec::new());
-        cluster.assert_converges_within(secs(2), &[]);
-    });
+    search(
+        12,
+        &[Windows::frugal()],
+        &[3..=7, 8..=25],
+        |cluster, trial| {
+            let (node, duration) = (
+                cluster.random_node(),
+                ms(cluster.rng.random_range(8000..16_000)),
+            );
+            cluster.write_for(secs(3), 10, &[]);
+            cluster.partition(vec![node]);
+            cluster.write(node);
+            cluster.write_for(duration, 100, &[]);
+            cluster.partition(Vec::new());
+            cluster.assert_catches_up_within(trial, secs(2) + 4 * cluster.hop, &[]);
+        },
+    );
 }
 
 /// The first round that reaches the restarted node was meant for its earlier incarnation.
@@ -366,13 +423,13 @@ fn restarted_follower_of_a_busy_hub_does_not_wait_for_its_hello() {
         6,
         &[Windows::balanced(), Windows::frugal()],
         &[SMALL],
-        |cluster| {
+        |cluster, trial| {
             cluster.write_for(secs(1), 3, &[]);
             cluster.run_for(secs(7));
             let node = cluster.random_node().max(1);
             cluster.restart(node);
             cluster.write(0);
-            cluster.assert_converges_within(3 * HOP, &[]);
+            cluster.assert_catches_up_within(trial, 3 * HOP, &[]);
         },
     );
 }
@@ -380,9 +437,9 @@ fn restarted_follower_of_a_busy_hub_does_not_wait_for_its_hello() {
 /// Only node 2 reaches the idle node 3, and the root cannot ask node 2 itself.
 #[test]
 fn item_reaches_the_end_of_a_chain() {
-    search(6, &[Windows::balanced()], &[4..=4], |cluster| {
+    search(6, &[Windows::balanced()], &[4..=4], |cluster, trial| {
         cluster.is_lost = Box::new(|_, from, to, _| from.abs_diff(to) > 1);
         cluster.write(2);
-        cluster.assert_converges_within(secs(10), &[]);
+        cluster.assert_catches_up_within(trial, secs(11), &[]);
     });
 }

@@ -178,6 +178,7 @@ fn delayed_pre_restart_message_does_not_block_delivery() {
         cluster.run_until(secs(2 + item as u64));
     }
     cluster.nodes[0].receive(1, delayed_message, cluster.now);
+    cluster.poll(0);
     cluster.publish(1, 5);
     cluster.publish(2, 5);
     cluster.run_until(secs(20));

@@ -26,6 +26,7 @@ use eddy_harness::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 use reads::{assert_reads_are_fresh, assert_reads_are_monotonic};
+use test_support::search::{Bound, search};
 
 fn counter(ack: Ack) -> impl Fn(&Context) -> GCounter + Clone {
     move |_| GCounter::new(ack, ack.period())
@@ -96,6 +97,20 @@ fn local_ack_mode_needs_few_messages() {
         assert!(run.messages_per_op() <= 0.10, "{}", run.messages_per_op());
         // An add takes up to one period to reach seq-kv, and up to two more periods to reach all nodes.
         assert_reads_are_fresh(&run, 3 * Ack::Local.period());
+    });
+}
+
+#[test]
+fn reads_are_fresh_at_any_start_latency_and_load() {
+    search(6, 100.0, &[Ack::SeqKv, Ack::Local], |trial, &ack| {
+        let cluster = Simulation::new(trial.seed).nodes(3, counter(ack));
+        let run = trial.conditions.run(cluster, load(), secs(12), []);
+        run.assert_safe();
+        let lag = match ack {
+            Ack::SeqKv => Bound::of(max_read_lag()),
+            Ack::Local => Bound::of(3 * ack.period()).plus_round_trips(1),
+        };
+        assert_reads_are_fresh(&run, lag.at(trial.conditions.latency));
     });
 }
 

@@ -7,6 +7,7 @@ use g_counter::{Ack, GCounter};
 use glomers::Context;
 
 use test_support::outages::{Bounds, assert_recovers};
+use test_support::search::Bound;
 
 /// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the
 /// other nodes' counts at the default interval.
@@ -16,14 +17,12 @@ fn node(_: &Context) -> GCounter {
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // After an outage ends, every node must catch up and serve requests within `recovery`. If a minority is down or cut
-    // off, the majority must serve requests within `failover`.
     let bounds = Bounds {
-        recovery: secs(4),
-        failover: ms(100),
+        recovery: Bound::of(secs(4)).plus_round_trips(4),
+        failover: Bound::of(ms(100)).plus_round_trips(2),
     };
-    let cluster = |seed| Simulation::new(seed).nodes(3, node);
-    assert_recovers(&bounds, cluster, || Load::of(workload::GCounter));
+    let cluster = |seed, &node_count: &usize| Simulation::new(seed).nodes(node_count, node);
+    assert_recovers(&bounds, &[3], cluster, |_| Load::of(workload::GCounter));
 }
 
 /// A round trip takes 1.2 s, which is longer than the default timeout of 1 s for a call to seq-kv. The test counts

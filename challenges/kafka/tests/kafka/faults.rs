@@ -145,21 +145,6 @@ fn acknowledged_messages_survive_a_leader_crash() {
     }
 }
 
-/// With two nodes, the second crash leaves only the node that has just restarted.
-#[test]
-fn restarted_node_is_back_in_sync_within_a_second() {
-    for_seeds(6, |seed| {
-        let mut rng = seed.stream("kills");
-        let (first, restart_at) = (rng.random_range(0..2), ms(rng.random_range(2100..8000)));
-        let kill = |node, from, to| Kill::of(Target::Node(node)).between(from, to);
-        let simulation = cluster(seed, 2)
-            .latency(Latency::constant(ms(10)))
-            .nemesis(kill(first, secs(2), restart_at))
-            .nemesis(kill(1 - first, restart_at + secs(1), restart_at + secs(2)));
-        assert_eq!(run_and_check(2, 50.0, simulation).kills(), 2);
-    });
-}
-
 /// Pauses are dangerous because a paused leader may be replaced. When it resumes, it still acts as the leader.
 #[test]
 fn pauses_cause_no_loss_or_duplicates() {

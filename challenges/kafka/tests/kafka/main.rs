@@ -7,6 +7,7 @@ mod faults;
 mod official;
 mod options;
 mod recovery;
+mod restart;
 mod simple;
 mod steps;
 mod swarm;

@@ -5,19 +5,16 @@ use eddy_harness::simulation::{Load, ms, secs};
 use eddy_harness::workload;
 
 use test_support::outages::{Bounds, assert_recovers};
+use test_support::search::Bound;
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // After a fault ends, the whole cluster must serve requests again within `recovery`. If a minority of the nodes is
-    // down or cut off, the majority must serve requests again within `failover`.
     let bounds = Bounds {
-        recovery: secs(3),
-        failover: secs(4),
+        recovery: Bound::of(secs(3)).plus_round_trips(10),
+        failover: Bound::of(secs(4)).plus_round_trips(10),
     };
-    for node_count in [3, 5, 7] {
-        let cluster = |seed| crate::cluster(seed, node_count);
-        assert_recovers(&bounds, cluster, || Load::of(workload::Kafka));
-    }
+    let cluster = |seed, &node_count: &usize| crate::cluster(seed, node_count);
+    assert_recovers(&bounds, &[3, 5, 7], cluster, |_| Load::of(workload::Kafka));
 }
 
 /// With a latency of 600 ms, a round trip takes 1.2 s. That exceeds the default RPC timeout of 1 s.

@@ -12,6 +12,7 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::outages::{Bounds, assert_recovers};
+use test_support::search::Bound;
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LeaderElection> {
     LeaderElection::lease(cx, disk, Timing::default(), Clock::at_rate(1.0))
@@ -23,21 +24,17 @@ fn load() -> Load {
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    for node_count in [3, 5] {
-        let bounds = Bounds {
-            // After an outage ends, every running node must serve requests again within this time.
-            recovery: secs(4),
-            // If a minority is down or cut off, the majority must serve requests again within this time.
-            failover: secs(4),
-        };
-        let cluster = |seed| {
-            let disks = Disks::new(ms(1));
-            Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-                node(cx, disks.open(cx.id(), &mut cx.rng()))
-            })
-        };
-        assert_recovers(&bounds, cluster, load);
-    }
+    let bounds = Bounds {
+        recovery: Bound::of(secs(4)).plus_round_trips(10),
+        failover: Bound::of(secs(4)).plus_round_trips(10),
+    };
+    let cluster = |seed, &node_count: &usize| {
+        let disks = Disks::new(ms(1));
+        Simulation::new(seed).nodes(node_count, move |cx: &Context| {
+            node(cx, disks.open(cx.id(), &mut cx.rng()))
+        })
+    };
+    assert_recovers(&bounds, &[3, 5], cluster, |_| load());
 }
 
 #[test]

@@ -15,6 +15,7 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::outages::{Bounds, assert_recovers};
+use test_support::search::Bound;
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LinKv> {
     LinKv::new(cx, disk, options())
@@ -26,21 +27,17 @@ fn load() -> Load {
 
 #[test]
 fn cluster_recovers_from_every_outage_in_time() {
-    for node_count in [3, 5] {
-        // All nodes must serve requests again within 3 s after a fault ends (`recovery`). While a minority is down or
-        // cut off, the majority must serve requests within 4 s (`failover`).
-        let bounds = Bounds {
-            recovery: secs(3),
-            failover: secs(4),
-        };
-        let cluster = |seed| {
-            let disks = Disks::new(ms(1));
-            Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-                node(cx, disks.open(cx.id(), &mut cx.rng()))
-            })
-        };
-        assert_recovers(&bounds, cluster, load);
-    }
+    let bounds = Bounds {
+        recovery: Bound::of(secs(3)).plus_round_trips(30),
+        failover: Bound::of(secs(4)).plus_round_trips(10),
+    };
+    let cluster = |seed, &node_count: &usize| {
+        let disks = Disks::new(ms(1));
+        Simulation::new(seed).nodes(node_count, move |cx: &Context| {
+            node(cx, disks.open(cx.id(), &mut cx.rng()))
+        })
+    };
+    assert_recovers(&bounds, &[3, 5], cluster, |_| load());
 }
 
 #[test]

@@ -16,6 +16,7 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::outages::{Bounds, assert_recovers};
+use test_support::search::Bound;
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
     // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of
@@ -31,13 +32,13 @@ fn load() -> Load {
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let bounds = Bounds {
-        // After an outage ends, every node must serve requests within this time.
-        recovery: secs(3),
-        // If a minority of the nodes is down or cut off, the majority must serve requests within this time.
-        failover: secs(5),
+        recovery: Bound::of(secs(3)).plus_round_trips(30),
+        failover: Bound::of(secs(5)).plus_round_trips(10),
     };
-    let cluster = |seed| cluster_with_size(3, seed, Strategy::Sharded, Options::default());
-    assert_recovers(&bounds, cluster, load);
+    let cluster = |seed, &node_count: &usize| {
+        cluster_with_size(node_count, seed, Strategy::Sharded, Options::default())
+    };
+    assert_recovers(&bounds, &[3], cluster, |_| load());
 }
 
 #[test]

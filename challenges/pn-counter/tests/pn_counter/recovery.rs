@@ -10,16 +10,13 @@ use test_support::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // After a fault ends, every node must be available and up to date within `recovery`. When a minority of the nodes
-    // crashes or is cut off, the majority must serve requests again within `failover`.
-    let bounds = Bounds {
-        recovery: secs(4),
-        failover: ms(100),
+    let cluster = |seed, &node_count: &usize| {
+        Simulation::new(seed).nodes(node_count, |cx: &Context| {
+            PnCounter::new(cx, Windows::every(ROUND))
+        })
     };
-    let cluster = |seed| {
-        Simulation::new(seed).nodes(5, |cx: &Context| PnCounter::new(cx, Windows::every(ROUND)))
-    };
-    assert_recovers(&bounds, cluster, || Load::of(workload::PnCounter));
+    let load = |_: &_| Load::of(workload::PnCounter);
+    assert_recovers(&Bounds::ALWAYS_AVAILABLE, &[5], cluster, load);
 }
 
 /// The lag leaves additions with unknown outcomes, so a sum that lacks a later addition looks acceptable. If Eddy restarted

@@ -12,6 +12,7 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::outages::{Bounds, assert_recovers};
+use test_support::search::Bound;
 
 fn make_node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
     RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
@@ -23,21 +24,17 @@ fn make_load() -> Load {
 
 #[test]
 fn cluster_recovers_from_every_outage_in_time() {
-    for node_count in [3, 5] {
-        let bounds = Bounds {
-            // The maximum time from the end of an outage until every node serves requests again.
-            recovery: secs(3),
-            // The maximum time from the start of an outage until the unaffected majority serves requests again.
-            failover: secs(4),
-        };
-        let make_cluster = |seed| {
-            let disks = Disks::new(ms(1));
-            Simulation::new(seed).nodes(node_count, move |cx: &Context| {
-                make_node(cx, disks.open(cx.id(), &mut cx.rng()))
-            })
-        };
-        assert_recovers(&bounds, make_cluster, make_load);
-    }
+    let bounds = Bounds {
+        recovery: Bound::of(secs(3)).plus_round_trips(30),
+        failover: Bound::of(secs(4)).plus_round_trips(10),
+    };
+    let cluster = |seed, &node_count: &usize| {
+        let disks = Disks::new(ms(1));
+        Simulation::new(seed).nodes(node_count, move |cx: &Context| {
+            make_node(cx, disks.open(cx.id(), &mut cx.rng()))
+        })
+    };
+    assert_recovers(&bounds, &[3, 5], cluster, |_| make_load());
 }
 
 #[test]
