@@ -8,6 +8,10 @@ use super::{Admission, Participant, Status};
 /// nodes come up one after another, and more would leave the first failed requests unexplained.
 const ROLL_CALLS_UNTIL_BLOCKED: u32 = 4;
 
+/// A replacement that is catching up counts as blocked after this many roll call intervals without a leader. Fewer would
+/// report an ordinary election with a split vote.
+const INTERVALS_WITHOUT_LEADER: u32 = 15;
+
 const NEEDS_ALL_SERVERS: &str = "this node has no data, and waits for all other nodes, because a silent one may have \
     some. To found a new cluster without them, start a quorum of nodes with `--start found`";
 
@@ -20,6 +24,10 @@ const NEEDS_REPORTS: &str = "this node has no data, but its cluster has started 
 const NEEDS_NOTES: &str = "this node has no data, and a running node does not answer its roll calls. Either that node \
     runs release 0.1.0 and must be upgraded first, or this program parses its messages as a `Packet` and not as an \
     `Envelope`";
+
+const NEEDS_ENTRIES: &str = "this node waits for a leader with the entries that the other nodes reported when it \
+    rejoined. If all nodes that had those entries have lost their disks, no leader can be elected. To give the entries \
+    up, stop all nodes that lost their disks, and then start them with empty ones";
 
 /// The manual tells operators to wait for the first words of this line.
 pub(super) const JOINED: &str = "this node joins its cluster, and has caught up with its log";
@@ -49,11 +57,13 @@ pub(super) fn missing_note_warning(sender: &NodeId) -> String {
 
 impl<S: Participant> Admission<S> {
     /// Returns the reason why the server is blocked from participating, or `None` if it is not blocked. A server does
-    /// not count as blocked during its first few roll calls.
+    /// not count as blocked during its first few roll calls, or during the election that may follow its admission.
     pub fn blocked_reason(&self) -> Option<&'static str> {
-        if self.is_admitted()
-            || self.roll_call.elapsed(self.now) < self.interval * ROLL_CALLS_UNTIL_BLOCKED
-        {
+        if self.is_admitted() {
+            let blocked_at = self.waits_for_leader_since + self.interval * INTERVALS_WITHOUT_LEADER;
+            return (self.is_catching_up && self.now >= blocked_at).then_some(NEEDS_ENTRIES);
+        }
+        if self.roll_call.elapsed(self.now) < self.interval * ROLL_CALLS_UNTIL_BLOCKED {
             return None;
         }
         let ignores_roll_calls = |server: &NodeId| !self.roll_call.has_responded(server);
@@ -76,7 +86,12 @@ impl<S: Participant> Admission<S> {
         if std::mem::replace(&mut self.logged_reason, reason) == reason {
             return;
         }
-        let missing: Vec<&str> = self.roll_call.missing_peers().map(|id| &**id).collect();
+        let missing: Vec<&str> = self
+            .roll_call
+            .missing_peers()
+            .filter(|_| !self.is_admitted())
+            .map(|id| &**id)
+            .collect();
         match (reason, missing.join(", ")) {
             (None, _) => {}
             (Some(reason), names) if names.is_empty() => self.log(reason),

@@ -77,6 +77,8 @@ pub struct Admission<S: Participant> {
     senders_without_notes: BTreeSet<NodeId>,
     /// Whether the server has been admitted as a replacement, but does not have the lost entries yet.
     is_catching_up: bool,
+    /// The time at which the server was admitted, or has last heard from a leader since.
+    waits_for_leader_since: Duration,
     interval: Duration,
     /// The time of the latest call to [`tick`](Self::tick).
     now: Duration,
@@ -127,6 +129,7 @@ impl<S: Participant> Admission<S> {
             id,
             initial_voters: initial_voters.into(),
             is_catching_up: state.floor().is_some_and(|floor| report.log < floor.log),
+            waits_for_leader_since: Duration::ZERO,
             state,
             start_mode: StartMode::Infer,
             roll_call: RollCall::new(interval),
@@ -229,6 +232,9 @@ impl<S: Participant> Admission<S> {
             Some(Note::New { .. }) => {}
             None => self.handle_missing_note(from, &packet),
         }
+        if purpose == Purpose::Other {
+            self.waits_for_leader_since = now;
+        }
         match (self.state.floor(), purpose) {
             (None, _) => self.roll_call.record_sender(from),
             (Some(_), Purpose::PreVoteReply) if self.assumes_new_cluster(server) => {
@@ -322,11 +328,16 @@ impl<S: Participant> Admission<S> {
         messages.into_iter().filter_map(to_outbound).collect()
     }
 
-    /// Returns whether the server is an optimistic founder that has seen neither an election nor a cluster.
+    /// Returns whether the server is an optimistic founder that has no entries and knows of no cluster. Its term does not
+    /// matter, because any pre-vote can raise it, even that of a replacement which does not know its cluster's ID yet.
     fn assumes_new_cluster(&self, server: &S) -> bool {
+        let Status::Member { founders, floor } = &self.state.status else {
+            return false;
+        };
         self.start_mode == StartMode::Optimistic
-            && server.report().term == 0
-            && matches!(&self.state.status, Status::Member { founders, .. } if !self.is_cluster(founders))
+            && *floor == Floor::default()
+            && server.report().log == LogEnd::default()
+            && !self.is_cluster(founders)
     }
 
     /// Returns whether these founders are a quorum. Fewer are not a cluster yet.
@@ -342,19 +353,19 @@ impl<S: Participant> Admission<S> {
         their_founders: Founders,
         purpose: Purpose,
     ) -> bool {
+        let assumes_new_cluster = self.assumes_new_cluster(server);
         // A late founder adopts the cluster's ID at once. Otherwise it would accept the votes of servers that the
         // cluster remembers, and that have restarted empty.
-        let has_found_cluster =
-            self.assumes_new_cluster(server) && self.is_cluster(&their_founders);
+        let has_found_cluster = assumes_new_cluster && self.is_cluster(&their_founders);
         let Status::Member { founders, floor } = &mut self.state.status else {
             return true;
         };
         let is_false_founder =
             *floor == Floor::default() && cluster_id::has_replacement(&their_founders, &self.id);
         if is_false_founder || cluster_id::differ(founders, &their_founders) {
-            if self.start_mode == StartMode::Optimistic && server.report().term == 0 {
-                // This is not the server's first disk after all. It has made no promise with this one, so it can still
-                // begin again with a roll call.
+            if assumes_new_cluster {
+                // The cluster is not new after all. The server has no entries, so it can begin again with a roll call,
+                // which covers any vote that it has cast as it covers those of a lost disk.
                 self.state.status = Status::New;
                 self.log(diagnosis::had_earlier_disk(from));
             } else {
@@ -437,6 +448,7 @@ impl<S: Participant> Admission<S> {
             self.admit(Status::Member { founders, floor });
             self.mark_if_replacement();
             self.is_catching_up = true;
+            self.waits_for_leader_since = self.now;
             server.rejoin(self.now, term);
         } else if self.state.status == Status::New && self.may_found() {
             self.become_founder();

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::for_seeds;
-use raft::{Config, StartMode};
+use raft::{Config, Rpc, StartMode};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
@@ -101,6 +101,27 @@ fn server_that_restarts_empty_does_not_elect_a_stale_one() {
         sim.run(3000, THREE_SERVERS);
         sim.assert_applied(THREE_SERVERS, &["a", "b"]);
     }
+}
+
+/// Server 1 is admitted as a replacement, but learns neither the cluster's ID nor its log. Its pre-votes are the first
+/// messages that the other empty servers hear, and raise their terms.
+#[test]
+fn pre_vote_of_a_replacement_does_not_stop_empty_servers_from_rejoining() {
+    let mut sim = running_cluster(5, FIVE_SERVERS);
+    sim.replace_disk(1);
+    sim.run_with(1000, |message| {
+        message.to != 1 || !matches!(message.packet.rpc, Rpc::AppendEntries { .. })
+    });
+    assert!(sim.is_admitted(1));
+    sim.cluster.network.clear();
+    for i in [0, 2, 3] {
+        sim.replace_disk(i);
+    }
+    sim.run(900, &[0, 1, 2, 3]);
+    assert_eq!(sim.cluster.raft(3).current_term(), 1);
+    sim.run(4000, FIVE_SERVERS);
+    sim.assert_applied(FIVE_SERVERS, &["a"]);
+    assert!(FIVE_SERVERS.iter().all(|&i| sim.failure(i).is_none()));
 }
 
 #[test]

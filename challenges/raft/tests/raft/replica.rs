@@ -1,4 +1,4 @@
-//! Tests how a node reacts to a failing or slow disk. The node is a counter that is built on a Raft `Replica`.
+//! Tests how a node reacts to a failing or slow disk. The node is a list that is built on a Raft `Replica`.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -7,14 +7,15 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
-use glomers::prelude::*;
-use glomers::{Link, Seams, serve};
-use raft::{Disk, DiskWriteFuture, Disks, MemoryDisk, Message, Options, Replica, StateMachine};
+use glomers::{Context, Link, Seams, serve};
+use raft::{Disk, DiskWriteFuture, Disks, MemoryDisk, Options, Replica};
 use serde_json::json;
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
 use test_support::controlled_node::ControlledNode;
+
+use crate::live::node::ListNode;
 
 /// If a replica polls the future of one `sync` call more than this many times, the replica is in a busy loop.
 /// Heartbeats cause only a few dozen polls.
@@ -67,57 +68,6 @@ impl Disk for FailingDisk {
     }
 }
 
-/// The replicated state machine: the sum of all deltas.
-#[derive(Default, Serialize, Deserialize)]
-struct Total(i64);
-
-impl StateMachine for Total {
-    type Command = i64;
-    type Output = i64;
-
-    fn apply(&mut self, delta: &i64) -> i64 {
-        self.0 += delta;
-        self.0
-    }
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Request {
-    Add { delta: i64 },
-    Raft(Message<Total>),
-}
-
-#[derive(Serialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-enum Reply {
-    AddOk { value: i64 },
-}
-
-struct Counter(Replica<Total>);
-
-impl Node for Counter {
-    type Request = Request;
-    type Reply = Option<Reply>;
-
-    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        match request {
-            Request::Add { delta } => {
-                let value = self.0.execute(delta).await?;
-                Ok(Some(Reply::AddOk { value }))
-            }
-            Request::Raft(message) => {
-                self.0.receive(cx.sender(), message);
-                Ok(None)
-            }
-        }
-    }
-
-    async fn background(&self, cx: &Context) {
-        self.0.run(cx).await;
-    }
-}
-
 /// After a failed sync, the contents of the disk are unknown. The node must exit with an error. It must not acknowledge
 /// the command that it was trying to persist.
 #[test]
@@ -134,7 +84,7 @@ fn disk_failure_terminates_the_node_with_an_error() {
                 syncs_left: disk_syncs_left,
             };
             let options = Options::with_request_timeout(Duration::from_millis(900));
-            Replica::new(cx, disk, options).map(Counter)
+            Replica::new(cx, disk, options).map(ListNode)
         };
         // `Seams` supplies the node's clock and random seed. The seed here is 1.
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
@@ -146,12 +96,12 @@ fn disk_failure_terminates_the_node_with_an_error() {
         from_node.recv().await.expect("init is answered");
         // Wait for the node to elect itself.
         sleep(Duration::from_secs(1)).await;
-        send(r#"{"type":"add","msg_id":2,"delta":5}"#);
+        send(r#"{"type":"append","msg_id":2,"element":5}"#);
         let reply = from_node.recv().await.expect("the command is answered");
-        assert!(reply.contains(r#""value":5"#), "{reply}");
+        assert!(reply.contains("append_ok"), "{reply}");
 
         syncs_left.set(0);
-        send(r#"{"type":"add","msg_id":3,"delta":5}"#);
+        send(r#"{"type":"append","msg_id":3,"element":5}"#);
         let exit_result = timeout(Duration::from_secs(1), node).await;
         let exit_result = exit_result
             .expect("the node exits")
@@ -168,7 +118,7 @@ fn disk_failure_terminates_the_node_with_an_error() {
         assert!(
             !remaining_replies
                 .iter()
-                .any(|reply| reply.contains("add_ok")),
+                .any(|reply| reply.contains("append_ok")),
             "{remaining_replies:?}"
         );
     };
@@ -192,14 +142,14 @@ fn replica_sleeps_during_a_slow_write_after_hours_of_uptime() {
             syncs_left: Rc::new(Cell::new(u32::MAX)),
         };
         let options = Options::with_request_timeout(Duration::from_secs(60));
-        Replica::new(cx, disk, options).map(Counter)
+        Replica::new(cx, disk, options).map(ListNode)
     };
     let mut node = ControlledNode::start("n1", &["n1"], make_node).expect("the node starts");
     node.run_for(Duration::from_secs(2 * 3600));
 
     disks.set_sync_time(Duration::from_secs(5));
-    node.send("c1", json!({"type": "add", "msg_id": 1, "delta": 5}));
+    node.send("c1", json!({"type": "append", "msg_id": 1, "element": 5}));
     node.run_for(Duration::from_secs(30));
     let reply = node.next_body().expect("the node replies");
-    assert_eq!(reply["value"], 5, "{reply}");
+    assert_eq!(reply["type"], "append_ok", "{reply}");
 }

@@ -30,19 +30,3 @@ fn rival_that_cannot_win_does_not_prevent_an_election() {
     sim.run_with(3000, |message| message.to != 0);
     assert!(matches!(sim.leader(), Some(1 | 2)));
 }
-
-/// Each failover samples new timeouts. A message takes 10 ms, and the leader's last one may still be in flight.
-#[test]
-fn failover_takes_an_election_timeout_and_two_round_trips() {
-    for servers in [THREE_SERVERS, FIVE_SERVERS] {
-        let mut sim = running_cluster(servers);
-        for failover in 0..50 {
-            let leader = sim.leader().expect("there is a leader");
-            sim.cluster.crash(leader, true);
-            sim.run(10 + 800 + 40, servers);
-            assert!(sim.leader().is_some(), "failover {failover}");
-            sim.cluster.start(leader);
-            sim.run(300, servers);
-        }
-    }
-}

@@ -1,0 +1,37 @@
+//! Searches for a counterexample to a time bound.
+
+use std::sync::Mutex;
+use std::time::Duration;
+
+use eddy_harness::simulation::for_seeds;
+use rand_chacha::ChaCha8Rng;
+
+use super::LiveCluster;
+
+/// How long something took in one run, and how long it may take under that run's conditions.
+#[derive(Clone, Copy, Debug)]
+pub struct Timing {
+    pub took: Duration,
+    pub bound: Duration,
+}
+
+/// Runs `scenario` under random conditions for each seed, and asserts its bound. Prints the run that came closest.
+pub fn search(seeds: u64, scenario: impl AsyncFn(LiveCluster, ChaCha8Rng) -> Timing + Sync) {
+    let runs = Mutex::new(Vec::new());
+    for_seeds(seeds, |seed| {
+        LiveCluster::run(seed, async |cluster, rng| {
+            let conditions = cluster.conditions;
+            let timing = scenario(cluster, rng).await;
+            assert!(timing.took <= timing.bound, "{timing:?}, {conditions:?}");
+            let mut runs = runs.lock().expect("not poisoned");
+            runs.push((timing, conditions));
+        });
+    });
+    let runs = runs.into_inner().expect("not poisoned");
+    if let Some((timing, conditions)) = runs
+        .iter()
+        .min_by_key(|(timing, _)| timing.bound - timing.took)
+    {
+        eprintln!("worst of {} runs: {timing:?}, {conditions:?}", runs.len());
+    }
+}

@@ -1,0 +1,293 @@
+//! Searches the ways in which nodes without `--data-dir` can restart. The tests assert the rows of the README's table.
+//! A *survivor* is a node that does not restart.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use eddy_harness::simulation::{for_seeds, ms, secs};
+use rand::RngExt;
+use rand::seq::SliceRandom;
+use rand_chacha::ChaCha8Rng;
+use tokio::task::spawn_local;
+use tokio::time::sleep;
+
+use crate::live::{LiveCluster, Timing, Write, search};
+
+/// The time within which all nodes serve again after the last restart.
+const RECOVERY_BOUND: Duration = secs(5);
+
+/// The same if no node is left to end the others' wait for a first request.
+const COLD_RECOVERY_BOUND: Duration = secs(10);
+
+/// The longest time for which a link of a node that has just started carries no message.
+const MAX_STALL: Duration = ms(800);
+
+/// Longer than any run.
+const FOREVER: Duration = secs(3600);
+
+/// Starts `nodes`, and waits until they serve.
+async fn start_cluster(cluster: &LiveCluster, nodes: &[usize]) {
+    for &node in nodes {
+        cluster.start(node);
+    }
+    assert_serves(cluster, nodes, COLD_RECOVERY_BOUND).await;
+}
+
+/// Starts all nodes, and waits until all of them have the whole cluster ID. Returns a random subset of the nodes, whose
+/// size is in `counts`.
+async fn start_and_choose(
+    cluster: &LiveCluster,
+    rng: &mut ChaCha8Rng,
+    counts: RangeInclusive<usize>,
+) -> Vec<usize> {
+    let mut nodes = all_nodes(cluster);
+    start_cluster(cluster, &nodes).await;
+    // The leader has heard from every node. Its next heartbeat tells the others.
+    sleep(ms(rng.random_range(200..500))).await;
+    nodes.shuffle(rng);
+    nodes.truncate(rng.random_range(counts));
+    nodes
+}
+
+/// Restarts `nodes`. In a third of the runs, then restarts some of them again.
+async fn restart_once_or_twice(cluster: &LiveCluster, rng: &mut ChaCha8Rng, nodes: &[usize]) {
+    restart(cluster, rng, nodes).await;
+    if rng.random_ratio(1, 3) {
+        let count = rng.random_range(1..=nodes.len());
+        restart(cluster, rng, &nodes[..count]).await;
+    }
+}
+
+/// Kills and starts each of `nodes` at random times, so that their outages overlap in any order. Some links of a
+/// starting node stall.
+async fn restart(cluster: &LiveCluster, rng: &mut ChaCha8Rng, nodes: &[usize]) {
+    let delays = Duration::ZERO..=ms(rng.random_range(0..=3000));
+    let mut restarts = Vec::new();
+    for &node in nodes {
+        let uptime = if rng.random() {
+            rng.random_range(delays.clone())
+        } else {
+            Duration::ZERO
+        };
+        let downtime = rng.random_range(delays.clone());
+        let stalls: Vec<_> = (0..cluster.conditions.size)
+            .flat_map(|peer| [(node, peer), (peer, node)])
+            .filter_map(|link| {
+                let duration = rng.random_range(Duration::ZERO..=MAX_STALL);
+                rng.random_bool(0.4).then_some((link, duration))
+            })
+            .collect();
+        let cluster = cluster.clone();
+        restarts.push(spawn_local(async move {
+            sleep(uptime).await;
+            cluster.kill(node);
+            sleep(downtime).await;
+            for ((from, to), duration) in stalls {
+                cluster.stall(from, to, duration);
+            }
+            cluster.start(node);
+        }));
+    }
+    for restart in restarts {
+        restart.await.expect("the restart does not panic");
+    }
+}
+
+/// Stops all of `nodes`, lets their last messages arrive, and starts them.
+async fn restart_together(cluster: &LiveCluster, nodes: &[usize]) {
+    for &node in nodes {
+        cluster.kill(node);
+    }
+    sleep(cluster.conditions.round_trip() + ms(10)).await;
+    for &node in nodes {
+        cluster.start(node);
+    }
+}
+
+fn all_nodes(cluster: &LiveCluster) -> Vec<usize> {
+    Vec::from_iter(0..cluster.conditions.size)
+}
+
+/// Returns the conditions of a run and the logs of `nodes`, for a failure message.
+fn describe(cluster: &LiveCluster, nodes: &[usize]) -> String {
+    let logs = String::from_iter(nodes.iter().map(|&node| cluster.log(node)));
+    format!("{:?}\n{logs}", cluster.conditions)
+}
+
+async fn assert_serves(cluster: &LiveCluster, nodes: &[usize], bound: Duration) -> Timing {
+    match cluster.time_until_serving(nodes, bound).await {
+        Some(took) => Timing { took, bound },
+        None => panic!("{nodes:?} do not serve: {}", describe(cluster, nodes)),
+    }
+}
+
+/// Asserts that all nodes serve, unless a node has learned of entries that are now lost. In that case, asserts that a
+/// log says so, and that all nodes serve after the remedy that the log names.
+async fn assert_serves_or_explains(
+    cluster: &LiveCluster,
+    restarted: &[usize],
+    bound: Duration,
+) -> Timing {
+    let nodes = all_nodes(cluster);
+    if let Some(took) = cluster.time_until_serving(&nodes, bound).await {
+        return Timing { took, bound };
+    }
+    sleep(secs(5)).await;
+    let logs = describe(cluster, &nodes);
+    assert!(
+        cluster.has_lost_reported_entries(),
+        "the nodes do not serve: {logs}"
+    );
+    assert!(logs.contains("no leader can be elected"), "{logs}");
+    assert!(
+        !nodes.iter().any(|&node| cluster.has_exited(node)),
+        "{logs}"
+    );
+    eprintln!("no leader can be elected: {:?}", cluster.conditions);
+    restart_together(cluster, restarted).await;
+    assert_serves(cluster, &nodes, bound).await
+}
+
+async fn read(cluster: &LiveCluster, node: usize) -> Vec<u64> {
+    // The request may time out if a delayed message causes one more election.
+    for _ in 0..3 {
+        if let Some(list) = cluster.clone().read(node).await {
+            return list;
+        }
+    }
+    panic!("n{node} serves no read: {}", describe(cluster, &[node]));
+}
+
+/// Asserts that all nodes read the same writes in the same order, including the acknowledged ones that `is_kept` selects.
+async fn assert_keeps(cluster: &LiveCluster, is_kept: impl Fn(&Write) -> bool) {
+    let writes = cluster.acknowledged_writes();
+    let mut earlier_list = Vec::new();
+    for node in all_nodes(cluster) {
+        let list = read(cluster, node).await;
+        let lost = writes
+            .iter()
+            .find(|write| is_kept(write) && !list.contains(&write.element));
+        assert!(
+            lost.is_none(),
+            "n{node} lacks {lost:?}: {:?}",
+            cluster.conditions
+        );
+        assert!(
+            list.starts_with(&earlier_list),
+            "n{node} has another history"
+        );
+        earlier_list = list;
+    }
+}
+
+#[test]
+fn minority_restarts_and_every_write_is_kept() {
+    search(20, async |cluster, mut rng| {
+        let restarted = start_and_choose(&cluster, &mut rng, 1..=cluster.conditions.size / 2).await;
+        restart_once_or_twice(&cluster, &mut rng, &restarted).await;
+        let timing = assert_serves(&cluster, &all_nodes(&cluster), RECOVERY_BOUND).await;
+        assert_keeps(&cluster, |_| true).await;
+        timing
+    });
+}
+
+#[test]
+fn quorum_restarts_and_the_writes_of_survivors_are_kept() {
+    search(60, async |cluster, mut rng| {
+        let size = cluster.conditions.size;
+        let restarted = start_and_choose(&cluster, &mut rng, size / 2 + 1..=size - 1).await;
+        restart_once_or_twice(&cluster, &mut rng, &restarted).await;
+        let timing = assert_serves_or_explains(&cluster, &restarted, RECOVERY_BOUND).await;
+        assert_keeps(&cluster, |write| !restarted.contains(&write.node)).await;
+        timing
+    });
+}
+
+#[test]
+fn all_nodes_restart_and_agree_on_one_history() {
+    search(20, async |cluster, mut rng| {
+        let size = cluster.conditions.size;
+        let restarted = start_and_choose(&cluster, &mut rng, size..=size).await;
+        restart(&cluster, &mut rng, &restarted).await;
+        let timing = assert_serves_or_explains(&cluster, &restarted, COLD_RECOVERY_BOUND).await;
+        assert_keeps(&cluster, |_| false).await;
+        timing
+    });
+}
+
+#[test]
+fn quorum_restarts_behind_a_partition_and_the_survivors_exit() {
+    search(6, async |cluster, mut rng| {
+        let size = cluster.conditions.size;
+        let nodes = start_and_choose(&cluster, &mut rng, size..=size).await;
+        let old_writes = cluster.acknowledged_writes();
+        let (survivors, restarted) = nodes.split_at(rng.random_range(1..=size / 2));
+        cluster.separate(survivors, restarted, FOREVER);
+        restart_together(&cluster, restarted).await;
+        let timing = assert_serves(&cluster, restarted, COLD_RECOVERY_BOUND).await;
+
+        cluster.separate(survivors, restarted, Duration::ZERO);
+        sleep(secs(2)).await;
+        for &node in survivors {
+            let log = cluster.log(node);
+            assert!(
+                cluster.has_exited(node) && log.contains("different cluster"),
+                "{log}"
+            );
+        }
+        for &node in restarted {
+            let list = read(&cluster, node).await;
+            assert!(!old_writes.iter().any(|write| list.contains(&write.element)));
+        }
+        timing
+    });
+}
+
+#[test]
+fn nodes_restart_during_the_founding_and_serve_or_log_why_not() {
+    for_seeds(20, |seed| {
+        LiveCluster::run(seed, async |cluster, mut rng| {
+            let mut nodes = all_nodes(&cluster);
+            for &node in &nodes {
+                cluster.start(node);
+            }
+            cluster.first_message().await;
+            sleep(rng.random_range(Duration::ZERO..=4 * cluster.conditions.round_trip())).await;
+            nodes.shuffle(&mut rng);
+            let count = rng.random_range(1..=nodes.len());
+            restart_once_or_twice(&cluster, &mut rng, &nodes[..count]).await;
+
+            if cluster.time_until_serving(&nodes, secs(15)).await.is_none() {
+                let logs = describe(&cluster, &nodes);
+                let reasons = ["different cluster", "no leader can be elected"];
+                let reason = reasons.iter().find(|reason| logs.contains(**reason));
+                eprintln!("{}: {:?}", reason.expect(&logs), cluster.conditions);
+            }
+        });
+    });
+}
+
+/// The stale founders are cut off before the late nodes start, so they take a late node's second disk for its first.
+#[test]
+fn node_restarts_among_nodes_that_never_met_it_and_writes_are_lost() {
+    for_seeds(6, |seed| {
+        LiveCluster::run(seed, async |cluster, _| {
+            let nodes = all_nodes(&cluster);
+            let (founders, late) = nodes.split_at(nodes.len() / 2 + 1);
+            start_cluster(&cluster, founders).await;
+
+            let (stale, active) = (&founders[1..], [&founders[..1], late].concat());
+            cluster.separate(stale, &active, FOREVER);
+            start_cluster(&cluster, late).await;
+            let writes = cluster.acknowledged_writes();
+            let last_write = writes.last().expect("the late nodes serve");
+
+            let restarted = &late[..1];
+            cluster.separate(restarted, &active, FOREVER);
+            restart_together(&cluster, restarted).await;
+            cluster.separate(restarted, stale, Duration::ZERO);
+            assert_serves(&cluster, restarted, COLD_RECOVERY_BOUND).await;
+            assert!(!read(&cluster, late[0]).await.contains(&last_write.element));
+        });
+    });
+}
