@@ -79,19 +79,17 @@ fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
     message_count + notified_nodes.len()
 }
 
+/// A lease election has a pre-vote, a vote and a first renewal to each of the *n* − 1 other nodes. All of them but the
+/// dead leader answer the two requests.
 #[test]
 fn election_cost_is_quadratic_for_bully_and_linear_for_lease() {
-    let [small_size, large_size] = [5, 25];
-    let growth_factor = |strategy| {
-        let messages =
-            [small_size, large_size].map(|node_count| mean_election_messages(strategy, node_count));
-        eprintln!("{strategy:?}: {messages:?} messages for {small_size} and {large_size} nodes");
-        messages[1] / messages[0]
-    };
-    // The large cluster has five times as many nodes. Quadratic growth means a factor of about 25, and linear growth a
-    // factor of about 5.
-    assert!(growth_factor(Strategy::Bully) > 15.0);
-    assert!(growth_factor(Strategy::Lease) < 8.0);
+    for n in [5, 25] {
+        let [bully, lease] =
+            [Strategy::Bully, Strategy::Lease].map(|strategy| mean_election_messages(strategy, n));
+        eprintln!("{n} nodes: bully {bully} messages, lease {lease} messages");
+        assert_eq!(bully, (n * (n - 1) - 1) as f64);
+        assert_eq!(lease, (5 * n - 7) as f64);
+    }
 }
 
 /// Returns the failover times from a few runs of one strategy, in ascending order.

@@ -3,12 +3,15 @@
 
 use std::time::Duration;
 
-use eddy_harness::net::Latency;
+use eddy_harness::history::Operation;
+use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Run, Simulation, for_each_seed, ms, secs};
 use raft::Disks;
 
-use crate::cluster::{answered_fraction, latencies, load, node_factory, node_of, options};
+use crate::cluster::{
+    answered_fraction, latencies, load, node_factory, node_of, operations, options,
+};
 
 /// The one-way latency between nodes. The value is high enough to make other delays negligible.
 const LATENCY: Duration = ms(50);
@@ -138,6 +141,55 @@ fn single_node_sends_no_messages() {
         assert_eq!(run.messages_per_op(), 0.0);
         for f in ["read", "write", "cas"] {
             assert_latency(&run, f, (1.0, Duration::ZERO), |_| true, 1);
+        }
+    });
+}
+
+/// Returns the number of messages that nodes sent to each other in the instant of an invocation.
+fn messages_at(run: &Run, invocation: &Operation) -> usize {
+    let journal = run.journal();
+    let is_node = |endpoint| journal.name(endpoint).starts_with('n');
+    journal
+        .events()
+        .iter()
+        .filter(|event| event.kind == EventKind::Send)
+        .filter(|event| event.time == journal.origin() + invocation.time)
+        .filter(|event| is_node(event.message.src) && is_node(event.message.dest))
+        .count()
+}
+
+/// Without latency, an operation causes all its messages in one instant. A heartbeat or another operation rarely falls
+/// into the same instant, so the median is the cost of the operation alone.
+#[test]
+fn messages_per_operation_match_the_table_in_the_design_page() {
+    for_each_seed(|seed| {
+        for node_count in [2, 3, 5] {
+            let run = Simulation::new(seed)
+                .nodes(node_count, node_factory(&Disks::default(), options()))
+                .record_all_messages()
+                .run(load(node_count).rate(20.0).concurrency(2 * node_count));
+            let median_cost = |is_read: bool, is_at_leader: bool| {
+                let mut costs: Vec<usize> = operations(&run)
+                    .map(|(invocation, _)| invocation)
+                    .filter(|invocation| invocation.time >= ELECTION_DEADLINE)
+                    .filter(|invocation| (invocation.f == "read") == is_read)
+                    .filter(|invocation| {
+                        (node_of(invocation, node_count) == LEADER) == is_at_leader
+                    })
+                    .map(|invocation| messages_at(&run, invocation))
+                    .collect();
+                costs.sort_unstable();
+                costs[costs.len() / 2]
+            };
+            let row = format!(
+                "\n| {node_count} | {} | {} | {} | {} |\n",
+                median_cost(false, true),
+                median_cost(false, false),
+                median_cost(true, true),
+                median_cost(true, false),
+            );
+            let page = include_str!("../../DESIGN.md");
+            assert!(page.contains(&row), "DESIGN.md lacks the row {row}");
         }
     });
 }

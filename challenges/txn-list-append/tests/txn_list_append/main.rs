@@ -100,16 +100,16 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     run
 }
 
-/// Uses the standard options for this workload: two nodes and no latency.
+/// Uses the standard options for this workload: two nodes and no latency. `DESIGN.md` derives the bound.
 #[test]
-fn two_raft_nodes_average_at_most_three_messages_per_transaction() {
+fn two_raft_nodes_average_at_most_2_4_messages_per_transaction() {
     for_each_seed(|seed| {
         let make_node = raft_node_factory(&Disks::default());
         let run = Simulation::new(seed).nodes(2, make_node).run(load());
         print_metrics("log, 2 nodes", &run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
-        assert!(run.messages_per_op() <= 3.0);
+        assert!(run.messages_per_op() <= 2.4);
         assert!(run.latency_of("txn", 0.99) <= ms(1));
     });
 }
