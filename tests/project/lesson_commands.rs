@@ -160,6 +160,17 @@ fn run_pages(test: &str, select: fn(&[Step]) -> Vec<(&Command, String)>) {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
+/// Limits a command to its first seed. A range of seeds, such as `3..3`, stays as it is.
+fn with_one_seed(line: &str) -> String {
+    let mut words: Vec<&str> = line.split_whitespace().collect();
+    match words.iter().position(|word| *word == "--seeds") {
+        Some(index) if words[index + 1].contains("..") => {}
+        Some(index) => words[index + 1] = "1",
+        None => words.extend(["--seeds", "1"]),
+    }
+    words.join(" ")
+}
+
 #[test]
 fn each_step_shows_a_test_and_each_fix_one_that_rejects_the_step_before() {
     for steps in all_pages() {
@@ -184,11 +195,6 @@ fn test_of_each_fix_rejects_the_step_before_and_accepts_the_step() {
             .iter()
             .zip(&steps[1..])
             .filter_map(|(before, after)| fix(before, after));
-        let with_one_seed = |line: &str| match line.split_once(" --seeds ") {
-            Some((options, _)) => format!("{options} --seeds 1"),
-            None if line.contains(" --seed ") => line.to_owned(),
-            None => format!("{line} --seeds 1"),
-        };
         fixes
             .flatten()
             .map(|command| (command, with_one_seed(&command.line)))
