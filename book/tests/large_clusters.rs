@@ -4,7 +4,7 @@ use book::catalog::{self, Challenge};
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use glomers::Context;
 
-use test_support::outages::{Bounds, assert_recovers};
+use test_support::recovery::{Bounds, assert_recovers};
 use test_support::search::Bound;
 
 const NODE_COUNTS: [usize; 2] = [9, 25];

@@ -4,5 +4,8 @@ pub mod attack;
 pub mod book_module;
 pub mod conditions;
 pub mod controlled_node;
+#[doc(hidden)]
+#[deprecated(note = "use `recovery`")]
 pub mod outages;
+pub mod recovery;
 pub mod search;

@@ -1,13 +1,11 @@
-//! The test of the recovery bounds that each challenge's `DESIGN.md` states.
+//! Kept only for backward compatibility. The tests use `recovery`, which also varies the start, the latency and the load.
 
-use std::fmt::Debug;
+use std::sync::Mutex;
 use std::time::Duration;
 
+use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Load, Outage, Simulation, ms, secs};
-use eddy_harness::warning::RecoveryStatus;
-
-use crate::search::{Bound, search};
+use eddy_harness::simulation::{Load, Outage, Simulation, for_seeds, ms, secs};
 
 const OUTAGES: [Outage; 6] = [
     Outage::Deaf(secs(2)),
@@ -18,53 +16,43 @@ const OUTAGES: [Outage; 6] = [
     Outage::Crash,
 ];
 
-/// The operations per second in the official tests of most workloads.
-const OFFICIAL_RATE: f64 = 100.0;
-
-/// The operations per second from which the short load gives every checker enough to check.
-const MIN_CHECKED_RATE: f64 = 20.0;
-
-/// The bounds of one solution.
-#[derive(Debug)]
+/// Times on a network whose messages take 10 ms.
+#[derive(Debug, Default)]
 pub struct Bounds {
     /// The time from the end of a fault until every node serves and has every value.
-    pub recovery: Bound,
+    pub recovery: Duration,
     /// The time until a majority serves while a minority is dead or cut off.
-    pub failover: Bound,
+    pub failover: Duration,
 }
 
-impl Bounds {
-    /// The bounds of the solutions that reply without waiting for another server. On Maelstrom's network, a request can
-    /// still queue behind a message from another node.
-    pub const ALWAYS_AVAILABLE: Self = Self {
-        recovery: Bound::of(secs(4)),
-        failover: Bound::of(ms(100)).plus_round_trips(1),
-    };
-}
-
-/// Runs a short load, and then hits the idle cluster with every kind of outage in turn. `cluster` gets each of the `cases`,
-/// such as cluster sizes. Prints the worst times.
-pub fn assert_recovers<Case: Debug + Sync>(
+/// Runs a short load, and then hits the idle cluster with every kind of outage in turn. Prints the worst times.
+pub fn assert_recovers(
     bounds: &Bounds,
-    cases: &[Case],
-    cluster: impl Fn(Seed, &Case) -> Simulation + Sync,
-    load: impl Fn(&Case) -> Load + Sync,
+    cluster: impl Fn(Seed) -> Simulation + Sync,
+    load: impl Fn() -> Load + Sync,
 ) {
-    search(3, OFFICIAL_RATE, cases, |trial, case| {
-        let cluster = cluster(trial.seed, case).outages(OUTAGES);
-        let run = trial.conditions.run(cluster, load(case), secs(2), []);
-        // Checkers reject a history in which too little happened. The recovery check makes writes of its own.
-        if trial.conditions.rate >= MIN_CHECKED_RATE {
-            run.assert_safe();
-        }
-        let (recovery, latency) = (run.recovery(), trial.conditions.latency);
-        assert!(recovery.status <= RecoveryStatus::Slow, "{recovery:?}");
-        trial.assert_within("recovery", recovery.time, bounds.recovery.at(latency));
+    let worst = Mutex::new(Bounds::default());
+    for_seeds(3, |seed| {
+        let run = cluster(seed)
+            .latency(Latency::constant(ms(10)))
+            .outages(OUTAGES)
+            .run(load().rate(20.0).time_limit(secs(4)));
+        // In such a short load, every operation of one kind may fail by chance. For example, every read may come before
+        // the first write. `assert_valid` would reject that run.
+        run.assert_safe();
+        let recovery = run.recovery();
+        recovery.assert_within(bounds.recovery);
+        recovery.assert_fails_over_within(bounds.failover);
         // Every outage but the lag and the restart has a failover.
         assert_eq!(recovery.failovers.len(), 4, "{recovery:?}");
-        for failover in &recovery.failovers {
-            let time = failover.time.unwrap_or(Duration::MAX);
-            trial.assert_within("failover", time, bounds.failover.at(latency));
-        }
+
+        let mut worst = worst.lock().expect("no assertion holds the lock");
+        let failovers = recovery.failovers.iter().filter_map(|it| it.time);
+        worst.recovery = worst.recovery.max(recovery.time);
+        worst.failover = failovers.fold(worst.failover, Duration::max);
     });
+    let worst = worst.into_inner().expect("no assertion holds the lock");
+    // Cargo sets this variable to the package whose tests are running.
+    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
+    eprintln!("{package}: worst {worst:.2?}");
 }

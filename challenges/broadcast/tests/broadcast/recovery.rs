@@ -5,7 +5,7 @@ use eddy_harness::simulation::{Load, Simulation};
 use eddy_harness::workload;
 use glomers::Context;
 
-use test_support::outages::{Bounds, assert_recovers};
+use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {

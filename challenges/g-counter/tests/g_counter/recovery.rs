@@ -6,7 +6,7 @@ use eddy_harness::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 
-use test_support::outages::{Bounds, assert_recovers};
+use test_support::recovery::{Bounds, assert_recovers};
 use test_support::search::Bound;
 
 /// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the

@@ -6,7 +6,7 @@ use eddy_harness::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 
-use test_support::outages::{Bounds, assert_recovers};
+use test_support::recovery::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {

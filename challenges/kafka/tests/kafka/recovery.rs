@@ -4,7 +4,7 @@ use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, ms, secs};
 use eddy_harness::workload;
 
-use test_support::outages::{Bounds, assert_recovers};
+use test_support::recovery::{Bounds, assert_recovers};
 use test_support::search::Bound;
 
 #[test]

@@ -11,7 +11,7 @@ use raft_test_support::disk_loss::{
     assert_foreign_node_stops, assert_survives_disk_loss_during_partition,
     assert_survives_rolling_disk_loss,
 };
-use test_support::outages::{Bounds, assert_recovers};
+use test_support::recovery::{Bounds, assert_recovers};
 use test_support::search::Bound;
 
 fn make_node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {

@@ -1,0 +1,70 @@
+//! The test of the recovery bounds that each challenge's `DESIGN.md` states.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Load, Outage, Simulation, ms, secs};
+use eddy_harness::warning::RecoveryStatus;
+
+use crate::search::{Bound, search};
+
+const OUTAGES: [Outage; 6] = [
+    Outage::Deaf(secs(2)),
+    Outage::Mute(secs(2)),
+    Outage::Lag,
+    Outage::Restart,
+    Outage::Partition(secs(30)),
+    Outage::Crash,
+];
+
+/// The operations per second in the official tests of most workloads.
+const OFFICIAL_RATE: f64 = 100.0;
+
+/// The operations per second from which the short load gives every checker enough to check.
+const MIN_CHECKED_RATE: f64 = 20.0;
+
+/// The bounds of one solution.
+#[derive(Debug)]
+pub struct Bounds {
+    /// The time from the end of a fault until every node serves and has every value.
+    pub recovery: Bound,
+    /// The time until a majority serves while a minority is dead or cut off.
+    pub failover: Bound,
+}
+
+impl Bounds {
+    /// The bounds of the solutions that reply without waiting for another server. On Maelstrom's network, a request can
+    /// still queue behind a message from another node.
+    pub const ALWAYS_AVAILABLE: Self = Self {
+        recovery: Bound::of(secs(4)),
+        failover: Bound::of(ms(100)).plus_round_trips(1),
+    };
+}
+
+/// Runs a short load, and then hits the idle cluster with every kind of outage in turn. `cluster` gets each of the `cases`,
+/// such as cluster sizes. Prints the worst times.
+pub fn assert_recovers<Case: Debug + Sync>(
+    bounds: &Bounds,
+    cases: &[Case],
+    cluster: impl Fn(Seed, &Case) -> Simulation + Sync,
+    load: impl Fn(&Case) -> Load + Sync,
+) {
+    search(3, OFFICIAL_RATE, cases, |trial, case| {
+        let cluster = cluster(trial.seed, case).outages(OUTAGES);
+        let run = trial.conditions.run(cluster, load(case), secs(2), []);
+        // Checkers reject a history in which too little happened. The recovery check makes writes of its own.
+        if trial.conditions.rate >= MIN_CHECKED_RATE {
+            run.assert_safe();
+        }
+        let (recovery, latency) = (run.recovery(), trial.conditions.latency);
+        assert!(recovery.status <= RecoveryStatus::Slow, "{recovery:?}");
+        trial.assert_within("recovery", recovery.time, bounds.recovery.at(latency));
+        // Every outage but the lag and the restart has a failover.
+        assert_eq!(recovery.failovers.len(), 4, "{recovery:?}");
+        for failover in &recovery.failovers {
+            let time = failover.time.unwrap_or(Duration::MAX);
+            trial.assert_within("failover", time, bounds.failover.at(latency));
+        }
+    });
+}
