@@ -48,6 +48,7 @@ mod report;
 mod results;
 mod run;
 mod scheduler;
+mod session;
 mod spec;
 mod suite;
 mod table;

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use crate::cli;
 use crate::nemesis::{FaultSpec, Faults};
+use crate::session::Session;
 use crate::workload::{Workload, Workloads};
 
 /// A builder for the `eddy` command-line program. Use it to create your own binary with additional workloads and
@@ -19,6 +20,7 @@ use crate::workload::{Workload, Workloads};
 pub struct Workbench {
     pub(crate) workloads: Workloads,
     pub(crate) faults: Faults,
+    pub(crate) session: Session,
 }
 
 impl Workbench {

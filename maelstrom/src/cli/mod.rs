@@ -29,6 +29,7 @@ use clap_complete::Shell;
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, EXIT_USAGE, UsageError, usage_error};
 use crate::run::{as_maelstrom, console, housekeeping};
+use crate::session::Session;
 use crate::spec::args::{with_workload_options, workload_option_values};
 use crate::table::align_columns;
 use eddy_harness::stderr::eprint_line;
@@ -192,9 +193,11 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
     let outcome = match cli.command {
         Command::Test(options) => test::run(*options, workbench),
         Command::Live(options) => live::run(*options, workbench),
-        Command::Suite(options) => suite::run(&options, workbench),
-        Command::Scorecard(options) => scorecard::run(&options, workbench),
-        Command::Rank(options) => rank::run(&options, workbench),
+        Command::Suite(options) => Session::new().run(workbench, |it| suite::run(&options, it)),
+        Command::Scorecard(options) => {
+            Session::new().run(workbench, |it| scorecard::run(&options, it))
+        }
+        Command::Rank(options) => Session::new().run(workbench, |it| rank::run(&options, it)),
         Command::Traffic(options) => traffic::run(&options, workbench),
         Command::Analyze(options) => analyze::run(&options, workbench),
         Command::Check(options) => check::run(&options),

@@ -5,8 +5,8 @@
 //!
 //! So if a replay passes, and the store has a failure of the same command by the previous build, Eddy says that the
 //! program has changed. It then tries the same requests and faults with 50 other sets of random numbers for the nodes.
-//! If one fails, Eddy stores and reports that run instead. Eddy recognizes a build by the size and modification time of
-//! the program and of the files among its arguments.
+//! If one fails, Eddy stores and reports that run instead. Eddy recognizes a build by its
+//! [stamp](crate::session::stamp_of_command).
 //!
 //! This applies to every simulated replay of `eddy test`: with `-w`, with a challenge, with `--swarm` and with
 //! `--shrunk`. Some failures are not stored, such as those of `eddy scorecard`. Their replay commands have the option
@@ -15,7 +15,7 @@
 use std::path::Path;
 
 use anyhow::Result;
-use eddy_harness::host::{Interrupted, Interrupts};
+use eddy_harness::host::Interrupts;
 use eddy_harness::progress::print_above;
 
 use super::run_in_memory;
@@ -23,7 +23,7 @@ use crate::report::{RunDirectory, find_runs};
 use crate::results::{RunResult, StoredRun};
 use crate::seed::Seed;
 use crate::simulation::{Reduction, find_on_all_cores};
-use crate::spec::{TestSpec, combined_stamp, command_line};
+use crate::spec::{TestSpec, command_line};
 
 /// The number of variations to try. A variation is a run with the same requests and faults, in which the nodes get
 /// different random numbers. If a bug affects one run in ten, this many variations find it with 99% probability.
@@ -41,13 +41,13 @@ const RECENT_RUNS_TO_SEARCH: usize = 200;
 ///
 /// # Errors
 ///
-/// Returns an error if the user interrupts the search.
+/// Returns an error if the search is canceled.
 pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Reduction>> {
     let earlier_run = find_earlier_failure(spec, seed);
     if earlier_run.is_none() && !spec.config.vary {
         return Ok(None);
     }
-    let interrupts = Interrupts::watch()?;
+    let _interrupts = Interrupts::watch()?;
     // The caller performs the run again, and reports whatever is wrong with it.
     match find_bug(spec, seed) {
         Ok(None) => spec.monitor.begin("trying variations"),
@@ -76,9 +76,7 @@ pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Redu
         let passes = matches!(find_bug(&spec.reduced(&reduction), seed), Ok(None));
         (!passes).then_some(reduction)
     });
-    if interrupts.arrived() {
-        return Err(Interrupted.into());
-    }
+    spec.session.cancellation.check()?;
     match &first_failing {
         Some(Reduction { variation, .. }) => print_above(format_args!(
             "The bug is still there: variation {variation} fails. This is its run.\n"
@@ -109,7 +107,7 @@ fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     }
     let options = identifying_options(&command_line(spec, seed))?;
     // A stamp identifies a build of the program.
-    let current_stamp = combined_stamp(&spec.config);
+    let current_stamp = spec.program().ok()?.stamp;
     let other_builds: Vec<(String, RunDirectory)> = find_runs(Path::new("store"))
         .iter()
         .take(RECENT_RUNS_TO_SEARCH)

@@ -7,16 +7,17 @@ use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::net::Journal;
 use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunSummary};
+use crate::session::Monitor;
 use crate::spec::own_program_name;
 use crate::workload::AnyWorkload;
 use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
 use eddy_harness::explanation::Replayer;
-use eddy_harness::host::Interrupts;
+use eddy_harness::host::{CancelReason, Cancellation, Interrupts};
 use eddy_harness::phases::Recovery;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::warning::{Warning, WarningKind};
 
-/// If an interrupted run has more messages than this and shows no anomaly, its report omits the messages. Reading and
+/// After a signal, the explanation and the report of a run with more messages than this are left out. Reading and
 /// rendering 100,000 messages takes about half a second, and a node that floods the network can send twenty times that
 /// number.
 const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
@@ -102,6 +103,8 @@ pub struct CheckedRun {
     /// The trace of the run, if it has already been read to explain a failure.
     pub(super) trace: Option<RunTrace>,
     pub(super) interrupts: Interrupts,
+    pub(super) cancellation: Cancellation,
+    pub(super) monitor: Monitor,
     pub(super) console: Console,
 }
 
@@ -143,8 +146,8 @@ impl CheckedRun {
             self.console.info("Looking for the cause");
             let mut tested_results = results.clone();
             trace.test_causes_with(&run, &mut tested_results, replay);
-            // A replay that the user has interrupted refutes nothing.
-            if !self.interrupts.arrived() {
+            // A replay that was canceled refutes nothing.
+            if self.cancellation.check().is_ok() {
                 *results = tested_results;
             }
         }
@@ -185,11 +188,10 @@ impl CheckedRun {
         });
     }
 
-    /// Returns whether the report should omit the messages. That is the case if the run was interrupted, shows no
-    /// anomaly, and has too many messages to read quickly.
+    /// Returns whether the report should omit the messages. That is the case after a signal, if the run has too
+    /// many messages to read quickly.
     fn should_skip_messages(&self) -> bool {
-        self.finished.is_interrupted
-            && self.finished.results.verdict() == Verdict::Unknown
+        self.cancellation.reason() == Some(CancelReason::Signal)
             && self.journal.all().sent > MAX_MESSAGES_AFTER_INTERRUPT
     }
 
@@ -203,7 +205,10 @@ impl CheckedRun {
             trace,
             interrupts,
             mut console,
+            monitor,
+            ..
         } = self;
+        monitor.begin("writing the report");
         console.begin_writing(finished.history.len());
         let run = RunSummary {
             journal: Some(&journal),

@@ -1,9 +1,10 @@
-//! Performs one run of a node program. This includes printing the run's progress and summary, storing its files, and
-//! shrinking a failing run to a smaller one.
+//! Performs one run of a node program, given its test and its seed. This includes the run's log and summary, its files
+//! in the store, and the replays that check, explain and shrink it. The scheduler decides which runs there are.
 
 pub mod as_maelstrom;
 mod changed_program;
 pub mod console;
+mod execute;
 mod finished;
 pub mod housekeeping;
 mod perform;
@@ -14,10 +15,11 @@ mod result;
 mod shown;
 pub mod shrink;
 mod summary;
-mod unchecked;
+mod unfinished;
 mod warnings;
 
 pub use changed_program::find_failing_variation;
+pub use execute::{Discarded, is_fatal_to_all_runs};
 pub use finished::{CheckedRun, FinishedRun};
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::{explain_simulation_only_failure, simulator_symptom};
@@ -28,3 +30,4 @@ pub use result::{
 };
 pub use shown::run_and_print;
 pub use summary::{ConsoleSummary, bug_line, last_line};
+pub use unfinished::Unfinished;

@@ -10,15 +10,14 @@ use eddy_harness::store::warnings_for_failed_writes;
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
-use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
+use super::{CheckedRun, Discarded, FinishedRun, Unfinished, housekeeping, is_fatal_to_all_runs};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{MachineLoad, Metrics, RunResult, first_statement, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{
-    Monitor, Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, is_fatal_to_all_runs,
-    own_program_name, with_flag,
+    Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, own_program_name, with_flag,
 };
 use crate::steering::InteractiveSteering;
 use eddy_harness::evaluation;
@@ -80,9 +79,7 @@ impl std::error::Error for Crashed {}
 ///
 /// Returns the same errors as [`run_and_check`].
 pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<FinishedRun> {
-    let checked_run = run_and_check(spec, seed, verbosity, Output::Summary, None)?;
-    spec.monitor.begin("writing the report");
-    Ok(checked_run.write_files())
+    Ok(run_and_check(spec, seed, verbosity, Output::Summary, None)?.write_files())
 }
 
 /// Performs one run and checks it. If `session` is given, users can watch and control the run. When this function
@@ -95,8 +92,8 @@ pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<
 /// # Errors
 ///
 /// Returns an error if the node program cannot be run, a node crashes or fails to initialize, or the run's directory
-/// cannot be created. The partial data of an aborted run is still stored. The error is [`Interrupted`] if the user
-/// interrupted this process before the run began, or if `--watch` canceled the run.
+/// cannot be created. The partial data of an aborted run is still stored. The error is [`Interrupted`] if the run was
+/// canceled before it began, or [`Discarded`].
 pub fn run_and_check(
     spec: &TestSpec,
     seed: Seed,
@@ -105,10 +102,8 @@ pub fn run_and_check(
     session: Option<LiveSession<'_>>,
 ) -> Result<CheckedRun> {
     let interrupts = Interrupts::watch()?;
-    if interrupts.arrived() {
-        return Err(Interrupted.into());
-    }
-    let command = spec.config.command()?;
+    spec.session.cancellation.check()?;
+    let program = spec.program()?;
     if spec.config.is_simulated() {
         SupervisedHost::check_available()?;
     }
@@ -121,7 +116,7 @@ pub fn run_and_check(
         replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run_plan = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
-    let mut record = build_record(&run_plan, &command);
+    let mut record = build_record(&run_plan, &program);
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
@@ -140,13 +135,11 @@ pub fn run_and_check(
         write_errors,
     };
     // Until the run ends, a user who quits has interrupted it.
-    run.install_exit_hook(true);
+    let unfinished = run.prepare_for_exit(true);
     let (Ended { mut outcome, host }, mut console) = run.execute(session, verbosity)?;
-    if run.interrupts.is_canceled() {
-        run.interrupts.run_uninterrupted(|| {
-            unchecked::write_unknown_verdict(&run.directory, &run.record, true)
-        });
-        return Err(Interrupted.into());
+    if let Some(failure) = outcome.failure.take_if(|error| error.is::<Discarded>()) {
+        run.interrupts.run_uninterrupted(|| unfinished.store());
+        return Err(failure);
     }
     let is_interrupted = outcome
         .failure
@@ -161,7 +154,8 @@ pub fn run_and_check(
         return Ok(run.check(Ended { outcome, host }, is_interrupted, console));
     }
     if let Some(crash) = (outcome.failure.as_ref()).filter(|it| !is_fatal_to_all_runs(it)) {
-        spec.monitor.status().checked = Some(RunResult::aborted(format!("{crash:#}")));
+        spec.monitor
+            .publish(RunResult::aborted(format!("{crash:#}")));
     }
     let stacks = run.stop_nodes(host, &outcome, None);
     let failure = outcome.failure.take().expect("the run has aborted");
@@ -187,15 +181,17 @@ struct StartedRun<'a> {
 }
 
 impl StartedRun<'_> {
-    /// Arranges to store and print the verdict `unknown` if the user quits before the checkers finish.
-    fn install_exit_hook(&self, is_interrupted: bool) {
-        unchecked::install_exit_hook(
-            &self.interrupts,
-            &self.directory,
-            &self.record,
+    /// Arranges to conclude the run if the user does not wait for it.
+    fn prepare_for_exit(&self, is_interrupted: bool) -> Unfinished {
+        let unfinished = Unfinished {
+            directory: self.directory.path().to_owned(),
+            record: self.record.clone(),
             is_interrupted,
-            self.output,
-        );
+            output: self.output,
+        };
+        unfinished.clone().conclude_on_exit(&self.interrupts);
+        self.spec.monitor.status().unfinished = Some(unfinished.clone());
+        unfinished
     }
 
     /// Runs the nodes and the clients, and streams the history and the messages to the store.
@@ -241,7 +237,12 @@ impl StartedRun<'_> {
         outcome: &Outcome,
         results: Option<&Results>,
     ) -> Stacks {
-        let stacks = outcome.ask_for_stacks(&mut *host, &self.plan.settings.nodes, results);
+        self.spec.monitor.begin("reading the stacks");
+        let mut stacks = outcome.ask_for_stacks(&mut *host, &self.plan.settings.nodes, results);
+        if self.spec.has_lost_build() {
+            // They may quote the lines of an edited script.
+            stacks = Stacks::default();
+        }
         let write_result = self.directory.write_stacks(&stacks);
         self.write_errors
             .extend(warnings_for_failed_writes([write_result]));
@@ -260,6 +261,7 @@ impl StartedRun<'_> {
         // A failure that would affect every run, such as a full disk, is not the node's fault. Any other failure counts
         // as a crash of a node.
         let has_crashed = !is_fatal_to_all_runs(&failure);
+        self.spec.monitor.status().unfinished = None;
         let is_replayable = has_crashed && self.spec.config.is_simulated();
         if is_replayable {
             let cause = first_statement(&format!("{failure:#}")).unwrap_or_default();
@@ -302,18 +304,16 @@ impl StartedRun<'_> {
     /// Checks the history, explains a failure, and stores the verdict.
     fn check(mut self, ended: Ended, is_interrupted: bool, mut console: Console) -> CheckedRun {
         let Ended { mut outcome, host } = ended;
-        self.install_exit_hook(is_interrupted);
+        let unfinished = self.prepare_for_exit(is_interrupted);
         if is_interrupted {
             // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process
             // before the checkers finish.
-            unchecked::write_unknown_verdict(&self.directory, &self.record, true);
+            unfinished.store();
         }
         console.begin_analysis(outcome.history.len());
-        self.spec.monitor.begin("checking");
         let results = check_history(self.plan, &outcome, is_interrupted);
         self.spec
-            .monitor
-            .publish(&results, &outcome.history, &outcome.warnings);
+            .publish_check(&results, &outcome.history, &outcome.warnings);
         let stacks = self.stop_nodes(host, &outcome, Some(&results));
         let is_simulated = self.spec.config.is_simulated();
         if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {
@@ -349,6 +349,8 @@ impl StartedRun<'_> {
             journal: outcome.journal,
             trace: None,
             interrupts: self.interrupts,
+            cancellation: self.spec.session.cancellation.clone(),
+            monitor: self.spec.monitor.clone(),
             console,
         };
         if needs_explanation {
@@ -382,9 +384,7 @@ fn run_cluster(
     session: Option<LiveSession<'_>>,
     recorder: &mut Recorder,
 ) -> Result<Ended> {
-    let TestSpec {
-        config, monitor, ..
-    } = run_plan.test;
+    let config = &run_plan.test.config;
     let log_dir = directory.file("node-logs");
     let mut runner_plan = Plan {
         message_log: recorder.take_message_log(),
@@ -394,7 +394,7 @@ fn run_cluster(
         let host = run_plan
             .supervised_host(Some(&log_dir))?
             .echo_stderr(config.log_stderr);
-        return Ok(run_on(Box::new(host), runner_plan, monitor, recorder));
+        return Ok(run_on(Box::new(host), runner_plan, run_plan, recorder));
     }
     let mut host = run_plan
         .process_host(&log_dir)?
@@ -409,16 +409,16 @@ fn run_cluster(
         runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
         runner_plan.steering = Some(Box::new(session.commands));
     }
-    Ok(run_on(Box::new(host), runner_plan, monitor, recorder))
+    Ok(run_on(Box::new(host), runner_plan, run_plan, recorder))
 }
 
 fn run_on(
     mut host: Box<dyn Host>,
     plan: Plan,
-    monitor: &Monitor,
+    run_plan: &RunPlan<'_>,
     recorder: &mut Recorder,
 ) -> Ended {
-    let outcome = monitor.run(plan, &mut *host, recorder);
+    let outcome = run_plan.execute(plan, &mut *host, recorder);
     host.suspend();
     Ended { outcome, host }
 }

@@ -5,7 +5,6 @@
 //! only the real-time run works, the assessment is inconclusive. If a node hung and that short test decides nothing,
 //! Eddy compares the whole test. A storm or a deadlock is always the nodes' doing, and gets no such check.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use eddy_harness::ending::{Conclusion, Ending};
@@ -102,7 +101,7 @@ fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> Finding {
             checks_convergence,
             ..plan.runner_plan()
         };
-        plan.run_in_real_time(runner_plan, Arc::default()).ok()
+        plan.run_in_real_time(runner_plan).ok()
     });
     let Some(run) = run else {
         return Finding::Undecided;

@@ -2,13 +2,13 @@
 
 use anyhow::{Error, Result};
 
-use super::CheckedRun;
 use super::console::Console;
+use super::{CheckedRun, is_fatal_to_all_runs};
 use crate::check::{Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunDirectory};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
-use crate::spec::{RunPlan, TestSpec, is_fatal_to_all_runs};
+use crate::spec::{RunPlan, TestSpec};
 use eddy_harness::ending::Ending;
 use eddy_harness::explanation::Replayer;
 use eddy_harness::host::Interrupted;
@@ -45,10 +45,7 @@ pub fn find_replay_difference(
         plan.replay_plan(),
         plan.supervised_host(None)?,
         plan.summary(),
-        |plan, host| {
-            spec.monitor
-                .run(plan, host, &mut ComparedMessages::default())
-        },
+        |replay_plan, host| plan.execute(replay_plan, host, &mut ComparedMessages::default()),
     )
     .error_if_fatal(is_fatal_to_all_runs)?;
     let replayed_messages = replay
@@ -91,7 +88,7 @@ pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
         let plan = run_plan.replay_plan();
         plan.faults.borrow_mut().intervene(intervention);
         let mut host = run_plan.supervised_host(None).ok()?;
-        Some(run_plan.test.monitor.run(plan, &mut host, observer))
+        Some(run_plan.execute(plan, &mut host, observer))
     };
     let replayer = Replayer::Bounded {
         run: &replay,
@@ -102,8 +99,8 @@ pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
 }
 
 /// Replays a stored run. If the replay fails or differs from the stored run, prints a warning and also returns it. The
-/// caller can then add the warning to the run's results. Returns `None` if the runs match, or if the user interrupts
-/// the replay.
+/// caller can then add the warning to the run's results. Returns `None` if the runs match, or if the replay is
+/// canceled.
 pub fn verify_stored_replay(
     spec: &TestSpec,
     seed: Seed,

@@ -60,8 +60,7 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
 pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate_for_verdict(seed)?;
     if run.failure().is_none() {
-        spec.monitor
-            .publish(run.results(), run.history(), run.warnings());
+        spec.publish_check(run.results(), run.history(), run.warnings());
     }
     let result = result_from_in_memory_run(spec, seed, &run);
     Ok(with_bytes_if_assessed(result, spec, || {
@@ -92,7 +91,7 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
     let run = spec.simulate_for_verdict(seed)?;
     let mut result = result_from_in_memory_run(spec, seed, &run);
     if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
-        spec.monitor.status().checked = Some(result.clone());
+        spec.monitor.publish(result.clone());
         let difference = match find_replay_difference(spec, seed, &messages) {
             Err(error) if error.is::<Interrupted>() => None,
             difference => difference?,
@@ -110,7 +109,7 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
 pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crash = error.downcast_ref::<Crashed>();
     let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
-    let termination = if crash.is_some() || spec.config.command().is_err() {
+    let termination = if crash.is_some() || spec.program().is_err() {
         RunTermination::Aborted
     } else if error.is::<CannotSimulate>() {
         RunTermination::NotSimulated
@@ -154,7 +153,7 @@ impl FinishedRun {
 ///
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
-    let run_record = build_record(plan, &plan.test.config.command()?);
+    let run_record = build_record(plan, &plan.test.program()?);
     // `store` returns the path of a file in the run's directory, so remove the file name afterward.
     let mut path = run.store(Path::new("store"), &run_record, Some(report::write_pages))?;
     path.pop();

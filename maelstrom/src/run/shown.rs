@@ -1,7 +1,6 @@
 //! Executes one run of `eddy test -w WORKLOAD`, and prints its log and summary to the console.
 
 use anyhow::Result;
-use eddy_harness::host::Interrupts;
 use eddy_harness::stderr::eprint_line;
 
 use super::changed_program::find_failing_variation;
@@ -89,7 +88,7 @@ fn finish_run(
     let is_invalid = run.results.verdict() == Verdict::Invalid;
     let has_bug = run.to_result().bug_warning().is_some();
     let can_shrink = is_invalid || has_bug && spec.config.is_simulated();
-    if !(reporting.shrink && can_shrink) || Interrupts::watch()?.arrived() {
+    if !(reporting.shrink && can_shrink) || spec.session.cancellation.check().is_err() {
         return Ok(checked_run.print_and_write_files(output));
     }
     let finished = checked_run.write_files();

@@ -100,6 +100,7 @@ impl CheckedRun {
             return finished;
         }
         self.finished_run().print(output);
+        self.monitor.status().unfinished = None;
         let printed_error_count = self.finished_run().write_errors.len();
         let finished = self.write_files();
         for problem in &finished.write_errors[printed_error_count..] {

@@ -19,11 +19,12 @@ use eddy_harness::progress;
 use eddy_harness::text::counted;
 use indicatif::ProgressBar;
 
+use super::announcer::Announcer;
 use super::early_failure::failure_line;
 use super::{Job, Purpose, RunPreferences};
-use crate::results::{Bench, RunResult};
+use crate::results::Bench;
 use crate::seed::Seed;
-use crate::spec::Monitor;
+use crate::session::Monitor;
 
 const REFRESH_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -33,17 +34,13 @@ const LINE_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a message must repeat to get a note. A shorter burst costs the user little time.
 const REPETITION_TIME_MIN: Duration = Duration::from_secs(8);
 
-/// How long a failure waits for the checks of earlier seeds. The report describes the earliest seed that fails, so the
-/// announcement should name that seed too.
-const WAIT_FOR_EARLIER_SEEDS: Duration = Duration::from_secs(1);
-
 /// The resolution of the bar.
 const STEPS_PER_RUN: u64 = 100;
 
 /// The index of a series, and the index of a run in that series.
 pub(super) type RunKey = (usize, usize);
 
-/// The display of a command's runs. It needs a thread of its own, because the scheduler also replays runs.
+/// The display of a command's runs. It needs a thread of its own, because the scheduler waits for runs.
 pub(super) struct Board<'a>(Mutex<State<'a>>);
 
 struct State<'a> {
@@ -53,9 +50,7 @@ struct State<'a> {
     total: Option<u64>,
     finished_count: u64,
     active: BTreeMap<RunKey, ActiveRun<'a>>,
-    /// The announcement of each failed run, and when the failure became known.
-    failures: BTreeMap<RunKey, (String, Instant)>,
-    has_announced_failure: bool,
+    announcer: Announcer,
     has_noted_repetition: bool,
     start_time: Instant,
     next_line_at: Instant,
@@ -66,7 +61,6 @@ struct ActiveRun<'a> {
     jobs: Vec<&'a Job>,
     seed: Seed,
     monitor: Monitor,
-    is_checked: bool,
     /// Whether the run is an extra one, such as the replay that stores a finished run.
     is_replay: bool,
 }
@@ -80,8 +74,7 @@ impl<'a> Board<'a> {
             total,
             finished_count: 0,
             active: BTreeMap::new(),
-            failures: BTreeMap::new(),
-            has_announced_failure: false,
+            announcer: Announcer::default(),
             has_noted_repetition: false,
             start_time: Instant::now(),
             next_line_at: Instant::now() + LINE_INTERVAL,
@@ -98,7 +91,7 @@ impl<'a> Board<'a> {
         let refresh = move || {
             while end.recv_timeout(REFRESH_INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 let mut state = self.state();
-                state.announce_failure();
+                state.update();
                 state.note_repetition();
                 state.show_progress();
             }
@@ -118,46 +111,30 @@ impl<'a> Board<'a> {
             jobs,
             seed,
             monitor: monitor.clone(),
-            is_checked: false,
             is_replay: false,
         };
         self.state().active.insert(key, run);
         monitor
     }
 
-    /// Removes a run. `result` is `None` if the user has interrupted it.
-    pub fn finish(&self, key: RunKey, result: Option<&RunResult>) {
-        let mut state = self.state();
-        state.announce_failure();
-        if let (Some(run), Some(result)) = (state.active.get(&key), result) {
-            // The complete result can fail for reasons that the checkers do not know.
-            run.monitor.status().checked = Some(result.clone());
-        }
-        state.announce_failure();
-        state.active.remove(&key);
-        state.finished_count += 1;
-    }
-
-    /// Shows the progress of `replay`, which does not count as one of the runs.
-    pub fn show_replay<T>(
-        &self,
-        key: RunKey,
-        job: &'a Job,
-        seed: Seed,
-        replay: impl FnOnce(Monitor) -> T,
-    ) -> T {
+    /// Adds a replay, which does not count as one of the runs, and returns its monitor.
+    pub fn start_replay(&self, key: RunKey, job: &'a Job, seed: Seed) -> Monitor {
         let monitor = Monitor::named(job.run_name(seed));
         let run = ActiveRun {
             jobs: vec![job],
             seed,
             monitor: monitor.clone(),
-            is_checked: true,
             is_replay: true,
         };
-        self.state().active.insert(key, run);
-        let result = replay(monitor);
-        self.state().active.remove(&key);
-        result
+        let mut state = self.state();
+        state.update();
+        state.active.insert(key, run);
+        monitor
+    }
+
+    /// Takes in what the monitors have reported, without waiting for the display's thread.
+    pub fn update(&self) {
+        self.state().update();
     }
 
     /// Prints a line in place of the bar, if there is no terminal.
@@ -175,33 +152,41 @@ impl<'a> Board<'a> {
 }
 
 impl State<'_> {
-    /// Prints the first failure of the command.
-    fn announce_failure(&mut self) {
-        if self.has_announced_failure {
-            return;
+    /// Announces the first failure of the command, and removes the runs that have ended.
+    fn update(&mut self) {
+        let has_ended = |run: &ActiveRun<'_>| run.monitor.status().has_ended;
+        // A run publishes its result before it ends, so none of these results can be missed.
+        let ended = self.active.iter().filter(|(_, run)| has_ended(run));
+        let ended = Vec::from_iter(ended.map(|(key, _)| *key));
+        if !self.announcer.has_announced {
+            self.announce_failure();
         }
-        for (key, run) in self
-            .active
-            .iter_mut()
-            .filter(|(_, run)| !run.is_replay && run.is_visible(self.preferences))
-        {
-            let Some(result) = run.monitor.status().checked.take() else {
-                continue;
-            };
-            run.is_checked = true;
-            let mut jobs = run.jobs.iter();
-            if let Some(line) =
-                jobs.find_map(|job| failure_line(job, run.seed, &result, self.preferences))
-            {
-                self.failures.entry(*key).or_insert((line, Instant::now()));
+        for run in ended.iter().filter_map(|key| self.active.remove(key)) {
+            self.finished_count += u64::from(!run.is_replay);
+        }
+    }
+
+    fn announce_failure(&mut self) {
+        let mut unchecked = None;
+        for (key, run) in self.active.iter().filter(|(_, run)| !run.is_replay) {
+            let is_visible = run.is_visible(self.preferences);
+            let mut status = run.monitor.status();
+            let is_news = std::mem::take(&mut status.has_news);
+            match &status.checked {
+                Some(result) if is_news && is_visible => {
+                    let mut jobs = run.jobs.iter();
+                    if let Some(line) =
+                        jobs.find_map(|job| failure_line(job, run.seed, result, self.preferences))
+                    {
+                        self.announcer.add(*key, line);
+                    }
+                }
+                None if !status.has_ended => unchecked = unchecked.or(Some(*key)),
+                _ => {}
             }
         }
-        if let Some((key, (line, known_at))) = self.failures.first_key_value()
-            && (self.active.range(..key).all(|(_, run)| run.is_checked)
-                || known_at.elapsed() >= WAIT_FOR_EARLIER_SEEDS)
-        {
+        if let Some(line) = self.announcer.take_due(unchecked) {
             progress::print_above(line);
-            self.has_announced_failure = true;
         }
     }
 

@@ -4,6 +4,7 @@
 //! (`Bench::Eddy`), or Maelstrom (`Bench::Maelstrom`).
 
 use anyhow::{Context, Result, bail};
+use eddy_harness::host::Cancellation;
 use eddy_harness::text::counted;
 use eddy_supervised_host::SupervisedHost;
 
@@ -40,6 +41,7 @@ pub struct HarnessChoice {
     pub jobs: Vec<Job>,
     pub(super) maelstrom: Option<Maelstrom>,
     pub(super) preferences: RunPreferences,
+    pub(super) cancellation: Cancellation,
 }
 
 impl HarnessChoice {
@@ -88,6 +90,7 @@ impl HarnessChoice {
             announcement: format!("Running {}, as requested.", phrases.join(" and ")),
             maelstrom: maelstrom.transpose()?,
             jobs: jobs.collect::<Result<_>>()?,
+            cancellation: workbench.session.cancellation.clone(),
             preferences,
         })
     }
@@ -125,6 +128,7 @@ impl HarnessChoice {
             announcement,
             jobs: tasks.iter().map(build_job).collect::<Result<_>>()?,
             maelstrom: maelstrom.ok(),
+            cancellation: workbench.session.cancellation.clone(),
             preferences,
         })
     }
@@ -133,7 +137,7 @@ impl HarnessChoice {
     ///
     /// # Errors
     ///
-    /// Returns an error if the user interrupts a search.
+    /// Returns an error if a search is canceled.
     pub fn vary_replays(&mut self) -> Result<()> {
         self.jobs
             .iter_mut()

@@ -5,33 +5,17 @@
 //! over many seeds, and `Show` prints each run. A *swarm* is a job that searches for bugs. In a swarm, each seed
 //! determines the cluster, the load and the faults.
 
-use std::path::Path;
-use std::slice;
-use std::thread;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use eddy_harness::ending::Ending;
-use eddy_harness::host::{Interrupted, Interrupts};
-use serde_json::json;
 
-use super::board::Board;
-use super::maelstrom::{self, Maelstrom};
-use super::{Purpose, RunPreferences, SeedList, Storage, Task, purpose};
+use super::seeds::{default_seed_count, expected_operations};
+use super::{Purpose, RunPreferences, SeedList, Task, maelstrom};
 use crate::Workbench;
-use crate::report::{Measurement, RunRecord, append_to_metrics_log};
-use crate::results::{
-    Assessment, Bench, MachineLoad, Metric, RunResult, RunTermination, SuiteResult,
-};
-use crate::run;
+use crate::results::{Bench, Metric};
 use crate::seed::Seed;
-use crate::simulation::{Reduction, ShardResult, WarningKind};
-use crate::spec::{
-    Monitor, RunPlan, Seeds, SuiteTag, TestConfig, TestSpec, build_record,
-    command_line_without_seed, with_flag,
-};
+use crate::spec::{Seeds, SuiteTag, TestConfig, TestSpec, command_line_without_seed};
 use crate::suite::{GoalPolicy, Suite};
-use crate::workload::Settings;
 
 /// A run is aborted if it exceeds this many messages per operation. Fly.io's challenges allow at most 30. The constant
 /// is much higher than that, so that a naive solution still finishes and yields metrics. For example, flooding with
@@ -46,6 +30,7 @@ const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_secs(60);
 const REAL_TIME_SWARM_TIME_LIMIT: Duration = Duration::from_secs(150);
 
 /// A task that has been assigned a harness and a list of seeds.
+#[derive(Clone)]
 pub struct Job {
     pub suite: Suite,
     pub spec: TestSpec,
@@ -177,174 +162,9 @@ impl Job {
         }
     }
 
-    /// If the job replays a failure that a change to the program has merely hidden, replaces the job's run with a
-    /// [variation](run::find_failing_variation) that still fails.
-    pub(super) fn vary_replay(&mut self, preferences: &RunPreferences) -> Result<()> {
-        let Some(seed) = self.seeds().next().filter(|_| self.seeds.count() == 1) else {
-            return Ok(());
-        };
-        if let Some(reduction) = self.find_failing_variation(seed, preferences)? {
-            self.spec = self.spec.reduced(&reduction);
-            if let Purpose::Search(strategies) = &mut self.purpose {
-                strategies.reduce(&reduction);
-            }
-        }
-        Ok(())
-    }
-
-    fn find_failing_variation(
-        &self,
-        seed: Seed,
-        preferences: &RunPreferences,
-    ) -> Result<Option<Reduction>> {
-        let board = Board::new(None, preferences);
-        thread::scope(|threads| {
-            let _display = board.display(threads)?;
-            board.show_replay((0, 0), self, seed, |monitor| {
-                run::find_failing_variation(&self.monitored_test(seed, monitor), seed)
-            })
-        })
-    }
-
-    fn monitored_test(&self, seed: Seed, monitor: Monitor) -> TestSpec {
-        TestSpec {
-            monitor,
-            ..self.test_for_seed(seed)
-        }
-    }
-
-    /// Adds `--vary` to the replay command of a simulated failure that is not stored. Without the stored run, the
-    /// replay cannot know that an earlier build failed.
-    pub(super) fn mark_unstored_failure(&self, run: &mut RunResult) {
-        // The replay has no message limit, so it may pass although nothing has changed.
-        let may_have_flooded = self.spec.message_limit.is_some() && run.verdict().is_none();
-        if self.bench == Bench::Simulated
-            && !may_have_flooded
-            && run.directory.is_none()
-            && run.bug_reason().is_some()
-            && let Some(command) = &mut run.replay_command
-        {
-            *command = with_flag(command, "--vary");
-        }
-    }
-
     /// Returns a name such as `broadcast-3c, seed 6`.
     pub(super) fn run_name(&self, seed: Seed) -> String {
         format!("{}, seed {seed}", self.suite.name)
-    }
-
-    /// Performs one run. Returns `None` if the user interrupts it, unless it has already failed.
-    pub(super) fn perform(
-        &self,
-        seed: Seed,
-        is_first_run: bool,
-        monitor: Monitor,
-        maelstrom: Option<&Maelstrom>,
-        interrupts: &Interrupts,
-    ) -> Option<RunResult> {
-        let spec = &self.monitored_test(seed, monitor);
-        // The record must precede the run, because the program may be rebuilt meanwhile.
-        let record = self.record_for_metrics_log(seed);
-        let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
-            Some(maelstrom) => maelstrom.run(spec),
-            None => self.purpose.perform(spec, seed, is_first_run),
-        };
-        let mut result = match attempt {
-            Err(error) if error.is::<Interrupted>() => return None,
-            Ok(result) if interrupts.arrived() && !self.outlasts_interrupt(&result) => return None,
-            Err(error) if self.bench == Bench::Maelstrom => RunResult {
-                termination: RunTermination::HarnessError,
-                ..RunResult::aborted(format!("{error:#}"))
-            },
-            attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
-        };
-        if self.bench != Bench::Simulated {
-            // The machine's load affects real-time runs. Prefer the stored value, so that the report agrees.
-            let stored_load = result
-                .directory
-                .as_deref()
-                .and_then(MachineLoad::read_from_run);
-            result.load = stored_load.or_else(MachineLoad::current);
-        } else if is_first_run
-            && !matches!(self.purpose, Purpose::Show(..))
-            && let Some(caveat) = run::explain_simulation_only_failure(spec, seed, &result)
-        {
-            let explanation = result.explanation.unwrap_or_default();
-            result.explanation = Some(format!("{caveat}\n{explanation}"));
-            result.main_reason = None;
-            result.termination = RunTermination::NotSimulated;
-        }
-        // The metrics of an interrupted run may be partial.
-        if let Some(record) = record.filter(|_| !interrupts.arrived()) {
-            let measurement =
-                Measurement::new(&result, self.bench, record, spec.suite_tags.clone());
-            // Errors are ignored, because the first run has already reported a store that is not writable.
-            let _ = append_to_metrics_log(Path::new("store"), &measurement);
-        }
-        Some(result)
-    }
-
-    /// Returns whether the result of a run counts although the user has interrupted the command.
-    fn outlasts_interrupt(&self, result: &RunResult) -> bool {
-        // A run that is shown has already printed its result, and the exit code must agree with that output.
-        if let Purpose::Show(..) = self.purpose {
-            return true;
-        }
-        // The interrupt itself causes this warning.
-        if result.ending() == Ending::DeniedWarning
-            && result.warning(WarningKind::UnfinishedCheck).is_some()
-        {
-            return false;
-        }
-        let assessment = Assessment::from_runs(&self.suite, slice::from_ref(result));
-        matches!(assessment, Assessment::NotSolved(_))
-    }
-
-    /// Returns the record of the run with `seed`, or `None` if this job does not log its metrics.
-    fn record_for_metrics_log(&self, seed: Seed) -> Option<RunRecord> {
-        let Purpose::Assess(Storage::FirstAndFailed | Storage::Everything) = self.purpose else {
-            return None;
-        };
-        let plan = RunPlan::new(&self.spec, seed).ok()?;
-        Some(build_record(&plan, &self.spec.config.command().ok()?))
-    }
-
-    /// Writes the output files of a simulated run, by simulating the run again.
-    pub(super) fn store_run(&self, seed: Seed, monitor: Monitor, run: &mut RunResult) {
-        monitor.begin("replaying for the report");
-        purpose::replay_and_store(&self.monitored_test(seed, monitor), seed, run);
-    }
-
-    /// Appends this shard's result to the file named by `EDDY_RESULTS`. A *shard* is the subset of the seeds that one
-    /// machine runs. Does nothing if the seeds are not sharded. Also does nothing if the shard is incomplete. Merging
-    /// the results of all shards then reports this shard as missing.
-    pub(super) fn record_shard_result(&self, result: &SuiteResult) -> Result<()> {
-        let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
-            return Ok(());
-        };
-        let failure = match self.purpose {
-            Purpose::Survey => result.runs.iter().position(RunResult::has_failed),
-            _ => result.failing_run_index(),
-        };
-        let failure = failure.map(|index| {
-            let run = &result.runs[index];
-            let message = run.denied_warnings.clone().or(run.explanation.clone());
-            json!({ "seed": run.seed, "message": message.or(result.failure_reason(run)), "replay": run.replay_command })
-        });
-        let shard_result = ShardResult {
-            scenario: format!(
-                "{} of {}",
-                self.seeds,
-                command_line_without_seed(&self.spec)
-            ),
-            shard,
-            runs: result.runs.len() as u64,
-            schedules: None,
-            virtual_s: result.virtual_time().as_secs_f64(),
-            wall_s: result.wall_time.as_secs_f64(),
-            failure,
-        };
-        shard_result.append()
     }
 
     /// Returns `true` if the suite is an official challenge and the user has overridden some of its official options.
@@ -382,23 +202,6 @@ impl Job {
             && self.seeds == other.seeds
             && self.spec.config.deny_warnings == other.spec.config.deny_warnings
             && command_line_without_seed(&self.spec) == command_line_without_seed(&other.spec)
-    }
-}
-
-fn expected_operations(settings: &Settings) -> f64 {
-    settings.rate * settings.time_limit.as_secs_f64()
-}
-
-/// Returns the default number of seeds for a job that runs in simulation.
-///
-/// Small tests get the most seeds, because they are cheap and their results vary most. Large tests are slow: a node
-/// written in Go needs several seconds for 20,000 operations. Large tests therefore get only two seeds, which is just
-/// enough to report a metric's minimum and maximum.
-fn default_seed_count(settings: &Settings) -> u64 {
-    match expected_operations(settings) {
-        ..=500.0 => 10,
-        ..=5000.0 => 3,
-        _ => 2,
     }
 }
 

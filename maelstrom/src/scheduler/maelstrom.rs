@@ -43,7 +43,8 @@ use crate::results::{
     StoredRun, is_valid_in_eddy,
 };
 use crate::run::housekeeping;
-use crate::spec::{SuiteTag, TestConfig, TestSpec, combined_stamp, shell_quote};
+use crate::session::Program;
+use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
 
 pub(super) use estimate::Estimate;
 pub(super) use faults::{is_installed_fault, is_released_fault};
@@ -72,9 +73,11 @@ impl Maelstrom {
     ///
     /// # Errors
     ///
-    /// Returns an error if Maelstrom itself fails or the user interrupts it. If a node crashes, the function still
+    /// Returns an error if Maelstrom itself fails or the run is canceled. If a node crashes, the function still
     /// returns `Ok`, and the result describes the crash.
     pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
+        let Program { build, stamp } = spec.program()?;
+        build.check_unchanged()?;
         let eddy_store = Path::new("store");
         let maelstrom_store = eddy_store.join(MAELSTROM_STORE);
         // Maelstrom always writes to `./store`. To make that the same directory as `maelstrom_store` (which ends in
@@ -100,7 +103,7 @@ impl Maelstrom {
             .arg("test")
             .args(maelstrom_config.to_args())
             .arg("--bin")
-            .arg(std::path::absolute(spec.config.program())?)
+            .arg(&build.command().program)
             .args((!spec.config.node_args.is_empty()).then_some("--"))
             .args(
                 spec.config
@@ -110,11 +113,11 @@ impl Maelstrom {
             )
             .current_dir(working_directory);
         let command_line = to_shell(&command);
-        let stamp = combined_stamp(&spec.config);
-        let output = process::run_to_completion(command, Duration::MAX);
+        let output = process::run_to_completion(command, Duration::MAX, &spec.session.cancellation);
         let mut new_runs = find_runs(&maelstrom_store);
         new_runs.retain(|run| !earlier_runs.contains(run));
-        let output = match output {
+        // There is no telling when Maelstrom started the nodes.
+        let output = match build.check_unchanged().map_err(Into::into).and(output) {
             Err(error) if error.is::<Interrupted>() => {
                 mark_as_interrupted(new_runs);
                 return Err(error);

@@ -5,7 +5,10 @@
 //! run the test: Eddy's simulator, Eddy's real-time runner, or Maelstrom. [`HarnessChoice::run`] then executes the runs
 //! and returns a [`SuiteResult`](crate::results::SuiteResult) for each task.
 
+mod announcer;
+mod attempt;
 mod board;
+mod capacity;
 mod challenge;
 mod choice;
 mod early_failure;
@@ -16,8 +19,11 @@ mod purpose;
 mod reference;
 mod schedule;
 mod seeds;
+mod series;
+mod shard;
 mod strategies;
 mod task;
+mod worker;
 
 pub use challenge::Challenge;
 pub use choice::{HarnessChoice, RunPreferences};

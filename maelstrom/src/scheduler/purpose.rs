@@ -48,8 +48,11 @@ impl Purpose {
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed, is_first: bool) -> Result<RunResult> {
         match self {
             Purpose::Show(reporting, workbench) => {
-                run::run_and_print(spec, seed, reporting, workbench)
-                    .inspect_err(|error| eprint_line(format_args!("eddy: {error:#}")))
+                run::run_and_print(spec, seed, reporting, workbench).inspect_err(|error| {
+                    if !error.is::<run::Discarded>() {
+                        eprint_line(format_args!("eddy: {error:#}"));
+                    }
+                })
             }
             Purpose::Search(strategies) => strategies.perform(spec, seed),
             Purpose::Survey if spec.config.is_simulated() => {

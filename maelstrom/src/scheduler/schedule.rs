@@ -10,61 +10,38 @@
 )]
 
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
-use eddy_harness::host::{Interrupted, Interrupts, raise_file_limit};
+use anyhow::Result;
+use eddy_harness::host::{CancelReason, Interrupted, Interrupts, raise_file_limit};
 
 use super::board::{Board, RunKey};
-use super::job::Job;
+use super::capacity::{estimate_needed_cores, nodes_max};
 use super::maelstrom::Estimate;
-use super::{HarnessChoice, Purpose, overload};
+use super::overload::LoadGauge;
+use super::series::Series;
+use super::worker::Workers;
+use super::{HarnessChoice, Job, purpose};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
-use crate::spec::Monitor;
-
-/// The number of operations per second that one core can handle in real-time runs. Operations are weighted by cluster
-/// size (see `WORK_PER_NODE`). With this value, a two-core machine runs all broadcast test suites at once, or two
-/// five-node tests at 1,000 ops/s each. In both cases, this project's solutions still achieve their usual metrics.
-const OPERATIONS_PER_CORE: f64 = 2000.0;
-
-/// How much each node adds to the cost of an operation. An operation in a cluster of `n` nodes counts as
-/// `1 + WORK_PER_NODE * n` operations, because most programs forward operations to their peers.
-const WORK_PER_NODE: f64 = 0.2;
-
-/// The minimum fraction of a core that is reserved for a real-time run. Reserving at least this much limits the number
-/// of concurrent runs, and thus the number of node processes.
-const CORES_PER_RUN_MIN: f64 = 0.1;
+use crate::session::Monitor;
+use crate::spec::TestSpec;
 
 /// The time that one node needs to start, which is about the startup time of an interpreter. After starting a real-time
 /// run, the scheduler pauses for this time multiplied by the node count. Otherwise several clusters would start at
 /// once, and their nodes would not answer `init` in time.
 const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
-/// The maximum number of concurrent nodes per core. Each node uses several file descriptors, and macOS allows only 256
-/// by default. The scheduler therefore raises that limit far enough for this many nodes.
-const NODES_PER_CORE: usize = 100;
-
-/// The maximum number of concurrent nodes on any machine. A much larger number would need more open files than macOS
-/// permits.
-const NODES_MAX: usize = 1500;
-
-/// The stack size of the thread that performs a run. The checkers recurse into the values that nodes return, and those
-/// values can be deeply nested. Each run therefore gets as much stack as the main thread.
-const STACK_BYTES: usize = 8 << 20;
-
 impl HarnessChoice {
-    /// Performs all runs, and returns one result per job, in job order. After an interrupt, the results contain only
+    /// Performs all runs, and returns one result per job, in job order. After a cancellation, the results contain only
     /// the runs that had finished or failed.
     ///
     /// # Errors
     ///
     /// Returns an error if signal handlers cannot be installed or a thread cannot be started. If the seeds are sharded
     /// across machines, also returns an error if this machine's result cannot be written. The error is
-    /// [`Interrupted`] if `--watch` has canceled the runs.
+    /// [`Interrupted`] if nobody wants the results any more.
     pub fn run(&self) -> Result<Vec<SuiteResult>> {
         self.run_each(|_, _| {})
     }
@@ -80,201 +57,149 @@ impl HarnessChoice {
         &self,
         mut on_finished: impl FnMut(usize, &SuiteResult),
     ) -> Result<Vec<SuiteResult>> {
-        let (interrupts, start_time) = (Interrupts::watch()?, Instant::now());
+        let (_interrupts, start_time) = (Interrupts::watch()?, Instant::now());
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(nodes_max(cores));
-        let series = self.group_into_series();
+        let series = Series::of(&self.jobs);
         let run_counts = series.iter().map(|series| series.job.seeds.count());
         let total = Some(run_counts.fold(0, u64::saturating_add)).filter(|total| *total < u64::MAX);
         let board = &Board::new(total, &self.preferences);
         let has_real_time_swarm = series.iter().any(|series| series.job.is_real_time_swarm());
-        let load_gauge = has_real_time_swarm.then(overload::LoadGauge::calibrate);
-        let (sender, receiver) = mpsc::channel();
         let mut scheduler = Scheduler {
             harness: self,
             series,
-            cores: cores as f64,
+            cores,
+            load_gauge: has_real_time_swarm.then(LoadGauge::calibrate),
+            start_time,
             running: BTreeMap::new(),
-            receiver,
+            workers: Workers::new(self.cancellation.clone()),
             board,
             time_estimate: Estimate::default(),
             on_finished: &mut on_finished,
         };
         thread::scope(|threads| {
             let _display = board.display(threads)?;
-            for series_index in 0..scheduler.series.len() {
-                let (job, mut run_index) = (scheduler.series[series_index].job, 0);
-                for seed in job.seeds() {
-                    let needed_cores = estimate_needed_cores(job, seed, cores);
-                    scheduler.wait_for_capacity(needed_cores);
-                    // `needed_cores` is only an estimate, and a *swarm* (a search for bugs in many randomized runs)
-                    // keeps the machine fully busy. A swarm's next run therefore also waits until the measured load is
-                    // low enough.
-                    while job.is_real_time_swarm()
-                        && !scheduler.running.is_empty()
-                        && load_gauge
-                            .as_ref()
-                            .is_some_and(|gauge| !gauge.has_capacity())
-                    {
-                        scheduler.wait_for_capacity(needed_cores);
-                    }
-                    if run_index == 0 && scheduler.skip_if_program_cannot_start(series_index) {
-                        break;
-                    }
-                    let is_past_limit = job
-                        .time_limit()
-                        .is_some_and(|limit| start_time.elapsed() >= limit);
-                    if is_past_limit
-                        || interrupts.arrived()
-                        || scheduler.series[series_index].is_finished
-                    {
-                        break;
-                    }
-                    let (sender, interrupts) = (sender.clone(), &interrupts);
-                    let key = (series_index, run_index);
-                    let monitor = scheduler.report_run_start(key, seed);
-                    let perform_and_report = move || {
-                        let perform = || {
-                            let maelstrom = self.maelstrom.as_ref();
-                            let result =
-                                job.perform(seed, run_index == 0, monitor, maelstrom, interrupts);
-                            board.finish(key, result.as_ref().filter(|_| !interrupts.arrived()));
-                            result
-                        };
-                        let result = catch_unwind(AssertUnwindSafe(perform));
-                        // Ignore a failed send. The receiver is gone if another run has panicked.
-                        let _ = sender.send(RunCompletion {
-                            series_index,
-                            run_index,
-                            result,
-                            is_interrupted: interrupts.arrived(),
-                        });
-                    };
-                    thread::Builder::new()
-                        .stack_size(STACK_BYTES)
-                        .spawn_scoped(threads, perform_and_report)
-                        .context("cannot start the thread of a run")?;
-                    scheduler.running.insert(key, needed_cores);
-                    run_index += 1;
-                    if job.bench == Bench::Eddy {
-                        thread::sleep(STARTUP_TIME_PER_NODE * job.spec.settings.nodes.len() as u32);
-                    }
-                }
-                scheduler.series[series_index].total_runs =
-                    (!interrupts.arrived()).then_some(run_index);
-                scheduler.advance_series(series_index);
-            }
-            scheduler.wait_for_capacity(f64::INFINITY);
-            anyhow::Ok(())
+            (0..scheduler.series.len()).try_for_each(|index| scheduler.start_series(index))?;
+            scheduler.wait_for_capacity(f64::INFINITY)
         })?;
-        if interrupts.is_canceled() {
-            return Err(Interrupted.into());
-        }
+        let is_reported = self
+            .cancellation
+            .reason()
+            .is_none_or(CancelReason::wants_report);
         let mut results = BTreeMap::new();
         for series in &scheduler.series {
-            for &job_index in &series.job_indices {
+            series.log_metrics(is_reported);
+            for &job_index in series.job_indices.iter().filter(|_| is_reported) {
                 let mut result = series.result(&self.jobs[job_index]);
                 result.wall_time = start_time.elapsed();
                 self.jobs[job_index].record_shard_result(&result)?;
                 results.insert(job_index, result);
             }
         }
+        if !is_reported {
+            return Err(Interrupted.into());
+        }
         Ok(results.into_values().collect())
     }
-
-    /// Groups the jobs, so that jobs with identical runs share one [`Series`]. Returns all series in execution order.
-    fn group_into_series(&self) -> Vec<Series<'_>> {
-        let mut all_series: Vec<Series<'_>> = Vec::new();
-        for (job_index, job) in self.jobs.iter().enumerate() {
-            match all_series
-                .iter_mut()
-                .find(|series| series.job.has_same_runs(job))
-            {
-                Some(series) => series.job_indices.push(job_index),
-                None => all_series.push(Series {
-                    job,
-                    job_indices: vec![job_index],
-                    runs: Vec::new(),
-                    out_of_order: BTreeMap::new(),
-                    total_runs: None,
-                    is_finished: false,
-                    is_interrupted: false,
-                    skip_reason: None,
-                }),
-            }
-        }
-        // A Maelstrom run needs the whole machine. Put Maelstrom jobs last, so that all other runs can overlap with
-        // each other.
-        all_series.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
-        all_series
-    }
-}
-
-/// The runs of one test, one per seed. Several jobs share a series if they run the same test and differ only in their
-/// performance targets.
-struct Series<'a> {
-    job: &'a Job,
-    /// The indices in `HarnessChoice::jobs` of the jobs that share this series.
-    job_indices: Vec<usize>,
-    /// The finished runs in seed order, without gaps. [`Purpose::stops_after`] can end a series early, for example at
-    /// the first bug. It sees the runs in seed order, so the stopping point does not depend on the number of cores.
-    runs: Vec<RunResult>,
-    /// The runs that finished ahead of an earlier run, keyed by run index.
-    out_of_order: BTreeMap<usize, RunResult>,
-    /// The total number of runs. It is `None` until the last run has started.
-    total_runs: Option<usize>,
-    is_finished: bool,
-    /// Whether one of the runs counts although the user interrupted it.
-    is_interrupted: bool,
-    /// Why the series was skipped because of an earlier series' result, if it was.
-    skip_reason: Option<String>,
-}
-
-impl Series<'_> {
-    fn result(&self, job: &Job) -> SuiteResult {
-        let mut runs = self.runs.clone();
-        runs.extend(
-            self.out_of_order
-                .values()
-                .filter(|_| !self.is_finished)
-                .cloned(),
-        );
-        for run in &mut runs {
-            job.mark_unstored_failure(run);
-        }
-        SuiteResult {
-            skip_reason: job.skip_reason.clone().or(self.skip_reason.clone()),
-            is_interrupted: (self.is_interrupted || !self.is_finished) && job.skip_reason.is_none(),
-            has_custom_options: job.overrides_official_options(),
-            settings: Some(job.spec.settings.clone()),
-            ..SuiteResult::new(job.suite.clone(), job.bench, runs)
-        }
-    }
-}
-
-/// A report that a run has ended.
-struct RunCompletion {
-    series_index: usize,
-    run_index: usize,
-    /// `Err` if the run panicked, and `Ok(None)` if the user interrupted it before it failed.
-    result: thread::Result<Option<RunResult>>,
-    is_interrupted: bool,
 }
 
 struct Scheduler<'a, 'b> {
     harness: &'a HarnessChoice,
     series: Vec<Series<'a>>,
-    cores: f64,
-    /// The number of cores reserved for each active run, keyed by series index and run index.
-    running: BTreeMap<RunKey, f64>,
-    receiver: mpsc::Receiver<RunCompletion>,
+    cores: usize,
+    load_gauge: Option<LoadGauge>,
+    start_time: Instant,
+    running: BTreeMap<RunKey, ActiveRun>,
+    workers: Workers<Completion>,
     board: &'b Board<'a>,
     /// Estimates how long the remaining Maelstrom runs will take.
     time_estimate: Estimate,
     on_finished: &'b mut dyn FnMut(usize, &SuiteResult),
 }
 
+struct ActiveRun {
+    seed: Seed,
+    monitor: Monitor,
+    reserved_cores: f64,
+}
+
+/// A report that a run has ended.
+struct Completion {
+    key: RunKey,
+    result: Option<RunResult>,
+    /// Why the run was canceled before it ended, if it was.
+    reason: Option<CancelReason>,
+}
+
 impl Scheduler<'_, '_> {
+    /// Starts the runs of a series, each as soon as the machine has room for it.
+    fn start_series(&mut self, series_index: usize) -> Result<()> {
+        let job = self.series[series_index].job;
+        let cancellation = self.series[series_index].session.cancellation.clone();
+        let mut run_count = 0;
+        for seed in job.seeds() {
+            let needed_cores = estimate_needed_cores(job, seed, self.cores);
+            self.wait_for_capacity(needed_cores)?;
+            // `needed_cores` is only an estimate, and a *swarm* (a search for bugs in many randomized runs) keeps the
+            // machine fully busy. A swarm's next run therefore also waits until the measured load is low enough.
+            while job.is_real_time_swarm()
+                && !self.running.is_empty()
+                && self
+                    .load_gauge
+                    .as_ref()
+                    .is_some_and(|it| !it.has_capacity())
+            {
+                self.wait_for_capacity(needed_cores)?;
+            }
+            if run_count == 0 && self.skip_if_program_cannot_start(series_index)
+                || job
+                    .time_limit()
+                    .is_some_and(|limit| self.start_time.elapsed() >= limit)
+                || cancellation.check().is_err()
+            {
+                break;
+            }
+            self.start_run((series_index, run_count), seed, needed_cores)?;
+            run_count += 1;
+            for _ in &job.spec.settings.nodes {
+                if job.bench == Bench::Eddy && cancellation.check().is_ok() {
+                    thread::sleep(STARTUP_TIME_PER_NODE);
+                }
+            }
+        }
+        self.series[series_index].total_runs = cancellation.check().ok().map(|()| run_count);
+        self.advance_series(series_index)
+    }
+
+    fn start_run(&mut self, key: RunKey, seed: Seed, reserved_cores: f64) -> Result<()> {
+        let (series_index, run_index) = key;
+        let monitor = self.report_run_start(key, seed);
+        let series = &mut self.series[series_index];
+        let spec = series.begin_run(run_index, seed, monitor.clone());
+        let (job, maelstrom) = (series.job.clone(), self.harness.maelstrom.clone());
+        self.workers.spawn(move || {
+            let result = job.perform(&spec, seed, run_index == 0, maelstrom.as_ref());
+            let reason = spec.session.cancellation.reason();
+            // The complete result can fail for reasons that the checkers do not know.
+            if let (Some(result), None) = (&result, reason) {
+                spec.monitor.publish(result.clone());
+            }
+            spec.monitor.status().has_ended = true;
+            Completion {
+                key,
+                result,
+                reason,
+            }
+        })?;
+        let run = ActiveRun {
+            seed,
+            monitor,
+            reserved_cores,
+        };
+        self.running.insert(key, run);
+        Ok(())
+    }
+
     /// Skips a series if its program has already failed to start, and returns whether it did. Maelstrom would need
     /// many seconds to report the same error again.
     fn skip_if_program_cannot_start(&mut self, series_index: usize) -> bool {
@@ -311,105 +236,78 @@ impl Scheduler<'_, '_> {
     }
 
     /// Collects the results of runs as they finish. Returns once `needed_cores` cores are free or no run is active.
-    fn wait_for_capacity(&mut self, needed_cores: f64) {
-        while !self.running.is_empty() {
-            let has_capacity = self.running.values().sum::<f64>() + needed_cores <= self.cores
-                && (self.running.len() as u64)
-                    < self
-                        .harness
-                        .preferences
-                        .max_concurrent_runs
-                        .unwrap_or(u64::MAX);
-            let completion = if has_capacity {
-                self.receiver.try_recv().ok()
-            } else {
-                self.receiver.recv().ok()
+    fn wait_for_capacity(&mut self, needed_cores: f64) -> Result<()> {
+        while let Some((&key, oldest)) = self.running.first_key_value() {
+            let reserved_cores: f64 = self.running.values().map(|run| run.reserved_cores).sum();
+            let runs_max = self.harness.preferences.max_concurrent_runs;
+            let has_capacity = reserved_cores + needed_cores <= self.cores as f64
+                && runs_max.is_none_or(|count| (self.running.len() as u64) < count);
+            let completion = match self.workers.poll(Duration::ZERO) {
+                Some(completion) => completion,
+                None if has_capacity => break,
+                None => self.workers.wait().unwrap_or_else(|| Completion {
+                    key,
+                    result: self.series[key.0].job.abandon(oldest.seed, &oldest.monitor),
+                    reason: Some(CancelReason::Signal),
+                }),
             };
-            let Some(completion) = completion else { return };
-            self.running
-                .remove(&(completion.series_index, completion.run_index));
-            if let Some(run) = completion
-                .result
-                .unwrap_or_else(|panic| resume_unwind(panic))
+            let (series_index, run_index) = completion.key;
+            self.board.update();
+            // A run may still end after it has been abandoned.
+            if let (Some(_), Some(run)) = (self.running.remove(&completion.key), completion.result)
             {
-                let series = &mut self.series[completion.series_index];
-                // A run that is shown reports its own interruption.
-                series.is_interrupted |= completion.is_interrupted
-                    && !series.is_finished
-                    && !matches!(series.job.purpose, Purpose::Show(..));
-                // In a real-time search for bugs, take the runs in completion order, so that a bug is reported without
-                // waiting for earlier seeds. Such a search is not reproducible anyway.
-                let run_index = match (&series.job.purpose, series.job.bench) {
-                    (Purpose::Search(_), Bench::Eddy) => series.runs.len(),
-                    _ => completion.run_index,
-                };
-                series.out_of_order.insert(run_index, run);
-                self.advance_series(completion.series_index);
+                self.series[series_index].add(run_index, run, completion.reason);
+                self.advance_series(series_index)?;
             }
         }
+        Ok(())
     }
 
-    /// Moves finished runs from `out_of_order` to `runs`, in seed order. The series ends after its last run, or earlier
-    /// if [`Purpose::stops_after`] says so. When the series ends, this method saves the failed runs and reports the
-    /// result of each job.
-    fn advance_series(&mut self, series_index: usize) {
-        let series = &mut self.series[series_index];
-        if series.is_finished {
-            return;
+    /// If a series has just ended, stores its failed runs and reports the result of each of its jobs.
+    fn advance_series(&mut self, series_index: usize) -> Result<()> {
+        if !self.series[series_index].advance() {
+            return Ok(());
         }
-        while !series.is_finished
-            && let Some(run) = series.out_of_order.remove(&series.runs.len())
-        {
-            series.is_finished = series.job.purpose.stops_after(&run);
-            series.runs.push(run);
-        }
-        series.is_finished |= series.total_runs == Some(series.runs.len());
-        if !series.is_finished {
-            return;
-        }
-        if let Purpose::Search(strategies) = &series.job.purpose {
-            strategies.cancel();
-        }
-        for &job_index in &series.job_indices {
+        for job_index in self.series[series_index].job_indices.clone() {
             let job = &self.harness.jobs[job_index];
-            for run_index in job.purpose.failures_to_store(&series.result(job)) {
-                let run = &mut series.runs[run_index];
-                if let (Bench::Simulated, Some(seed), None) =
-                    (job.bench, run.seed.map(Seed), &run.directory)
-                {
-                    let replay = |monitor| job.store_run(seed, monitor, run);
-                    self.board
-                        .show_replay((series_index, run_index), job, seed, replay);
-                }
+            let result = self.series[series_index].result(job);
+            for run_index in job.purpose.failures_to_store(&result) {
+                self.store_run(job_index, (series_index, run_index))?;
             }
+            let result = self.series[series_index].result(job);
             self.board
-                .suspend(|| (self.on_finished)(job_index, &series.result(job)));
+                .suspend(|| (self.on_finished)(job_index, &result));
         }
+        Ok(())
     }
-}
 
-/// Returns the maximum number of nodes that may run concurrently.
-fn nodes_max(cores: usize) -> usize {
-    (cores * NODES_PER_CORE).min(NODES_MAX)
-}
-
-/// Estimates how many cores the run with `seed` will keep busy.
-fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
-    match (&job.purpose, job.bench) {
-        // These runs must have the machine to themselves. `Purpose::Show` prints a run to the console, which can show
-        // only one run at a time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest`
-        // symlink.
-        (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
-        (_, Bench::Simulated) => 1.0,
-        (_, Bench::Eddy) => {
-            let settings = job.test_for_seed(seed).settings;
-            let nodes = settings.nodes.len() as f64;
-            let work = settings.rate * (1.0 + WORK_PER_NODE * nodes);
-            // Reserve enough cores per node to keep the total number of nodes within `nodes_max`.
-            let cores_by_node_limit = cores as f64 * nodes / nodes_max(cores) as f64;
-            (work / OPERATIONS_PER_CORE)
-                .max(cores_by_node_limit)
-                .max(CORES_PER_RUN_MIN)
+    /// Writes the files of a run that was simulated in memory, by simulating it again.
+    fn store_run(&mut self, job_index: usize, key: RunKey) -> Result<()> {
+        let (job, run) = (
+            &self.harness.jobs[job_index],
+            &mut self.series[key.0].runs[key.1],
+        );
+        let (Bench::Simulated, Some(seed), None) = (job.bench, run.seed.map(Seed), &run.directory)
+        else {
+            return Ok(());
+        };
+        let monitor = self.board.start_replay(key, job, seed);
+        monitor.begin("replaying for the report");
+        let spec = TestSpec {
+            monitor: monitor.clone(),
+            ..job.test_for_seed(seed)
+        };
+        let (worker, mut stored_run) =
+            (Workers::new(self.harness.cancellation.clone()), run.clone());
+        worker.spawn(move || {
+            purpose::replay_and_store(&spec, seed, &mut stored_run);
+            stored_run
+        })?;
+        match worker.wait() {
+            Some(stored_run) => *run = stored_run,
+            None => drop(job.abandon(seed, &monitor)),
         }
+        monitor.status().has_ended = true;
+        Ok(())
     }
 }

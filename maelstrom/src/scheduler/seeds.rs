@@ -21,6 +21,7 @@ use std::ops::RangeInclusive;
 use crate::seed::Seed;
 use crate::simulation::Shard;
 use crate::spec::{Seeds, TestSpec};
+use crate::workload::Settings;
 
 /// The seeds of one test. To spread a test over several machines, the environment variable `EDDY_SHARD` splits the
 /// seeds into shards. Each machine then runs only its own shard.
@@ -113,5 +114,22 @@ impl fmt::Display for SeedList {
         } else {
             write!(f, "seeds {first}..{last}")
         }
+    }
+}
+
+pub(super) fn expected_operations(settings: &Settings) -> f64 {
+    settings.rate * settings.time_limit.as_secs_f64()
+}
+
+/// Returns the default number of seeds for a job that runs in simulation.
+///
+/// Small tests get the most seeds, because they are cheap and their results vary most. Large tests are slow: a node
+/// written in Go needs several seconds for 20,000 operations. Large tests therefore get only two seeds, which is just
+/// enough to report a metric's minimum and maximum.
+pub(super) fn default_seed_count(settings: &Settings) -> u64 {
+    match expected_operations(settings) {
+        ..=500.0 => 10,
+        ..=5000.0 => 3,
+        _ => 2,
     }
 }

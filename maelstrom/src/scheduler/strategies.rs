@@ -6,12 +6,10 @@
 //! seed to `eddy test -w NAME --swarm`.
 
 use std::slice;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_harness::host::{Interrupted, Interrupts};
+use eddy_harness::host::{CancelReason, Interrupted};
 use eddy_harness::stderr::eprint_line;
 
 use super::{Purpose, Task, overload, purpose};
@@ -34,8 +32,6 @@ pub struct Strategies {
     rotation: Vec<(Strategy, TestSpec)>,
     /// A fault-free control test, which shows whether the cluster can serve requests at all.
     control: TestSpec,
-    /// Becomes true when the search is over, which cancels the remaining real-time runs.
-    is_canceled: Arc<AtomicBool>,
 }
 
 impl Task {
@@ -107,11 +103,7 @@ impl Task {
             simulate,
             ..rotation[0].1.config.clone()
         };
-        self.purpose = Purpose::Search(Box::new(Strategies {
-            rotation,
-            control,
-            is_canceled: Arc::default(),
-        }));
+        self.purpose = Purpose::Search(Box::new(Strategies { rotation, control }));
         Ok(self)
     }
 }
@@ -137,11 +129,6 @@ impl Strategies {
         }
     }
 
-    /// Cancels the remaining real-time runs. Simulated runs finish quickly on their own.
-    pub(super) fn cancel(&self) {
-        self.is_canceled.store(true, Ordering::Relaxed);
-    }
-
     /// Returns the strategy that `seed` selects, and the test for that strategy.
     pub fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
         let (strategy, mut spec) = select_for_seed(&self.rotation, seed).clone();
@@ -162,12 +149,13 @@ impl Strategies {
         }
         let sampled_settings = RunPlan::new(spec, seed).map_err(Error::msg)?.settings;
         let mut control = self.control.clone();
+        control.session = spec.session.clone();
         spec.monitor.begin("running without faults");
         control.settings.nodes = sampled_settings.nodes;
         control.settings.concurrency = sampled_settings.concurrency;
         let mut control_run = self.run_once(&control, seed)?;
         // If its recovery check was cut short, a slow cluster seems to have lost values.
-        if Interrupts::watch()?.arrived() {
+        if spec.session.cancellation.reason() > Some(CancelReason::EnoughFailures) {
             return Err(Interrupted.into());
         }
         if control_run.is_discarded() {
@@ -198,9 +186,8 @@ impl Strategies {
             return run::run_in_memory(spec, seed).map(with_swarm_flag);
         }
         let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-        let (run, was_overloaded) = overload::with_overload_detection(|| {
-            plan.run_in_real_time(plan.runner_plan(), self.is_canceled.clone())
-        });
+        let (run, was_overloaded) =
+            overload::with_overload_detection(|| plan.run_in_real_time(plan.runner_plan()));
         let run = run?;
         let mut result = with_swarm_flag(run::result_from_in_memory_run(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
@@ -209,7 +196,11 @@ impl Strategies {
         } else if result.bug_reason().is_some() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes
             // `store/latest`.
-            if self.is_canceled.swap(true, Ordering::Relaxed) {
+            if !spec
+                .session
+                .cancellation
+                .cancel(CancelReason::EnoughFailures)
+            {
                 return Err(Interrupted.into());
             }
             result.directory = run::store_run(&plan, &run)

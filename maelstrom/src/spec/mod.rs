@@ -2,12 +2,11 @@
 //!
 //! This takes three steps. First, the arguments are parsed into a [`TestConfig`]. Second, the configuration is
 //! *resolved* into a [`TestSpec`]: defaults are filled in, and the options are validated. Third, the `TestSpec` is
-//! combined with a seed to give the [`RunPlan`] for one run.
+//! combined with a seed to give the [`RunPlan`] for one run. Nothing here starts a node.
 
 pub mod args;
 mod command_line;
 mod config;
-mod monitor;
 mod node_names;
 mod official;
 mod partitions;
@@ -15,7 +14,6 @@ mod record;
 mod reporting;
 mod run_plan;
 mod seeds;
-mod stamp;
 mod suite_tag;
 mod swarm;
 pub mod values;
@@ -29,19 +27,18 @@ pub use command_line::{
     command_line, command_line_without_seed, own_program_name, shell_quote, with_flag,
 };
 pub use config::TestConfig;
-pub use monitor::Monitor;
 pub use official::{Conditions, OfficialTest, applicable_options, official_tests};
 pub use record::build_record;
 pub use reporting::{Output, Reporting, Verbosity};
-pub use run_plan::{RunPlan, is_fatal_to_all_runs};
+pub use run_plan::RunPlan;
 pub use seeds::Seeds;
-pub use stamp::{combined_stamp, program_and_argument_stamps, stamp_of_command};
 pub use suite_tag::SuiteTag;
 
 use crate::Workbench;
 use crate::history::read_text;
 use crate::nemesis::Faults;
 use crate::net::Latency;
+use crate::session::{Monitor, Program, Session};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::{AnyWorkload, DataModel, Settings};
@@ -77,6 +74,8 @@ pub struct TestSpec {
     pub message_limit: Option<u64>,
     /// Whether a real-time run continues in a message storm, because it must end with the verdict that Maelstrom gives.
     pub outlasts_storms: bool,
+    /// The command that the test belongs to.
+    pub session: Session,
     /// Where a run of this test reports its progress.
     pub monitor: Monitor,
 }
@@ -93,6 +92,23 @@ impl TestSpec {
     ) -> anyhow::Result<TestSpec> {
         let (config, _) = TestArgs::parse(arguments, workbench)?.into_parts();
         config.resolve(workbench).map_err(anyhow::Error::msg)
+    }
+
+    /// Returns the build that the session tests.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the program could not be run at any time since the test was resolved.
+    pub fn program(&self) -> anyhow::Result<Program> {
+        self.session.program(
+            self.config.program().to_owned(),
+            self.config.node_args.clone(),
+        )
+    }
+
+    /// Returns whether a node may have run another build than the one under test. If so, the command is canceled.
+    pub fn has_lost_build(&self) -> bool {
+        self.program().is_ok_and(|it| it.build.locate().is_err())
     }
 
     /// Returns a warning for each specified option that has no effect on this test.
@@ -200,6 +216,7 @@ impl TestConfig {
         let spec = TestSpec {
             message_limit: None,
             outlasts_storms: false,
+            session: workbench.session.clone(),
             monitor: Monitor::default(),
             workload,
             faults,
@@ -210,6 +227,8 @@ impl TestConfig {
             official_suites: Vec::new(),
             suite_tags: Vec::new(),
         };
+        // The session keeps the build that it sees now. If there is none, a run reports that.
+        let _ = spec.program();
         // `--shrunk TOKEN` replays a minimized run. Build a plan now, only to check that the token is valid.
         if spec.config.shrunk.is_some() {
             RunPlan::new(&spec, spec.config.first_seed())?;

@@ -1,17 +1,18 @@
 //! Builds a `RunRecord`: the metadata that describes a run, such as its seed, program and faults. Eddy saves this
 //! record before the run starts.
 
+use super::RunPlan;
 use super::command_line::command_line;
-use super::{RunPlan, combined_stamp};
-use eddy_harness::host::Command;
+use crate::session::Program;
 use eddy_harness::store::RunRecord;
 
-/// Builds the record for a run. `command` is the command that starts a node. The record gives the current time as the
+/// Builds the record for a run. The record gives the current time as the
 /// run's start time.
-pub fn build_record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
+pub fn build_record(run: &RunPlan<'_>, program: &Program) -> RunRecord {
     let (spec, seed) = (run.test, run.seed);
     let config = &spec.config;
-    let program = command.program.display().to_string();
+    let command = program.build.command();
+    let path = command.program.display().to_string();
     let faults = run.fault_names();
     // The configured interval between faults matters only if some fault runs on a timer. It does not apply with
     // `--swarm`, because each seed then chooses its own faults.
@@ -22,10 +23,8 @@ pub fn build_record(run: &RunPlan<'_>, command: &Command) -> RunRecord {
         label: config.label.clone(),
         // The `eddy` command line that reproduces this run.
         command: Some(command_line(spec, seed)),
-        program: [&[program][..], &command.arguments].concat(),
-        // The *stamp* holds the size and modification time of the program's files. Eddy uses it to detect that the
-        // program has changed since the run.
-        program_stamp: Some(combined_stamp(config)),
+        program: [&[path][..], &command.arguments].concat(),
+        program_stamp: Some(program.stamp.clone()),
         latency_dist: Some(run.latency.distribution().to_string()),
         fault_interval_s: has_fault_interval.then_some(config.nemesis_interval().as_secs_f64()),
         faults,

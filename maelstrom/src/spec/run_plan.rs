@@ -9,33 +9,20 @@
 //! identically.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
-
-use anyhow::{Error, Result};
-use rustix::io::Errno;
 
 use super::SuiteTag;
 use super::{ENDLESS_TIME_LIMIT, TestSpec};
 use crate::nemesis::{Adversary, Fault, Nemesis, Schedule};
 use crate::net::{InFlight, Latency};
 use crate::seed::Seed;
-use crate::simulation::{Configuration, FaultKind, Outage, Reduction, Run};
+use crate::simulation::{Configuration, FaultKind, Outage, Reduction};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::Settings;
 use eddy_harness::generator::PinnedOperation;
-use eddy_harness::host::{Host, Interrupted, ProcessHost, scratch_directory};
-use eddy_harness::observer::NoopObserver;
 use eddy_harness::phases::{Plan, StormPolicy};
 use eddy_harness::text::counted;
-use eddy_supervised_host::{CannotSimulate, SupervisedHost};
-
-/// In a real-time run, nodes report their state only if the workload has at most this many operations per second. At
-/// higher rates, reporting would distort the latencies.
-const MAX_RATE_FOR_STATE_REPORTING: f64 = 20.0;
 
 /// The parameters of one run of a test.
 pub struct RunPlan<'a> {
@@ -57,27 +44,6 @@ impl TestSpec {
         let mut reduced = self.clone();
         reduced.config.shrunk = Some(reduction.clone());
         reduced
-    }
-
-    /// Simulates and checks the run for `seed`, without storing it. A node crash is not an error; [`Run::failure`]
-    /// reports it.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the user interrupts the run, the program cannot be simulated, or the workload cannot run
-    /// with the test's reduction.
-    pub fn simulate(&self, seed: Seed) -> Result<Run> {
-        let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
-        run_plan.simulate(run_plan.runner_plan())
-    }
-
-    /// Like [`TestSpec::simulate`], but an interrupted run is no error if it has already shown a bug.
-    pub fn simulate_for_verdict(&self, seed: Seed) -> Result<Run> {
-        let run_plan = RunPlan::new(self, seed).map_err(Error::msg)?;
-        run_plan
-            .run_in_memory(run_plan.runner_plan(), run_plan.supervised_host(None)?)
-            .keep_proven_bug()
-            .error_if_fatal(is_fatal_to_all_runs)
     }
 }
 
@@ -224,47 +190,6 @@ impl RunPlan<'_> {
         )
     }
 
-    /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
-    pub fn simulate(&self, plan: Plan) -> Result<Run> {
-        self.run_in_memory(plan, self.supervised_host(None)?)
-            .error_if_fatal(is_fatal_to_all_runs)
-    }
-
-    /// Performs `plan` in real time without storing it. Setting `is_canceled` to true has the same effect as Ctrl-C.
-    pub fn run_in_real_time(&self, plan: Plan, is_canceled: Arc<AtomicBool>) -> Result<Run> {
-        let scratch = scratch_directory()?;
-        let host = self.process_host(&scratch.path().join("node-logs"))?;
-        self.run_in_memory(plan, host.cancel_on(is_canceled))
-            .error_if_fatal(is_fatal_to_all_runs)
-    }
-
-    fn run_in_memory(&self, mut plan: Plan, host: impl Host) -> Run {
-        plan.keeps_states = true;
-        Run::perform_with(plan, host, self.summary(), |plan, host| {
-            self.test.monitor.run(plan, host, &mut NoopObserver)
-        })
-    }
-
-    /// Returns the host that runs the nodes in virtual time. The host writes the nodes' logs to `log_dir`, if it is
-    /// given.
-    pub fn supervised_host(&self, log_dir: Option<&Path>) -> Result<SupervisedHost> {
-        let config = &self.test.config;
-        let seed = config
-            .shrunk
-            .as_ref()
-            .map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed));
-        let host = SupervisedHost::new(config.command()?, &self.settings.nodes, log_dir, seed)?;
-        Ok(host
-            .preempt(config.preempt)
-            .limit_messages(self.test.message_limit))
-    }
-
-    /// Returns the host that runs the nodes in real time.
-    pub fn process_host(&self, log_dir: &Path) -> Result<ProcessHost> {
-        let host = ProcessHost::new(self.test.config.command()?, &self.settings.nodes, log_dir)?;
-        Ok(host.watch_states(self.settings.rate <= MAX_RATE_FOR_STATE_REPORTING))
-    }
-
     /// Returns the official suites that this run matches. An *official suite* is one of Fly.io's challenges, with its
     /// options and its limits on the metrics. The list is empty for a swarm run or a reduced run, because such runs
     /// deviate from the test's options.
@@ -391,20 +316,11 @@ impl RunPlan<'_> {
     }
 }
 
-/// Returns whether a failure makes further runs pointless. That is the case if the user interrupted the test, the
-/// program cannot be simulated, or the machine has run out of resources.
-pub fn is_fatal_to_all_runs(failure: &Error) -> bool {
-    let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
-    let lacks_resources = failure
-        .chain()
-        .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
-        .any(|errno| resource_errors.contains(&errno));
-    failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+
+    use anyhow::Result;
 
     use super::*;
     use crate::Workbench;

@@ -18,7 +18,9 @@ use tempfile::TempDir;
 
 use super::CannotSimulate;
 use eddy_harness::host::node_command;
-use eddy_harness::host::{Command, scratch_directory, use_python_hook, write_python_hook};
+use eddy_harness::host::{
+    Cancellation, Command, scratch_directory, use_python_hook, write_python_hook,
+};
 
 /// The path at which nodes see the run's data directories. The path is the same in every run, because a program that
 /// hashes a path could otherwise behave differently in a replay.
@@ -60,7 +62,11 @@ pub(super) struct Sandbox {
 impl Sandbox {
     /// Creates a sandbox with one data directory per node. `directory_names` lists the names of these directories. They
     /// are created in `data_dir`, or in a temporary directory if `data_dir` is `None`.
-    pub(super) fn new(data_dir: Option<&Path>, directory_names: &[String]) -> Result<Sandbox> {
+    pub(super) fn new(
+        data_dir: Option<&Path>,
+        directory_names: &[String],
+        cancellation: &Cancellation,
+    ) -> Result<Sandbox> {
         let scratch = scratch_directory()?;
         let temp_dir = scratch.path().join("tmp");
         let data_root = data_dir.map_or_else(|| scratch.path().join("data"), Path::to_owned);
@@ -69,6 +75,8 @@ impl Sandbox {
             fs::create_dir_all(&directory).with_context(|| directory.display().to_string())?;
         }
         let supervisor = Supervisor::new().map_err(|error| CannotSimulate::for_machine(&error))?;
+        let cancellation = cancellation.clone();
+        supervisor.stop_when(move || cancellation.check().is_err());
         supervisor.mount(&data_root, Path::new(DATA_MOUNT_POINT))?;
         supervisor.mount(&temp_dir, Path::new(TEMP_MOUNT_POINT))?;
         supervisor.divert_temporary_files(&temp_dir);

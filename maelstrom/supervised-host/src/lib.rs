@@ -25,7 +25,7 @@ use anyhow::{Context, Result, bail};
 use eddy_supervisor::{Error, Guest};
 
 use eddy_harness::host::{
-    Command, Debuggers, Event, Hang, Host, Interrupted, Interrupts, Outputs, RecentOutput,
+    Build, Cancellation, Command, Debuggers, Event, Hang, Host, Interrupts, Outputs, RecentOutput,
     SHELL_HINT, StderrLine, TooManyMessages, file_names, raise_file_limit,
 };
 use eddy_harness::limits::BACKLOG_BYTES;
@@ -51,7 +51,7 @@ const LOG_FLUSH_INTERVAL: Duration = Duration::from_millis(100);
 /// Runs one process for each node, in virtual time. The thread that creates this host is pinned to one core until the
 /// host is dropped.
 pub struct SupervisedHost {
-    command: Command,
+    build: Build,
     seed: Seed,
     now: Duration,
     nodes: Vec<Node>,
@@ -65,7 +65,9 @@ pub struct SupervisedHost {
     message_limit: Option<u64>,
     outputs: Outputs,
     next_log_flush: Duration,
-    interrupts: Interrupts,
+    cancellation: Cancellation,
+    /// Makes a signal cancel the run instead of terminating this process.
+    _interrupts: Interrupts,
     /// This field is declared last so that it is dropped last. The processes are then killed before the sandbox removes
     /// their temporary files.
     sandbox: Sandbox,
@@ -115,10 +117,28 @@ impl SupervisedHost {
         log_dir: Option<&Path>,
         seed: Seed,
     ) -> Result<SupervisedHost> {
+        SupervisedHost::of_build(
+            command.into(),
+            Cancellation::default(),
+            names,
+            log_dir,
+            seed,
+        )
+    }
+
+    /// Like [`SupervisedHost::new`], for a run that belongs to one build and may be canceled.
+    #[doc(hidden)]
+    pub fn of_build(
+        build: Build,
+        cancellation: Cancellation,
+        names: &[String],
+        log_dir: Option<&Path>,
+        seed: Seed,
+    ) -> Result<SupervisedHost> {
         let file_names = file_names(names);
         let interrupts = Interrupts::watch()?;
         if let Some(first_file_name) = file_names.first() {
-            warm_up(&command, first_file_name, &interrupts)?;
+            warm_up(&build, first_file_name, &cancellation)?;
         }
         let data_dir = log_dir.map(|log_dir| log_dir.with_file_name("node-data"));
         let new_node = |(name, file_name): (&String, &String)| Node {
@@ -137,7 +157,7 @@ impl SupervisedHost {
         let mut outputs = Outputs::create(names, log_dir)?;
         outputs.buffers_logs = true;
         Ok(SupervisedHost {
-            command,
+            build,
             seed: seed.derive("nodes"),
             now: Duration::ZERO,
             nodes: names.iter().zip(&file_names).map(new_node).collect(),
@@ -147,8 +167,9 @@ impl SupervisedHost {
             message_limit: None,
             outputs,
             next_log_flush: Duration::ZERO,
-            interrupts,
-            sandbox: Sandbox::new(data_dir.as_deref(), &file_names)?,
+            _interrupts: interrupts,
+            sandbox: Sandbox::new(data_dir.as_deref(), &file_names, &cancellation)?,
+            cancellation,
         })
     }
 
@@ -187,6 +208,10 @@ impl SupervisedHost {
         let (guest, is_spinning) = (&mut process.guest, process.is_spinning);
         self.outputs.push_stderr(index, &guest.take_stderr(), now)?;
         let mut lines = self.outputs.push_stdout(index, &guest.take_stdout())?;
+        if run_result.is_err() {
+            // A cancellation stops a computing node in the same way as an endless loop.
+            self.cancellation.check()?;
+        }
         match run_result {
             Ok(()) => {}
             Err(error) if is_spinning => bail!(Hang {
@@ -198,7 +223,7 @@ impl SupervisedHost {
         let exit_event = guest.exit_status().map(|status| {
             lines.extend(self.outputs.end_stdout(index));
             self.outputs.end_stderr(index, now);
-            let hint = exit_hint(&self.command, guest);
+            let hint = exit_hint(self.build.command(), guest);
             Event::Exited {
                 node: index,
                 report: self.outputs.exit_report(index, status, hint.as_deref()),
@@ -282,10 +307,8 @@ impl Host for SupervisedHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // Check for Ctrl-C before starting each node, because a large cluster takes a while to start.
-        if self.interrupts.arrived() {
-            return Err(Interrupted.into());
-        }
+        // A large cluster takes a while to start.
+        self.cancellation.check()?;
         let seed = self
             .seed
             .derive(&format!("{node}, start {}", self.nodes[node].start_count));
@@ -293,13 +316,18 @@ impl Host for SupervisedHost {
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} is already running", node.name);
         node.start_count += 1;
-        let command = replayable_command(&self.command, &node.file_name);
         let start_time = start_time(seed, self.now);
-        let spawn_result = self.sandbox.supervisor.start(command, seed.0, start_time);
-        let mut guest = spawn_result.map_err(|error| match error {
-            Error::Spawn(error) => self.command.explain_spawn_error(error),
-            Error::Unavailable(_) => CannotSimulate::for_machine(&error).into(),
-            error => CannotSimulate::for_node(&node.name, error).into(),
+        let mut guest = self.build.start(|command| {
+            let node_command = replayable_command(command, &node.file_name);
+            let spawn_result = self
+                .sandbox
+                .supervisor
+                .start(node_command, seed.0, start_time);
+            spawn_result.map_err(|error| match error {
+                Error::Spawn(error) => command.explain_spawn_error(error),
+                Error::Unavailable(_) => CannotSimulate::for_machine(&error).into(),
+                error => CannotSimulate::for_node(&node.name, error).into(),
+            })
         })?;
         guest.set_clock_offset(node.clock_offset_ms);
         node.process = Some(Process::new(guest, seed, start_time));
@@ -334,9 +362,7 @@ impl Host for SupervisedHost {
             if let Some(event) = self.events.pop_front() {
                 return Ok(event);
             }
-            if self.interrupts.arrived() {
-                return Err(Interrupted.into());
-            }
+            self.cancellation.check()?;
             if self.now >= self.next_log_flush {
                 self.outputs.flush_logs();
                 self.next_log_flush = self.now + LOG_FLUSH_INTERVAL;
@@ -410,15 +436,18 @@ impl Host for SupervisedHost {
     fn dump_stacks(&mut self, nodes: &[usize]) -> Vec<(usize, Dump)> {
         let mut dumps = Vec::new();
         let mut debuggers = Debuggers::default();
-        for &node in nodes.iter().take_while(|_| !self.interrupts.arrived()) {
+        for &node in nodes
+            .iter()
+            .take_while(|_| self.cancellation.check().is_ok())
+        {
             let Some(process) = &mut self.nodes[node].process else {
                 continue;
             };
-            let Some(target) = process.target() else {
+            let Some(target) = process.target(&self.build) else {
                 dumps.push((node, Dump::prevented_by(Obstacle::UnknownRuntime)));
                 continue;
             };
-            let dump = process.dump_stacks(&target, &self.command.program, self.now);
+            let dump = process.dump_stacks(&target, &self.build.command().program, self.now);
             if target.needs_debugger(&dump) {
                 debuggers.attach(node, &target, |pid| {
                     process.guest.release(pid.as_raw_nonzero().get())
@@ -426,7 +455,6 @@ impl Host for SupervisedHost {
             }
             dumps.push((node, dump));
         }
-        debuggers.finish(&mut dumps);
-        dumps
+        debuggers.finish(dumps, &self.cancellation)
     }
 }

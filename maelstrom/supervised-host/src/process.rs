@@ -8,7 +8,7 @@ use eddy_supervisor::{Error, Guest};
 use glomers::stable_hash_with;
 use rustix::process::Pid;
 
-use eddy_harness::host::{StackRequest, Target};
+use eddy_harness::host::{Build, StackRequest, Target};
 use eddy_harness::seed::Seed;
 use eddy_harness::stacks::Dump;
 
@@ -93,13 +93,13 @@ impl Process {
     }
 
     /// Returns the process of this node that can be asked for its stacks.
-    pub(super) fn target(&self) -> Option<Target> {
+    pub(super) fn target(&self, build: &Build) -> Option<Target> {
         let ids = self
             .guest
             .process_ids()
             .into_iter()
             .filter_map(Pid::from_raw);
-        Target::find(&Vec::from_iter(ids))
+        Target::find(&Vec::from_iter(ids), build)
     }
 
     /// Asks the target's runtime for its stacks, and runs the node until it has answered. The dump is empty if the

@@ -5,14 +5,13 @@
 //! its replays.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
 
 use super::environment::{Sandbox, command_with_caching};
-use eddy_harness::host::{Command, Interrupted, Interrupts};
+use eddy_harness::host::{Build, Cancellation};
 
 /// How long a program may take to start, in virtual time. A program has started once it reads from stdin. This timeout
 /// equals the timeout for a node's `init` request.
@@ -23,49 +22,51 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// that creates a file every time would be restarted forever.
 const MAX_STARTS: usize = 3;
 
-/// The path and arguments of each program that this process has already warmed up.
-static WARMED_UP_PROGRAMS: Mutex<BTreeSet<(PathBuf, Vec<String>)>> = Mutex::new(BTreeSet::new());
+/// The [name](Build::name) of each build that this process has already warmed up.
+static WARMED_UP_PROGRAMS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Starts a program repeatedly until its caches are populated. Does nothing if the program has already been warmed up.
 /// The program receives no messages, and its output is discarded. Program failures are ignored here, because the real
 /// run will report them.
 pub(super) fn warm_up(
-    command: &Command,
+    build: &Build,
     data_dir_name: &str,
-    interrupts: &Interrupts,
+    cancellation: &Cancellation,
 ) -> Result<()> {
     // Hold the lock throughout, so that runs on other threads wait until the caches are populated.
     let mut warmed_up_programs = WARMED_UP_PROGRAMS
         .lock()
         .unwrap_or_else(PoisonError::into_inner);
-    if !warmed_up_programs.insert((command.program.clone(), command.arguments.clone())) {
+    if warmed_up_programs.contains(&build.name()) {
         return Ok(());
     }
     for _ in 0..MAX_STARTS {
-        if !run_once_and_detect_new_files(command, data_dir_name, interrupts)? {
+        if !run_once_and_detect_new_files(build, data_dir_name, cancellation)? {
             break;
         }
     }
+    warmed_up_programs.insert(build.name());
     Ok(())
 }
 
 /// Runs a program until it reads from stdin. Returns whether the program created a file that persists after the run.
 fn run_once_and_detect_new_files(
-    command: &Command,
+    build: &Build,
     data_dir_name: &str,
-    interrupts: &Interrupts,
+    cancellation: &Cancellation,
 ) -> Result<bool> {
-    let sandbox = Sandbox::new(None, &[data_dir_name.to_owned()])?;
-    let node_command = command_with_caching(command, data_dir_name);
+    let sandbox = Sandbox::new(None, &[data_dir_name.to_owned()], cancellation)?;
     // The *guest* is the program as it runs under the supervisor, which controls its clock.
-    let Ok(mut guest) = sandbox.supervisor.start(node_command, 0, Duration::ZERO) else {
+    let guest = build.start(|command| {
+        let node_command = command_with_caching(command, data_dir_name);
+        Ok(sandbox.supervisor.start(node_command, 0, Duration::ZERO)?)
+    });
+    let Ok(mut guest) = guest else {
         return Ok(false);
     };
     guest.write_stdin(b" ");
     while let Some(now) = guest.next_wake().filter(|now| *now < START_TIMEOUT) {
-        if interrupts.arrived() {
-            return Err(Interrupted.into());
-        }
+        cancellation.check()?;
         if guest.run(now).is_err() || guest.has_read_stdin() {
             break;
         }

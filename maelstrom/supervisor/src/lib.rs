@@ -135,6 +135,13 @@ impl Supervisor {
         self.0.set_preemption(enabled);
     }
 
+    /// Ends every computation of a guest as if it had reached the limit on CPU time, once `should_stop` returns `true`.
+    /// Another thread calls that function every few milliseconds.
+    #[doc(hidden)]
+    pub fn stop_when(&self, should_stop: impl Fn() -> bool + Send + 'static) {
+        self.0.stop_when(Box::new(should_stop));
+    }
+
     /// Lets the calling thread use all cores again. The guests still work, but run more slowly.
     #[doc(hidden)]
     pub fn unpin(&self) {

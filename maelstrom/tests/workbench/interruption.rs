@@ -1,11 +1,17 @@
 //! Tests what happens when SIGINT, SIGTERM or SIGKILL ends a run early. Such a run must still get a verdict on its
 //! partial history, and every output must show the same verdict.
 
+use std::fs;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
+use crate::comparing::can_simulate;
 use crate::console::parse_json;
-use crate::processes::{Eddy, EddyProcess, ProcessOutput, wait_for};
+use crate::executable::write_executable;
+use crate::processes::{
+    Eddy, EddyProcess, ProcessOutput, for_each_concurrently, misbehaving_node_path, wait_for,
+};
 use crate::simulated::python_path;
 
 /// The arguments for a run that continues until Eddy receives a signal. The two nodes never forward values to each
@@ -136,6 +142,81 @@ fn interrupted_recovery_check_does_not_fail_a_swarm() {
     std::fs::write(pid_file, child.id().to_string()).unwrap();
     ProcessOutput::from(child.wait_with_output().unwrap())
         .expect(INTERRUPTED_EXIT_CODE, &["INCONCLUSIVE"]);
+}
+
+/// Starts Eddy as a terminal would, presses Ctrl-C once the file `busy` exists, and returns the output.
+fn press_ctrl_c_when_busy(eddy: &Eddy, mut command: Command) -> ProcessOutput {
+    command.process_group(0);
+    let mut process = EddyProcess::spawn(eddy, command);
+    wait_for("the phase", || {
+        (eddy.path("busy").exists() || process.has_exited()).then_some(())
+    });
+    assert!(eddy.path("busy").exists(), "{}", process.wait().text);
+    process.press_ctrl_c();
+    process.wait()
+}
+
+/// The node is in an endless loop when Ctrl-C arrives. Had Eddy waited for it, it would report that loop.
+#[test]
+fn ctrl_c_stops_a_computing_node_in_every_phase() {
+    if !can_simulate() {
+        return;
+    }
+    let has_logged = |text: &str| format!("grep -qs '{text}' output.txt");
+    let phases = [
+        // The warm-up, and the run itself.
+        ("true".to_owned(), "deny", "interrupted"),
+        (
+            "[ -e warm ] && [ -e store/current ] && grep -qs again warm".to_owned(),
+            "deny",
+            "UNKNOWN",
+        ),
+        // The check of the replay, the comparison with real time, and shrinking.
+        (has_logged("Replaying the seed"), "deny", "INVALID"),
+        (has_logged("analyze store/"), "exit", "exited with status 0"),
+        (
+            has_logged("shrinking: "),
+            "deny",
+            "the search was interrupted",
+        ),
+    ];
+    for_each_concurrently(phases, |(condition, misbehavior, expected)| {
+        let eddy = Eddy::new();
+        let node = misbehaving_node_path().display().to_string();
+        let script = format!(
+            "if {condition}; then echo last words >&2; : > busy; while :; do :; done; fi\n\
+             [ -e warm ] && echo again >> warm; : >> warm\n\
+             exec '{node}' {misbehavior}\n"
+        );
+        fs::write(eddy.path("node.sh"), script).unwrap();
+        let arguments = "test -w echo --simulate --seed 1 --shrink --node-count 1 --time-limit 2 --bin /bin/sh -- node.sh";
+        let output = press_ctrl_c_when_busy(&eddy, eddy.command(arguments)).text;
+        assert!(output.contains(expected), "{condition}: {output}");
+        assert!(
+            !output.contains("endless") && !output.contains("differs"),
+            "{condition}: {output}"
+        );
+        if expected == "UNKNOWN" {
+            let log = fs::read_to_string(eddy.path("store/latest/node-logs/n0.log"));
+            assert_eq!(log.unwrap(), "last words\n");
+        }
+    });
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for gdb")]
+fn ctrl_c_ends_the_debugger_without_an_error() {
+    let eddy = Eddy::new();
+    let gdb = "#!/bin/sh\ntrap ': > signaled' INT\n: > busy\nwhile sleep 1; do :; done\n";
+    write_executable(&eddy.path("gdb"), gdb);
+    let mut command =
+        eddy.command("test 1 --seed 1 --time-limit 1 SIMULATE_IF_POSSIBLE --bin NODE -- mute");
+    let path = std::env::var("PATH").unwrap();
+    command.env("PATH", format!("{}:{path}", eddy.path("").display()));
+    let output = press_ctrl_c_when_busy(&eddy, command);
+    output.expect(INTERRUPTED_EXIT_CODE, &["NOT SOLVED"]);
+    assert!(!output.text.contains("gdb"), "{}", output.text);
+    assert!(!eddy.path("signaled").exists());
 }
 
 #[test]

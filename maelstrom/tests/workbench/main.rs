@@ -18,6 +18,7 @@ mod live;
 mod maelstrom;
 mod maelstrom_scripts;
 mod manual;
+mod one_build;
 mod processes;
 mod progress;
 mod recovery;

@@ -9,6 +9,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use eddy_supervised_host::SupervisedHost;
+use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
@@ -140,6 +141,14 @@ pub(super) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>
     }
 }
 
+/// Waits until an [`EddyProcess`] has printed `text`.
+pub(super) fn wait_for_output(eddy: &Eddy, text: &str) {
+    wait_for(text, || {
+        let output = std::fs::read_to_string(eddy.path("output.txt")).ok()?;
+        output.contains(text).then_some(())
+    });
+}
+
 /// An Eddy process that runs in the background. Its output goes to a file, because an unread pipe could fill up and
 /// block the process.
 pub(super) struct EddyProcess {
@@ -149,10 +158,13 @@ pub(super) struct EddyProcess {
 
 impl EddyProcess {
     pub(super) fn start(eddy: &Eddy, arguments: &str) -> EddyProcess {
+        EddyProcess::spawn(eddy, eddy.command(arguments))
+    }
+
+    pub(super) fn spawn(eddy: &Eddy, mut command: Command) -> EddyProcess {
         let output_path = eddy.path("output.txt");
         let file = File::create(&output_path).expect("a file can be created");
         let stderr_file = file.try_clone().expect("a file can be shared");
-        let mut command = eddy.command(arguments);
         command.stdout(file).stderr(stderr_file);
         let child = command.spawn().expect("eddy runs");
         EddyProcess { child, output_path }
@@ -166,6 +178,11 @@ impl EddyProcess {
             kill_status.expect("kill runs").success(),
             "the signal could not be sent"
         );
+    }
+
+    /// Sends SIGINT to the process group, as Ctrl-C in a terminal does. Eddy must be the group's leader.
+    pub(super) fn press_ctrl_c(&self) {
+        kill_process_group(Pid::from_child(&self.child), Signal::INT).expect("the group exists");
     }
 
     pub(super) fn has_exited(&mut self) -> bool {

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::comparing::can_simulate;
-use crate::processes::{Eddy, EddyProcess, misbehaving_node_path, wait_for};
+use crate::processes::{Eddy, EddyProcess, wait_for, wait_for_output};
 use crate::simulated::python_path;
 
 /// An echo node. With the argument `reread`, it reads from seq-kv forever. With the path of a file, it gives wrong
@@ -33,13 +33,6 @@ fn start_python_node(eddy: &Eddy, test: &str, argument: &str) -> Option<EddyProc
     fs::write(eddy.path("node.py"), NODE).unwrap();
     let arguments = format!("test {test} --time-limit 80000 --bin {python} -- node.py {argument}");
     can_simulate().then(|| EddyProcess::start(eddy, &arguments))
-}
-
-fn wait_for_output(eddy: &Eddy, text: &str) {
-    wait_for(text, || {
-        let output = fs::read_to_string(eddy.path("output.txt")).ok()?;
-        output.contains(text).then_some(())
-    });
 }
 
 #[test]
@@ -143,28 +136,5 @@ fn endless_exchange_is_named_in_a_note_and_after_an_interrupt() {
             "{}",
             output.text
         );
-    }
-}
-
-#[test]
-fn new_build_cancels_a_watched_test() {
-    for test in ["1 --bench eddy", "-w echo --node-count 1"] {
-        let eddy = Eddy::new();
-        let node = misbehaving_node_path();
-        let script = format!(": > started\nexec '{}'\n", node.display());
-        fs::write(eddy.path("node.sh"), script).unwrap();
-        let arguments = format!("test {test} --time-limit 80000 --watch --bin /bin/sh -- node.sh");
-        let mut process = EddyProcess::start(&eddy, &arguments);
-        wait_for("the node", || eddy.path("started").exists().then_some(()));
-        fs::write(eddy.path("new.sh"), "echo new build >&2\nexit 3\n").unwrap();
-        fs::rename(eddy.path("new.sh"), eddy.path("node.sh")).unwrap();
-        wait_for_output(&eddy, "Watching");
-        process.send_signal("-INT");
-        let output = process.wait().text;
-        let (before, after) = output.split_once("its test was canceled").expect(&output);
-        assert!(after.contains("new build"), "{output}");
-        for verdict in ["INCONCLUSIVE", "UNKNOWN"] {
-            assert!(!before.contains(verdict), "{output}");
-        }
     }
 }

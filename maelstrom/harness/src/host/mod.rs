@@ -32,13 +32,16 @@ pub use output::Outputs;
 #[cfg(unix)]
 pub(crate) use output::crash_cause_from_log;
 #[cfg(unix)]
+#[doc(hidden)]
+pub use process::{
+    Build, CancelReason, Cancellation, Debuggers, StackRequest, Target, file_stamp,
+    use_python_hook, write_python_hook,
+};
+#[cfg(unix)]
 pub use process::{
     Command, Interrupts, ProcessHost, SHELL_HINT, Waker, go_arch, is_executable, node_command,
     on_path, raise_file_limit, spawn,
 };
-#[cfg(unix)]
-#[doc(hidden)]
-pub use process::{Debuggers, StackRequest, Target, use_python_hook, write_python_hook};
 #[cfg(unix)]
 pub use scratch::scratch_directory;
 pub use simulated::{NodeFactory, SimulatedHost};
@@ -72,8 +75,7 @@ pub enum Event {
     Woken,
 }
 
-/// The error that is returned when the user interrupts a run. If a command performs several runs, this error also
-/// cancels the remaining runs.
+/// The error that is returned when a run is canceled, for example by Ctrl-C.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interrupted;
 

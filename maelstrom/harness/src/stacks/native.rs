@@ -9,7 +9,7 @@
 
 use std::path::Path;
 
-use super::symbol::{Symbol, parse_location};
+use super::symbol::{OurRuntime, Symbol, parse_location};
 use super::{Dump, Format, Frame, Sources, Stack, State};
 
 pub(super) const FORMAT: Format = Format {
@@ -48,7 +48,7 @@ const WAITS: [(&str, State, &[&str]); 11] = [
 /// What all backtraces together reveal about a program.
 struct Program<'a> {
     /// The sources of our Rust runtime, if the program was built with a checkout of them.
-    runtime_directory: Option<&'a Path>,
+    runtime: OurRuntime<'a>,
     has_lines: bool,
 }
 
@@ -97,14 +97,21 @@ impl Program<'_> {
             .filter_map(|symbol| symbol.location?.0.strip_suffix("/stdio.rs"))
             .map(Path::new)
             .find(|directory| directory.join("pending/trace.rs").exists());
+        let runtime = match runtime_directory {
+            Some(directory) => OurRuntime::In(directory),
+            None if dump.contains("glomers::stdio::") || dump.contains("RawNode") => {
+                OurRuntime::Named
+            }
+            None => OurRuntime::Absent,
+        };
         Program {
-            runtime_directory,
-            has_lines: symbols().any(|it| it.location.is_some() && it.is_users(runtime_directory)),
+            runtime,
+            has_lines: symbols().any(|it| it.location.is_some() && it.is_users(runtime)),
         }
     }
 
     fn is_users(&self, symbol: &Symbol<'_>) -> bool {
-        symbol.is_users(self.runtime_directory) && symbol.location.is_some() == self.has_lines
+        symbol.is_users(self.runtime) && symbol.location.is_some() == self.has_lines
     }
 
     fn parse_thread(&self, text: &str, is_running: bool, sources: &mut Sources) -> Option<Stack> {

@@ -79,6 +79,16 @@ handler [unknown]:
 }
 
 #[test]
+fn users_crate_may_be_called_glomers() {
+    let dump = r#"Thread 1 (Thread 0x7f1 (LWP 8) "kafka"):
+#0  syscall () from /lib/x86_64-linux-gnu/libc.so.6
+#1  <std[e28293b1aa0f68bd]::sys::sync::mutex::futex::Mutex>::lock_contended ()
+#2  glomers::node::Node::send (self=...) at /home/a/glomers/src/node.rs:12"#;
+    let lines = console(Runtime::Native, dump);
+    assert!(lines.contains("node.rs:12"), "{lines}");
+}
+
+#[test]
 fn release_build_shows_functions_and_how_to_get_lines() {
     let dump = r#"Thread 1 (Thread 0x7f1 (LWP 7) "kafka"):
 #0  <std[e28293b1aa0f68bd]::time::Instant>::now ()

@@ -8,7 +8,7 @@ use std::path::Path;
 use super::{Frame, Sources};
 
 /// The crates and namespaces of common libraries. They matter for frames without a file.
-const LIBRARIES: &str = "alloc core crossbeam_channel crossbeam_utils glomers hashbrown lock_api mio nlohmann \
+const LIBRARIES: &str = "alloc core crossbeam_channel crossbeam_utils hashbrown lock_api mio nlohmann \
     parking_lot parking_lot_core serde serde_core serde_json std tokio";
 
 /// The parts of a path that show that a file is not the user's.
@@ -27,6 +27,17 @@ const LIBRARY_PATHS: [&str; 13] = [
     "library/core/src/",
     "library/std/src/",
 ];
+
+/// What a dump shows about our Rust runtime. Many users call their own crate `glomers` too.
+#[derive(Clone, Copy)]
+pub(super) enum OurRuntime<'a> {
+    /// The program does not use it.
+    Absent,
+    /// Its frames can be told only by the name of the crate.
+    Named,
+    /// Its sources are in this directory.
+    In(&'a Path),
+}
 
 /// A frame of a backtrace, in any code.
 pub(super) struct Symbol<'a> {
@@ -48,22 +59,24 @@ pub(super) fn parse_location(text: &str) -> Option<(&str, usize)> {
 }
 
 impl Symbol<'_> {
-    /// Returns whether the user wrote this code. `runtime_directory` has the sources of our Rust runtime.
-    pub fn is_users(&self, runtime_directory: Option<&Path>) -> bool {
+    /// Returns whether the user wrote this code.
+    pub fn is_users(&self, runtime: OurRuntime<'_>) -> bool {
         // Our runtime implements this trait for the node's type.
         if self.is_in_shared_library || self.name.contains("RawNode") {
             return false;
         }
         let function = self.function();
         let root = function.split_once("::").map(|(root, _)| root);
-        if LIBRARIES.split(' ').any(|library| Some(library) == root) {
+        let is_ours = match (runtime, self.location) {
+            (OurRuntime::Absent, _) => false,
+            (OurRuntime::In(directory), Some((file, _))) => Path::new(file).starts_with(directory),
+            _ => root == Some("glomers"),
+        };
+        if is_ours || LIBRARIES.split(' ').any(|library| Some(library) == root) {
             return false;
         }
         match self.location {
-            Some((file, _)) => {
-                !LIBRARY_PATHS.iter().any(|path| file.contains(path))
-                    && !runtime_directory.is_some_and(|it| Path::new(file).starts_with(it))
-            }
+            Some((file, _)) => !LIBRARY_PATHS.iter().any(|path| file.contains(path)),
             // Rust names its crate, and C++ its parameters. Other names belong to the C library.
             None => !function.starts_with('_') && (root.is_some() || self.name.contains('(')),
         }

@@ -15,7 +15,7 @@
 use std::iter::repeat_n;
 use std::path::Path;
 
-use super::symbol::{Symbol, parse_location};
+use super::symbol::{OurRuntime, Symbol, parse_location};
 use super::{Dump, Format, Frame, Sources, Stack, State};
 
 pub(super) const FORMAT: Format = Format {
@@ -131,10 +131,11 @@ fn parse_backtrace(entry: &str, sources: &mut Sources) -> Option<(String, Vec<Fr
     let marker = symbols
         .iter()
         .position(|it| it.name.contains(MARKER_FRAME))?;
-    let runtime_directory = symbols[marker]
+    let runtime = symbols[marker]
         .location
-        .and_then(|(file, _)| Path::new(file).ancestors().nth(2));
-    let is_users = |symbol: &Symbol<'_>| symbol.is_users(runtime_directory);
+        .and_then(|(file, _)| Path::new(file).ancestors().nth(2))
+        .map_or(OurRuntime::Named, OurRuntime::In);
+    let is_users = |symbol: &Symbol<'_>| symbol.is_users(runtime);
     let symbols = &symbols[..marker];
     let (library, rest) = symbols.split_at(symbols.iter().position(is_users).unwrap_or(marker));
     // The outermost one is what the node called: a mutex, for example, waits on a semaphore.

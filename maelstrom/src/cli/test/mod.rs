@@ -13,6 +13,7 @@ use clap::Args;
 use super::usage_error;
 use crate::Workbench;
 use crate::results::Bench;
+use crate::session::Session;
 use crate::simulation::shrink_budget;
 use crate::spec::TestArgs;
 
@@ -70,7 +71,7 @@ pub(super) struct TestCommand {
     #[command(flatten)]
     pub args: TestArgs,
 
-    /// Run again whenever the program or any of its file arguments changes
+    /// Run again whenever the program or any of its files changes
     #[arg(long, display_order = 1)]
     watch: bool,
 
@@ -110,13 +111,13 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
         shrink_budget().map_err(usage_error)?;
     }
     let bench = command.bench;
-    let run_once = || match &challenge {
+    let run_once = |workbench: &Workbench| match &challenge {
         Some(challenge) => challenge::run(challenge, &config, bench, &reporting, workbench),
         None => workload::run(config.clone(), bench, &reporting, workbench),
     };
     if command.watch {
-        watch::run_on_every_change(&config, run_once)
+        watch::run_on_every_change(&config, workbench, run_once)
     } else {
-        run_once()
+        Session::new().run(workbench, run_once)
     }
 }

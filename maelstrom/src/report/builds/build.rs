@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use super::measurement::{Measurement, Status, test_options};
 use crate::report::RunRecord;
 use crate::results::{Bench, MachineLoad, Metric, low_rate};
-use crate::spec::{SuiteTag, applicable_options, own_program_name, shell_quote, stamp_of_command};
+use crate::session::stamp_of_command;
+use crate::spec::{SuiteTag, applicable_options, own_program_name, shell_quote};
 use crate::suite::Suite;
 
 /// The options that change a run although its record has them only in the command.
@@ -103,8 +104,14 @@ impl Build {
     /// Returns whether the program's files have changed since the runs.
     pub(super) fn is_replaced(&self) -> bool {
         let record = self.record();
-        let stamp = record.program_stamp.as_ref();
-        stamp.is_some_and(|stamp| *stamp != stamp_of_command(&record.program))
+        let command = record
+            .program
+            .split_first()
+            .zip(record.program_stamp.as_ref());
+        // The stamps of earlier releases end after the arguments.
+        command.is_some_and(|((program, arguments), stamp)| {
+            !stamp_of_command(program.as_ref(), arguments).starts_with(stamp)
+        })
     }
 
     pub(super) fn counted_runs(&self) -> impl Iterator<Item = &Measurement> {

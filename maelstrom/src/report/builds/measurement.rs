@@ -19,7 +19,7 @@ use crate::spec::SuiteTag;
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
     Counted,
-    /// The run is in progress, or the user or the harness ended it. It says nothing about the program.
+    /// The run is in progress, the harness has failed, or the run's test was canceled.
     Unfinished,
     LostValues,
     /// The run failed in another way, or aborted.
@@ -78,6 +78,11 @@ impl Measurement {
             tags,
             record,
         }
+    }
+
+    /// Marks the run as a part of a canceled test, which no comparison uses.
+    pub fn cancel(&mut self) {
+        self.status = Status::Unfinished;
     }
 
     /// Describes a stored run, except for its [bytes](Measurement::read_stored_messages).

@@ -12,7 +12,8 @@ use crate::results::{
     Bench, MachineLoad, Metric, Metrics, Reference, RunResult, RunTermination, SuiteResult,
     format_bound, format_metric_or_dash, is_valid_in_eddy, lost_value_count,
 };
-use crate::spec::{SuiteTag, is_fatal_to_all_runs};
+use crate::run::is_fatal_to_all_runs;
+use crate::spec::SuiteTag;
 use crate::table::Table;
 
 /// The styles of this part of the page.

@@ -25,7 +25,7 @@ use crate::seed::Seed;
 use crate::simulation::is_same_failure;
 use crate::spec::values::Concurrency;
 use crate::spec::{TestConfig, TestSpec, Verbosity};
-use eddy_harness::host::Interrupted;
+use eddy_harness::host::Cancellation;
 use eddy_harness::text::counted;
 
 /// The maximum number of runs per candidate.
@@ -62,7 +62,7 @@ pub fn shrink_real_time(
         seed,
         deadline,
         run_duration: original_run.history.end(),
-        is_interrupted: false,
+        cancellation: spec.session.cancellation.clone(),
         total_runs: 0,
     };
     print_progress(&format!(
@@ -157,7 +157,7 @@ struct Search {
     deadline: Instant,
     /// The estimated duration of one run.
     run_duration: Duration,
-    is_interrupted: bool,
+    cancellation: Cancellation,
     total_runs: u64,
 }
 
@@ -190,14 +190,15 @@ impl Trials {
 impl Search {
     fn has_time_for(&self, runs: u64) -> bool {
         let runs = u32::try_from(runs).unwrap_or(u32::MAX);
-        !self.is_interrupted && Instant::now() + self.run_duration * runs <= self.deadline
+        self.cancellation.check().is_ok()
+            && Instant::now() + self.run_duration * runs <= self.deadline
     }
 
     /// Runs a candidate until it has failed [`REQUIRED_FAILURES`] times. Stops early if the remaining trials are too
     /// few to produce that many failures.
     fn run_trials(&mut self, spec: &TestSpec) -> Trials {
         let mut trials = Trials::default();
-        while !self.is_interrupted
+        while self.cancellation.check().is_ok()
             && !trials.has_enough_failures()
             && trials.failed + (TRIALS - trials.count) >= REQUIRED_FAILURES
         {
@@ -235,7 +236,7 @@ impl Search {
             ),
             (false, _) => format!("NOT SHRUNK: no smaller test failed often enough, in {runs}."),
         };
-        if self.is_interrupted {
+        if self.cancellation.check().is_err() {
             outcome += " The search was interrupted.";
         }
         let Trials { count, failed, .. } = trials;
@@ -263,16 +264,11 @@ impl Search {
         trials.count += 1;
         let seed = Seed(self.seed.0.wrapping_add(seed_offset));
         let start_time = Instant::now();
-        let finished = match perform_run(spec, seed, Verbosity::Quiet) {
-            Ok(finished) => finished,
-            // The run aborted. That differs from the original failure, so it does not count as a reproduction.
-            Err(failure) => {
-                self.is_interrupted |= failure.is::<Interrupted>();
-                return;
-            }
+        // A run that aborts differs from the original failure, so it does not count as a reproduction.
+        let Ok(finished) = perform_run(spec, seed, Verbosity::Quiet) else {
+            return;
         };
         trials.longest_duration = trials.longest_duration.max(start_time.elapsed());
-        self.is_interrupted |= finished.is_interrupted;
         let (failures, faults) = (
             finished.results.failures(),
             faults_cited_as_causes(&finished),

@@ -57,8 +57,9 @@ pub fn find_smallest_run(
     seed: Seed,
     reporting: &Reporting,
 ) -> Result<Option<Reduction>> {
-    let interrupts = Interrupts::watch()?;
-    if interrupts.arrived() {
+    let _interrupts = Interrupts::watch()?;
+    let cancellation = &spec.session.cancellation;
+    if cancellation.check().is_err() {
         return Ok(None);
     }
     let replay_budget = shrink_budget().map_err(usage_error)?;
@@ -104,14 +105,15 @@ pub fn find_smallest_run(
     });
     drop(spinner);
 
+    let is_canceled = cancellation.check().is_err();
     let (Some(Shrunk { reduction, trials }), Some(original_size)) = (shrunk, original_size.get())
     else {
-        print(&format!("\nNOT SHRUNK: {}", reason_not_shrunk(&interrupts)));
+        print(&format!("\nNOT SHRUNK: {}", reason_not_shrunk(is_canceled)));
         return Ok(None);
     };
     let run_count = counted(trials as usize, "run");
     let smallest = spec.reduced(&reduction);
-    if interrupts.arrived() {
+    if is_canceled {
         let command = with_flag(&command_line(&smallest, seed), "--vary");
         print(&format!(
             "\nThe search was interrupted after {run_count}. The smallest failing run so far:\nreplay: {command}"
@@ -148,8 +150,8 @@ fn initial_reduction(spec: &TestSpec) -> Reduction {
     initial
 }
 
-fn reason_not_shrunk(interrupts: &Interrupts) -> &'static str {
-    if interrupts.arrived() {
+fn reason_not_shrunk(is_canceled: bool) -> &'static str {
+    if is_canceled {
         "the search was interrupted."
     } else {
         "only a run with an anomaly, a crash, a warning that proves a bug or a violation of total availability can be \

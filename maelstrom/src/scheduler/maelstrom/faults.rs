@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use eddy_harness::host::Cancellation;
 use eddy_harness::stderr::eprint_line;
 
 use super::Maelstrom;
@@ -41,7 +42,7 @@ fn query_faults() -> Result<Vec<String>> {
     command
         .args(["test", "--nemesis", "unknown"])
         .current_dir(directory.path());
-    let output = run_to_completion(command, QUERY_TIMEOUT)?;
+    let output = run_to_completion(command, QUERY_TIMEOUT, &Cancellation::default())?;
     let text = [output.stdout, output.stderr].concat();
     Ok(parse_faults(&String::from_utf8_lossy(&text)))
 }

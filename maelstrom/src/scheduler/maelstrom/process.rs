@@ -7,10 +7,10 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use eddy_harness::host::{Interrupted, Interrupts, spawn};
+use eddy_harness::host::{Cancellation, Interrupts, spawn};
 use rustix::process::{Pid, Signal, kill_process_group};
 
-/// How often to check for an interrupt while Maelstrom runs.
+/// How often to check for a cancellation while Maelstrom runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long an interrupted Maelstrom may take to exit before it is killed. A launcher that runs Maelstrom in a container
@@ -61,9 +61,13 @@ impl Drop for ProcessGroup {
 ///
 /// # Errors
 ///
-/// Returns an error if Maelstrom cannot be started or exceeds `time_limit`, and [`Interrupted`] if a signal arrives.
-pub(super) fn run_to_completion(mut command: Command, time_limit: Duration) -> Result<Output> {
-    let interrupts = Interrupts::watch()?;
+/// Returns an error if Maelstrom cannot be started or exceeds `time_limit`, or after a cancellation.
+pub(super) fn run_to_completion(
+    mut command: Command,
+    time_limit: Duration,
+    cancellation: &Cancellation,
+) -> Result<Output> {
+    let _interrupts = Interrupts::watch()?;
     let group = ProcessGroup::start()?;
     let program = command.get_program().display().to_string();
     let child = spawn(
@@ -79,7 +83,7 @@ pub(super) fn run_to_completion(mut command: Command, time_limit: Duration) -> R
     let mut waited = Duration::ZERO;
     let output = loop {
         match receiver.recv_timeout(POLL_INTERVAL) {
-            Err(RecvTimeoutError::Timeout) if interrupts.arrived() => {
+            Err(RecvTimeoutError::Timeout) if cancellation.check().is_err() => {
                 group.signal(Signal::TERM);
                 break receiver.recv_timeout(EXIT_TIMEOUT);
             }
@@ -90,8 +94,6 @@ pub(super) fn run_to_completion(mut command: Command, time_limit: Duration) -> R
             output => break output,
         }
     };
-    if interrupts.arrived() {
-        return Err(Interrupted.into());
-    }
+    cancellation.check()?;
     Ok(output??)
 }

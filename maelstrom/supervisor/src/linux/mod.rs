@@ -90,6 +90,10 @@ impl Supervisor {
         self.0.preemption_enabled.set(preemption_enabled);
     }
 
+    pub fn stop_when(&self, should_stop: Box<dyn Fn() -> bool + Send>) {
+        self.0.watchdog.stop_when(should_stop);
+    }
+
     pub fn unpin(&self) {
         self.0.pin.take();
     }

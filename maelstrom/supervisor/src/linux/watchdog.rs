@@ -59,6 +59,8 @@ struct WatchState {
     step: u64,
     instant: u64,
     is_spin_alarm_enabled: bool,
+    /// Tells whether the supervisor's user has given up on the guests.
+    should_stop: Option<Box<dyn Fn() -> bool + Send>>,
     alarm: Option<Alarm>,
     is_finished: bool,
 }
@@ -90,6 +92,11 @@ impl Watchdog {
     /// Sets whether [`Alarm::PossibleSpin`] is raised during the rest of this instant.
     pub fn set_spin_alarm_enabled(&self, enabled: bool) {
         lock(&self.state).is_spin_alarm_enabled = enabled;
+    }
+
+    /// Raises [`Alarm::CpuLimit`] early whenever `should_stop` returns `true`.
+    pub fn stop_when(&self, should_stop: Box<dyn Fn() -> bool + Send>) {
+        lock(&self.state).should_stop = Some(should_stop);
     }
 
     /// Waits for a resumed thread to stop.
@@ -195,7 +202,8 @@ impl Sampler {
             (self.step_cpu, self.blocked_time) = (Duration::ZERO, Duration::ZERO);
         }
 
-        if self.step_cpu >= step_cpu_limit {
+        let should_stop = state.should_stop.as_ref().is_some_and(|it| it());
+        if self.step_cpu >= step_cpu_limit || should_stop {
             Some(Alarm::CpuLimit(self.step_cpu))
         } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * step_cpu_limit {
             Some(Alarm::CpuLimit(self.instant_cpu + supervisor_cpu))

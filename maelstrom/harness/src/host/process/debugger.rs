@@ -5,12 +5,14 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use rustix::process::Pid;
 
+use super::Cancellation;
 use super::command::on_path;
 use super::target::Target;
 use crate::stacks::{Dump, Obstacle};
@@ -58,14 +60,19 @@ impl Debuggers {
         let dump = target.native_dump();
         let gdb = find_gdb().ok_or(Obstacle::NoDebugger).and_then(|program| {
             release(target.pid());
-            Gdb::start(&program, target.pid()).map_err(failure)
+            Gdb::start(&program, target).map_err(failure)
         });
         self.0.push(Session { node, dump, gdb });
     }
 
-    /// Waits for the debuggers, and replaces the dumps of their nodes.
+    /// Waits for the debuggers, and replaces the dumps of their nodes. After a cancellation, returns no dumps at all,
+    /// because a table of some nodes would mislead.
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
-    pub fn finish(self, dumps: &mut [(usize, Dump)]) {
+    pub fn finish(
+        self,
+        mut dumps: Vec<(usize, Dump)>,
+        cancellation: &Cancellation,
+    ) -> Vec<(usize, Dump)> {
         let deadline = Instant::now() + TIMEOUT;
         for Session {
             node,
@@ -73,13 +80,16 @@ impl Debuggers {
             gdb,
         } in self.0
         {
-            if let Err(obstacle) = gdb.and_then(|gdb| gdb.read_into(&mut dump, deadline)) {
+            if let Err(obstacle) =
+                gdb.and_then(|gdb| gdb.read_into(&mut dump, deadline, cancellation))
+            {
                 dump = Dump::prevented_by(obstacle);
             }
             if let Some((_, slot)) = dumps.iter_mut().find(|(other, _)| *other == node) {
                 *slot = dump;
             }
         }
+        cancellation.check().map_or(Vec::new(), |()| dumps)
     }
 }
 
@@ -91,16 +101,20 @@ struct Gdb {
 }
 
 impl Gdb {
-    fn start(program: &Path, pid: Pid) -> io::Result<Gdb> {
+    fn start(program: &Path, target: &Target) -> io::Result<Gdb> {
         let (stdout, stderr) = (tempfile::tempfile()?, tempfile::tempfile()?);
         let child = super::spawn(
             Command::new(program)
                 .args(["-nx", "-batch"])
                 .args(SETTINGS.into_iter().flat_map(|setting| ["-iex", setting]))
-                .args(["-p", &pid.as_raw_nonzero().to_string()])
+                // After a rebuild, the file that the process names is gone.
+                .arg(target.executable())
+                .args(["-p", &target.pid().as_raw_nonzero().to_string()])
                 // With `kill`, no stopped process remains even if Eddy is killed meanwhile.
                 .args(["-ex", BACKTRACES, "-ex", "kill"])
                 .env("LC_ALL", "C")
+                // Ctrl-C in the terminal must not reach gdb.
+                .process_group(0)
                 .stdin(Stdio::null())
                 .stdout(stdout.try_clone()?)
                 .stderr(stderr.try_clone()?),
@@ -113,10 +127,17 @@ impl Gdb {
     }
 
     #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
-    fn read_into(mut self, dump: &mut Dump, deadline: Instant) -> Result<(), Obstacle> {
+    fn read_into(
+        mut self,
+        dump: &mut Dump,
+        deadline: Instant,
+        cancellation: &Cancellation,
+    ) -> Result<(), Obstacle> {
         let status = loop {
             match self.child.try_wait().map_err(failure)? {
-                None if Instant::now() < deadline => std::thread::sleep(POLL_INTERVAL),
+                None if Instant::now() < deadline && cancellation.check().is_ok() => {
+                    std::thread::sleep(POLL_INTERVAL)
+                }
                 status => break status,
             }
         };
@@ -135,7 +156,8 @@ impl Gdb {
         match status {
             _ if dump.has_begun() => Ok(()),
             _ if errors.contains("ptrace: ") => Err(Obstacle::DebuggerDenied),
-            Some(status) => Err(errors.lines().next().map_or(failure(status), failure)),
+            // Notices about the settings come first.
+            Some(status) => Err(errors.lines().last().map_or(failure(status), failure)),
             None => Err(failure(format!("no answer in {} s", TIMEOUT.as_secs()))),
         }
     }
@@ -174,7 +196,6 @@ fn find_gdb() -> Option<PathBuf> {
 #[expect(unsafe_code, reason = "only the new process can give the permission")]
 pub(super) fn permit_debugger(node: &mut Command) {
     use rustix::process::{PTracer, getpid, set_ptracer};
-    use std::os::unix::process::CommandExt;
 
     // With `pre_exec`, a process starts more slowly, so it is used only where it helps.
     let scope = std::fs::read("/proc/sys/kernel/yama/ptrace_scope");

@@ -1,6 +1,5 @@
 //! Gets the stack dumps of processes that run in real time.
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
@@ -10,6 +9,7 @@ use super::child::{Chunk, Pipe, Process};
 use super::debugger::Debuggers;
 use super::target::{StackRequest, Target};
 use super::tree::descendants;
+use super::{Build, Cancellation};
 use crate::stacks::{Dump, Obstacle};
 
 /// How long the nodes get for their dumps, which normally take milliseconds. A program that handles the signal itself
@@ -18,24 +18,28 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Returns the dump of each node, given its index and its suspended process. `program` is the file that started them.
-pub(super) fn ask(nodes: &mut [(usize, Process)], program: &Path) -> Vec<(usize, Dump)> {
+/// Returns the dump of each node, given its index and its suspended process. Returns none after a cancellation.
+pub(super) fn ask(
+    nodes: &mut [(usize, Process)],
+    build: &Build,
+    cancellation: &Cancellation,
+) -> Vec<(usize, Dump)> {
     let mut dumps: Vec<(usize, Dump)> = nodes
         .iter()
         .map(|(node, _)| (*node, Dump::prevented_by(Obstacle::UnknownRuntime)))
         .collect();
-    let targets = Vec::from_iter(nodes.iter().map(|(_, process)| find_target(process)));
+    let targets = Vec::from_iter(nodes.iter().map(|(_, process)| find_target(process, build)));
     let mut pending = Vec::new();
     for (((_, process), (_, dump)), target) in nodes.iter_mut().zip(&mut dumps).zip(&targets) {
         let Some(target) = target else { continue };
-        let (request, empty_dump) = target.prepare(program);
+        let (request, empty_dump) = target.prepare(&build.command().program);
         *dump = empty_dump;
         if let Some(request) = request {
             send(request, process);
             pending.push((process, dump));
         }
     }
-    collect(pending);
+    collect(pending, cancellation);
     let mut debuggers = Debuggers::default();
     for ((node, dump), target) in dumps.iter().zip(targets) {
         if let Some(target) = target.filter(|target| target.needs_debugger(dump)) {
@@ -43,13 +47,12 @@ pub(super) fn ask(nodes: &mut [(usize, Process)], program: &Path) -> Vec<(usize,
             debuggers.attach(*node, &target, |_| {});
         }
     }
-    debuggers.finish(&mut dumps);
-    dumps
+    debuggers.finish(dumps, cancellation)
 }
 
-fn find_target(process: &Process) -> Option<Target> {
+fn find_target(process: &Process, build: &Build) -> Option<Target> {
     let root = process.process_group();
-    Target::find(&[vec![root], descendants(root)].concat())
+    Target::find(&[vec![root], descendants(root)].concat(), build)
 }
 
 /// Sends a request, and lets the process continue. If the process has exited, `collect` notices that.
@@ -78,10 +81,10 @@ fn signal_main_thread(pid: Pid, signal: Signal) {
 
 /// Reads the answers of all processes at once, until they are complete or the time is up.
 #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
-fn collect(mut pending: Vec<(&mut Process, &mut Dump)>) {
+fn collect(mut pending: Vec<(&mut Process, &mut Dump)>, cancellation: &Cancellation) {
     let deadline = Instant::now() + TIMEOUT;
     let mut buffer = vec![0; CHUNK_BYTES];
-    while !pending.is_empty() && Instant::now() < deadline {
+    while !pending.is_empty() && Instant::now() < deadline && cancellation.check().is_ok() {
         let mut has_read = false;
         for (process, dump) in &mut pending {
             process.flush();

@@ -4,6 +4,8 @@
 //! due. As a result, a node cannot delay other nodes, even if it is paused or stops reading its input. On Linux, the
 //! wait has sub-millisecond resolution. On macOS, it is rounded up to whole milliseconds.
 
+mod build;
+mod cancellation;
 mod child;
 mod command;
 mod debugger;
@@ -40,6 +42,8 @@ use child::{Chunk, Pipe, Process};
 use reaper::Reaper;
 use waker::WakeReceiver;
 
+pub use build::{Build, file_stamp};
+pub use cancellation::{CancelReason, Cancellation};
 pub use command::{Command, SHELL_HINT, is_executable, node_command, on_path};
 pub use debugger::Debuggers;
 pub use executable::go_arch;
@@ -75,7 +79,7 @@ const RESERVED_FDS: u64 = 128;
 
 /// Runs one process for each node.
 pub struct ProcessHost {
-    command: Command,
+    build: Build,
     created_at: Instant,
     /// The run's clock. It drives network latencies, client timeouts, the workload and the history's timestamps.
     /// `set_pace` can slow or stop this clock. The node processes are not affected, because they use the system's
@@ -96,6 +100,7 @@ pub struct ProcessHost {
     /// aborts the run.
     is_overloaded: bool,
     interrupts: Interrupts,
+    cancellation: Cancellation,
     /// The receiving end of the wakeup pipe, or `None` if no other thread can wake the host.
     wake_receiver: Option<WakeReceiver>,
     /// The script that kills leftover node processes after the run, or `None` if it could not be started.
@@ -122,8 +127,19 @@ impl ProcessHost {
     ///
     /// Returns an error if the log files or data directories cannot be created, or if the signal handlers cannot be
     /// installed.
-    #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
     pub fn new(command: Command, names: &[String], log_dir: &Path) -> Result<ProcessHost> {
+        ProcessHost::of_build(command.into(), Cancellation::default(), names, log_dir)
+    }
+
+    /// Like [`ProcessHost::new`], for a run that belongs to one build and may be canceled.
+    #[doc(hidden)]
+    #[expect(clippy::disallowed_methods, reason = "real processes run in real time")]
+    pub fn of_build(
+        build: Build,
+        cancellation: Cancellation,
+        names: &[String],
+        log_dir: &Path,
+    ) -> Result<ProcessHost> {
         let display_path = |path: &Path| path.display().to_string();
         raise_file_limit(names.len());
         let outputs = Outputs::create(names, Some(log_dir))?;
@@ -139,7 +155,8 @@ impl ProcessHost {
         };
         let nodes = names.iter().zip(file_names(names));
         Ok(ProcessHost {
-            command,
+            build,
+            cancellation,
             created_at: Instant::now(),
             clock: Clock::default(),
             nodes: nodes.map(new_node).collect::<Result<_>>()?,
@@ -387,19 +404,21 @@ impl Host for ProcessHost {
         // Starting thousands of nodes takes a while, so check for an interrupt (such as Ctrl-C) before each start. The
         // exception is an interactive cluster, which leaves all interrupts to `wait`. A cluster is interactive if it
         // has a `wake_receiver`.
-        if self.interrupts.arrived() && self.wake_receiver.is_none() {
-            return Err(Interrupted.into());
+        if self.wake_receiver.is_none() {
+            self.cancellation.check()?;
         }
         self.outputs.reset_node(node);
         let node = &mut self.nodes[node];
         assert!(node.process.is_none(), "{} runs already", node.name);
-        let process = Process::spawn(
-            &self.command,
-            &node.data_dir,
-            self.wants_state_reports,
-            self.cleanup_script.as_ref(),
-            self.python_hook.as_ref().map(TempDir::path),
-        )?;
+        let process = self.build.start(|command| {
+            Process::spawn(
+                command,
+                &node.data_dir,
+                self.wants_state_reports,
+                self.cleanup_script.as_ref(),
+                self.python_hook.as_ref().map(TempDir::path),
+            )
+        })?;
         if let Some(script) = &mut self.cleanup_script {
             script.add(process.process_group());
         }
@@ -423,7 +442,8 @@ impl Host for ProcessHost {
         loop {
             // Check for an interrupt before each event, because one poll can queue tens of thousands of lines from each
             // node, and handling them takes seconds.
-            if self.interrupts.arrived() || self.is_canceled.load(Ordering::Relaxed) {
+            self.cancellation.check()?;
+            if self.is_canceled.load(Ordering::Relaxed) {
                 return Err(Interrupted.into());
             }
             if self.events.is_empty() || self.events_since_flush >= EVENTS_PER_FLUSH {
@@ -493,6 +513,8 @@ impl Host for ProcessHost {
         for node in 0..self.nodes.len() {
             // This fails only for a node that is down.
             let _ = self.pause(node);
+            // Eddy may exit before it drops this host, so the logs must be complete now.
+            let _ = self.drain(node, Pipe::Stderr);
         }
     }
 
@@ -509,7 +531,7 @@ impl Host for ProcessHost {
                     .map(|process| (node, process)),
             );
         }
-        let dumps = dumps::ask(&mut asked, &self.command.program);
+        let dumps = dumps::ask(&mut asked, &self.build, &self.cancellation);
         for (_, mut process) in asked {
             process.kill();
             self.killed_processes.push(process);

@@ -27,8 +27,6 @@ struct Handlers {
     /// Whether a signal arrived. The signal handler sets this flag directly, so that the flag is already set when an
     /// interrupted system call returns.
     was_signaled: Arc<AtomicBool>,
-    /// See `Interrupts::set_canceled`.
-    is_canceled: AtomicBool,
     state: Mutex<State>,
 }
 
@@ -49,6 +47,11 @@ type ExitHook = Box<dyn FnOnce() + Send>;
 
 static HANDLERS: OnceLock<Handlers> = OnceLock::new();
 
+/// Returns whether a shutdown request is pending.
+pub(super) fn has_arrived() -> bool {
+    HANDLERS.get().is_some_and(Handlers::has_request)
+}
+
 /// A guard that prevents the first signal from terminating this process.
 pub struct Interrupts(&'static Handlers);
 
@@ -68,30 +71,8 @@ impl Interrupts {
     }
 
     /// Returns whether a shutdown request is pending.
-    #[expect(clippy::disallowed_methods, reason = "signals come in real time")]
     pub fn arrived(&self) -> bool {
-        if !self.0.was_signaled.load(Ordering::SeqCst) {
-            return self.is_canceled();
-        }
-        let mut state = self.0.state();
-        // The caller may drop its guard before the signal thread gets to `Handlers::handle`. Begin the request here, so
-        // that the thread does not mistake the signal for one that arrived without a guard.
-        state.requested_at.get_or_insert_with(Instant::now);
-        // If the latest request has been handled, ignore any further signals within its debounce window.
-        let handled_request_time = state.requested_at.filter(|_| state.is_handled);
-        handled_request_time.is_none_or(|time| time.elapsed() >= DEBOUNCE_WINDOW)
-    }
-
-    /// Asks all work of this process to stop as after a signal, or withdraws that request.
-    #[doc(hidden)]
-    pub fn set_canceled(&self, is_canceled: bool) {
-        self.0.is_canceled.store(is_canceled, Ordering::SeqCst);
-    }
-
-    /// Returns whether the work was canceled, in which case nobody wants its results.
-    #[doc(hidden)]
-    pub fn is_canceled(&self) -> bool {
-        self.0.is_canceled.load(Ordering::SeqCst)
+        self.0.has_request()
     }
 
     /// Sets a callback that runs just before a second shutdown request terminates this process.
@@ -132,11 +113,24 @@ impl Handlers {
         let mut signals = Signals::new([SIGINT, SIGTERM])?;
         let handlers = HANDLERS.get_or_init(|| Handlers {
             was_signaled,
-            is_canceled: AtomicBool::new(false),
             state: Mutex::default(),
         });
         thread::spawn(move || signals.forever().for_each(|signal| handlers.handle(signal)));
         Ok(handlers)
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "signals come in real time")]
+    fn has_request(&self) -> bool {
+        if !self.was_signaled.load(Ordering::SeqCst) {
+            return false;
+        }
+        let mut state = self.state();
+        // The caller may drop its guard before the signal thread gets to `Handlers::handle`. Begin the request here, so
+        // that the thread does not mistake the signal for one that arrived without a guard.
+        state.requested_at.get_or_insert_with(Instant::now);
+        // If the latest request has been handled, ignore any further signals within its debounce window.
+        let handled_request_time = state.requested_at.filter(|_| state.is_handled);
+        handled_request_time.is_none_or(|time| time.elapsed() >= DEBOUNCE_WINDOW)
     }
 
     #[expect(clippy::disallowed_methods, reason = "signals come in real time")]

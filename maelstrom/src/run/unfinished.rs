@@ -1,0 +1,79 @@
+//! Concludes a run that the user does not want to wait for. Unless its verdict is already stored, it is `unknown`.
+
+use std::fs;
+use std::path::PathBuf;
+
+use eddy_harness::host::Interrupts;
+use serde_json::Value as Json;
+
+use super::console::print;
+use super::summary::verdict_line;
+use crate::check::Verdict;
+use crate::exit::EXIT_CRASH;
+use crate::report::{RunDirectory, RunRecord};
+use crate::spec::{Output, own_program_name};
+
+/// A run in the store whose verdict has not been printed.
+#[derive(Clone, Debug)]
+pub struct Unfinished {
+    pub directory: PathBuf,
+    pub(super) record: RunRecord,
+    /// Whether the history is incomplete too.
+    pub(super) is_interrupted: bool,
+    pub(super) output: Output,
+}
+
+impl Unfinished {
+    /// Stores the verdict `unknown` unless there is a verdict, and returns the content of `results.json`.
+    pub fn store(&self) -> Json {
+        let directory = RunDirectory::open(&self.directory);
+        let stored = fs::read(directory.file("results.json")).unwrap_or_default();
+        serde_json::from_slice(&stored).unwrap_or_else(|_| {
+            // Ignore a write failure, because the reason is also printed on the console.
+            let reason = self.reason();
+            let written = directory.write_unchecked(&self.record, self.is_interrupted, &reason);
+            written.unwrap_or_default()
+        })
+    }
+
+    /// Stores and prints the verdict, as the end of a run of `eddy test -w` would.
+    pub fn conclude(&self) {
+        let json = self.store();
+        // Ignore any warnings, because the process is about to exit.
+        RunDirectory::open(&self.directory).link_latest();
+        if self.output == Output::Json {
+            return print(&format!("{json:#}"));
+        }
+        let verdict = [Verdict::Valid, Verdict::Invalid]
+            .into_iter()
+            .find(|it| json["verdict"] == it.name());
+        let reason = match verdict {
+            Some(_) => json["explanation"]["text"].as_str().map(str::to_owned),
+            None => Some(self.reason()),
+        };
+        let verdict = verdict.unwrap_or(Verdict::Unknown);
+        print(&format!(
+            "{}\n{}",
+            self.record.description,
+            verdict.name().to_uppercase()
+        ));
+        reason.iter().for_each(|reason| print(reason));
+        print(verdict_line(verdict));
+    }
+
+    /// Arranges to conclude the run if a second Ctrl-C ends this process.
+    pub(super) fn conclude_on_exit(self, interrupts: &Interrupts) {
+        interrupts.set_exit_hook(move || {
+            self.conclude();
+            std::process::exit(EXIT_CRASH.into());
+        });
+    }
+
+    fn reason(&self) -> String {
+        format!(
+            "interrupted before the checkers finished; check the recorded history with: {} analyze {}",
+            own_program_name(),
+            self.directory.display()
+        )
+    }
+}

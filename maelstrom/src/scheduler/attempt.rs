@@ -1,0 +1,146 @@
+//! Performs one run of a job, on any harness, and decides whether its result counts.
+
+use std::slice;
+use std::thread;
+
+use anyhow::Result;
+use eddy_harness::ending::Ending;
+use eddy_harness::host::{CancelReason, Interrupted};
+use eddy_harness::progress::print_above;
+
+use super::board::Board;
+use super::maelstrom::Maelstrom;
+use super::{Job, Purpose, RunPreferences};
+use crate::results::{Assessment, Bench, MachineLoad, RunResult, RunTermination};
+use crate::run;
+use crate::seed::Seed;
+use crate::session::Monitor;
+use crate::simulation::{Reduction, WarningKind};
+use crate::spec::{TestSpec, command_line, own_program_name, with_flag};
+
+impl Job {
+    /// Performs the run of `spec`, the job's test for `seed`. Returns `None` if a cancellation has left no result.
+    pub(super) fn perform(
+        &self,
+        spec: &TestSpec,
+        seed: Seed,
+        is_first_run: bool,
+        maelstrom: Option<&Maelstrom>,
+    ) -> Option<RunResult> {
+        let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
+            Some(maelstrom) => maelstrom.run(spec),
+            None => self.purpose.perform(spec, seed, is_first_run),
+        };
+        let mut result = match attempt {
+            Err(error) if error.is::<Interrupted>() => return None,
+            Err(error) if self.bench == Bench::Maelstrom => RunResult {
+                termination: RunTermination::HarnessError,
+                ..RunResult::aborted(format!("{error:#}"))
+            },
+            attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
+        };
+        if self.bench != Bench::Simulated {
+            // The machine's load affects real-time runs. Prefer the stored value, so that the report agrees.
+            let stored_load = result
+                .directory
+                .as_deref()
+                .and_then(MachineLoad::read_from_run);
+            result.load = stored_load.or_else(MachineLoad::current);
+        } else if is_first_run
+            && !matches!(self.purpose, Purpose::Show(..))
+            && let Some(caveat) = run::explain_simulation_only_failure(spec, seed, &result)
+        {
+            let explanation = result.explanation.unwrap_or_default();
+            result.explanation = Some(format!("{caveat}\n{explanation}"));
+            result.main_reason = None;
+            result.termination = RunTermination::NotSimulated;
+        }
+        Some(result)
+    }
+
+    /// Gives up on a run that is still busy after a signal. Says so, and returns what its checkers have found.
+    pub(super) fn abandon(&self, seed: Seed, monitor: &Monitor) -> Option<RunResult> {
+        let mut status = monitor.status();
+        let unfinished = status.unfinished.take();
+        let mut line = status.interruption()?;
+        if let Some(run) = &unfinished {
+            run.store();
+            let (eddy, path) = (own_program_name(), run.directory.display());
+            line += &format!(" Finish it with: {eddy} analyze {path} --report {path}");
+        }
+        print_above(line);
+        if let (Purpose::Show(..), Some(run)) = (&self.purpose, &unfinished) {
+            run.conclude();
+        }
+        Some(RunResult {
+            seed: Some(seed.0),
+            replay_command: Some(command_line(&self.test_for_seed(seed), seed)),
+            ..status.checked.take()?
+        })
+    }
+
+    /// Returns whether the result of a run counts although the run was canceled before it ended.
+    pub(super) fn outlasts(&self, reason: CancelReason, result: &RunResult) -> bool {
+        // A run that is shown has already printed its result, and the exit code must agree with that output. In a
+        // real-time search, the run that has canceled the others may be the last to end.
+        if matches!(self.purpose, Purpose::Show(..))
+            || reason == CancelReason::EnoughFailures && result.bug_reason().is_some()
+        {
+            return true;
+        }
+        // The cancellation itself causes this warning.
+        if result.ending() == Ending::DeniedWarning
+            && result.warning(WarningKind::UnfinishedCheck).is_some()
+        {
+            return false;
+        }
+        let assessment = Assessment::from_runs(&self.suite, slice::from_ref(result));
+        matches!(assessment, Assessment::NotSolved(_))
+    }
+
+    /// If the job replays a failure that a change to the program has merely hidden, replaces the job's run with a
+    /// [variation](run::find_failing_variation) that still fails.
+    pub(super) fn vary_replay(&mut self, preferences: &RunPreferences) -> Result<()> {
+        let Some(seed) = self.seeds().next().filter(|_| self.seeds.count() == 1) else {
+            return Ok(());
+        };
+        if let Some(reduction) = self.find_failing_variation(seed, preferences)? {
+            self.spec = self.spec.reduced(&reduction);
+            if let Purpose::Search(strategies) = &mut self.purpose {
+                strategies.reduce(&reduction);
+            }
+        }
+        Ok(())
+    }
+
+    fn find_failing_variation(
+        &self,
+        seed: Seed,
+        preferences: &RunPreferences,
+    ) -> Result<Option<Reduction>> {
+        let board = Board::new(None, preferences);
+        thread::scope(|threads| {
+            let _display = board.display(threads)?;
+            let spec = TestSpec {
+                monitor: board.start_replay((0, 0), self, seed),
+                ..self.test_for_seed(seed)
+            };
+            run::find_failing_variation(&spec, seed)
+        })
+    }
+
+    /// Adds `--vary` to the replay command of a simulated failure that is not stored. Without the stored run, the
+    /// replay cannot know that an earlier build failed.
+    pub(super) fn mark_unstored_failure(&self, run: &mut RunResult) {
+        // The replay has no message limit, so it may pass although nothing has changed.
+        let may_have_flooded = self.spec.message_limit.is_some() && run.verdict().is_none();
+        if self.bench == Bench::Simulated
+            && !may_have_flooded
+            && run.directory.is_none()
+            && run.bug_reason().is_some()
+            && let Some(command) = &mut run.replay_command
+        {
+            *command = with_flag(command, "--vary");
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Estimates how many runs fit on the machine at once.
+
+use super::{Job, Purpose};
+use crate::results::Bench;
+use crate::seed::Seed;
+
+/// The number of operations per second that one core can handle in real-time runs. Operations are weighted by cluster
+/// size (see `WORK_PER_NODE`). With this value, a two-core machine runs all broadcast test suites at once, or two
+/// five-node tests at 1,000 ops/s each. In both cases, this project's solutions still achieve their usual metrics.
+const OPERATIONS_PER_CORE: f64 = 2000.0;
+
+/// How much each node adds to the cost of an operation. An operation in a cluster of `n` nodes counts as
+/// `1 + WORK_PER_NODE * n` operations, because most programs forward operations to their peers.
+const WORK_PER_NODE: f64 = 0.2;
+
+/// The minimum fraction of a core that is reserved for a real-time run. Reserving at least this much limits the number
+/// of concurrent runs, and thus the number of node processes.
+const CORES_PER_RUN_MIN: f64 = 0.1;
+
+/// The maximum number of concurrent nodes per core. Each node uses several file descriptors, and macOS allows only 256
+/// by default. The scheduler therefore raises that limit far enough for this many nodes.
+const NODES_PER_CORE: usize = 100;
+
+/// The maximum number of concurrent nodes on any machine. A much larger number would need more open files than macOS
+/// permits.
+const NODES_MAX: usize = 1500;
+
+/// Returns the maximum number of nodes that may run concurrently.
+pub(super) fn nodes_max(cores: usize) -> usize {
+    (cores * NODES_PER_CORE).min(NODES_MAX)
+}
+
+/// Estimates how many cores the run with `seed` will keep busy.
+pub(super) fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
+    match (&job.purpose, job.bench) {
+        // These runs must have the machine to themselves. `Purpose::Show` prints a run to the console, which can show
+        // only one run at a time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest`
+        // symlink.
+        (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
+        (_, Bench::Simulated) => 1.0,
+        (_, Bench::Eddy) => {
+            let settings = job.test_for_seed(seed).settings;
+            let nodes = settings.nodes.len() as f64;
+            let work = settings.rate * (1.0 + WORK_PER_NODE * nodes);
+            // Reserve enough cores per node to keep the total number of nodes within `nodes_max`.
+            let cores_by_node_limit = cores as f64 * nodes / nodes_max(cores) as f64;
+            (work / OPERATIONS_PER_CORE)
+                .max(cores_by_node_limit)
+                .max(CORES_PER_RUN_MIN)
+        }
+    }
+}

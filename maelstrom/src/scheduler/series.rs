@@ -1,0 +1,170 @@
+//! Collects the runs of one test, which may finish in any order, and decides when there are enough of them.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use eddy_harness::host::CancelReason;
+
+use super::{Job, Purpose, Storage};
+use crate::report::{Measurement, RunRecord, append_to_metrics_log};
+use crate::results::{Bench, RunResult, SuiteResult};
+use crate::seed::Seed;
+use crate::session::{Monitor, Session};
+use crate::spec::{RunPlan, TestSpec, build_record};
+
+/// The runs of one test, one per seed. Several jobs share a series if they run the same test and differ only in their
+/// performance targets.
+pub(super) struct Series<'a> {
+    pub job: &'a Job,
+    /// The indices in `HarnessChoice::jobs` of the jobs that share this series.
+    pub job_indices: Vec<usize>,
+    /// The part of the command's session that is canceled when the series has ended.
+    pub session: Session,
+    /// The finished runs in seed order, without gaps. [`Purpose::stops_after`] can end a series early, for example at
+    /// the first bug. It sees the runs in seed order, so the stopping point does not depend on the number of cores.
+    pub runs: Vec<RunResult>,
+    /// The runs that finished ahead of an earlier run, keyed by run index.
+    out_of_order: BTreeMap<usize, RunResult>,
+    /// The runs whose results do not count, because they were canceled.
+    canceled: BTreeMap<usize, RunResult>,
+    /// The record of each run, if the job logs its metrics.
+    records: BTreeMap<usize, RunRecord>,
+    /// The total number of runs. It is `None` until the last run has started.
+    pub total_runs: Option<usize>,
+    is_finished: bool,
+    /// Whether one of the runs counts although it was canceled.
+    is_interrupted: bool,
+    /// Why the series was skipped because of an earlier series' result, if it was.
+    pub skip_reason: Option<String>,
+}
+
+impl<'a> Series<'a> {
+    /// Groups jobs, so that jobs with identical runs share one series. Returns all series in execution order.
+    pub fn of(jobs: &'a [Job]) -> Vec<Series<'a>> {
+        let mut all_series: Vec<Series<'_>> = Vec::new();
+        for (job_index, job) in jobs.iter().enumerate() {
+            match all_series
+                .iter_mut()
+                .find(|series| series.job.has_same_runs(job))
+            {
+                Some(series) => series.job_indices.push(job_index),
+                None => all_series.push(Series {
+                    job,
+                    job_indices: vec![job_index],
+                    session: job.spec.session.part(),
+                    runs: Vec::new(),
+                    out_of_order: BTreeMap::new(),
+                    canceled: BTreeMap::new(),
+                    records: BTreeMap::new(),
+                    total_runs: None,
+                    is_finished: false,
+                    is_interrupted: false,
+                    skip_reason: None,
+                }),
+            }
+        }
+        // A Maelstrom run needs the whole machine. Put Maelstrom jobs last, so that all other runs can overlap with
+        // each other.
+        all_series.sort_by_key(|series| series.job.bench == Bench::Maelstrom);
+        all_series
+    }
+
+    /// Notes the start of a run, and returns its test.
+    pub fn begin_run(&mut self, run_index: usize, seed: Seed, monitor: Monitor) -> TestSpec {
+        let spec = TestSpec {
+            session: self.session.clone(),
+            monitor,
+            ..self.job.test_for_seed(seed)
+        };
+        if let Purpose::Assess(Storage::FirstAndFailed | Storage::Everything) = self.job.purpose
+            && let (Ok(plan), Ok(program)) = (RunPlan::new(&spec, seed), spec.program())
+        {
+            self.records
+                .insert(run_index, build_record(&plan, &program));
+        }
+        spec
+    }
+
+    /// Adds the result of a run. `reason` says why the run was canceled before it ended, if it was.
+    pub fn add(&mut self, run_index: usize, run: RunResult, reason: Option<CancelReason>) {
+        if reason.is_some_and(|reason| !self.job.outlasts(reason, &run)) {
+            self.canceled.insert(run_index, run);
+            return;
+        }
+        // A run that is shown reports its own interruption.
+        self.is_interrupted |= reason.is_some_and(CancelReason::wants_report)
+            && !self.is_finished
+            && !matches!(self.job.purpose, Purpose::Show(..));
+        // In a real-time search for bugs, take the runs in completion order, so that a bug is reported without
+        // waiting for earlier seeds. Such a search is not reproducible anyway.
+        let run_index = match (&self.job.purpose, self.job.bench) {
+            (Purpose::Search(_), Bench::Eddy) => self.runs.len(),
+            _ => run_index,
+        };
+        self.out_of_order.insert(run_index, run);
+    }
+
+    /// Moves finished runs from `out_of_order` to `runs`, in seed order. Returns whether that has ended the series, which
+    /// happens after its last run, or earlier if [`Purpose::stops_after`] says so.
+    pub fn advance(&mut self) -> bool {
+        if self.is_finished {
+            return false;
+        }
+        while !self.is_finished
+            && let Some(run) = self.out_of_order.remove(&self.runs.len())
+        {
+            self.is_finished = self.job.purpose.stops_after(&run);
+            self.runs.push(run);
+        }
+        self.is_finished |= self.total_runs == Some(self.runs.len());
+        if self.is_finished {
+            self.session
+                .cancellation
+                .cancel(CancelReason::EnoughFailures);
+        }
+        self.is_finished
+    }
+
+    pub fn result(&self, job: &Job) -> SuiteResult {
+        let mut runs = self.runs.clone();
+        runs.extend(
+            self.out_of_order
+                .values()
+                .filter(|_| !self.is_finished)
+                .cloned(),
+        );
+        for run in &mut runs {
+            job.mark_unstored_failure(run);
+        }
+        SuiteResult {
+            skip_reason: job.skip_reason.clone().or(self.skip_reason.clone()),
+            is_interrupted: !self.is_complete() && job.skip_reason.is_none(),
+            has_custom_options: job.overrides_official_options(),
+            settings: Some(job.spec.settings.clone()),
+            ..SuiteResult::new(job.suite.clone(), job.bench, runs)
+        }
+    }
+
+    fn is_complete(&self) -> bool {
+        self.is_finished && !self.is_interrupted
+    }
+
+    /// Appends the runs to the store's metrics log. They can be a later test's baseline only if the user sees the complete
+    /// series. The log lists the other runs too, because a comparison would otherwise find them in the store.
+    pub fn log_metrics(&self, is_reported: bool) {
+        let later_runs = self.out_of_order.iter().chain(&self.canceled);
+        let later_runs = later_runs.map(|(index, run)| (*index, run));
+        for (index, run) in self.runs.iter().enumerate().chain(later_runs) {
+            let Some(record) = self.records.get(&index) else {
+                continue;
+            };
+            let tags = self.job.spec.suite_tags.clone();
+            let mut measurement = Measurement::new(run, self.job.bench, record.clone(), tags);
+            if !(is_reported && self.is_complete() && index < self.runs.len()) {
+                measurement.cancel();
+            }
+            // Errors are ignored, because the first run has already reported a store that is not writable.
+            let _ = append_to_metrics_log(Path::new("store"), &measurement);
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! Finds the files that make up a build of a program.
+//!
+//! Eddy cannot know which files a script will load. It takes the script's own words as a guide: `import kv`,
+//! `require("./kv")` and `exec bin/node` all name a file, whatever the language.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use eddy_harness::host::file_stamp;
+
+/// The extensions of files that an interpreter, a virtual machine or `go run` runs.
+const CODE_EXTENSIONS: &[&str] = &[
+    "cjs", "class", "clj", "dll", "ex", "exs", "go", "jar", "java", "js", "lua", "mjs", "php",
+    "pl", "py", "rb", "sh", "ts",
+];
+
+/// The first bytes of a script, and of an executable for Linux or macOS.
+const CODE_PREFIXES: [&[u8]; 3] = [b"#!", b"\x7fELF", b"\xcf\xfa\xed\xfe"];
+
+/// A larger file is not searched for names. It is a binary or a bundle.
+const SCRIPT_BYTES_MAX: u64 = 256 << 10;
+
+/// The search ends at this many files, because each is polled ten times a second.
+const FILES_MAX: usize = 200;
+
+/// Returns the stamps of a program, of the files among its arguments, and of its other [code](code_files), in that order.
+/// A *stamp* changes whenever its file is rewritten.
+pub fn stamp_of_command(program: &Path, arguments: &[String]) -> String {
+    let mut files = vec![program.to_owned()];
+    files.extend(arguments.iter().map(PathBuf::from));
+    let mut other_files = code_files(program, arguments);
+    other_files.retain(|file| !files.contains(file));
+    Vec::from_iter(
+        files
+            .iter()
+            .chain(&other_files)
+            .filter_map(|it| file_stamp(it)),
+    )
+    .join(" ")
+}
+
+/// Returns the program, the code that its arguments name, and the code that any script among those names in turn.
+pub fn code_files(program: &Path, arguments: &[String]) -> Vec<PathBuf> {
+    let mut files = vec![program.to_owned()];
+    let mut seen = BTreeSet::from_iter(program.canonicalize());
+    let mut candidates = Vec::from_iter(arguments.iter().map(PathBuf::from));
+    candidates.extend(paths_named_in(program));
+    while !candidates.is_empty() && files.len() < FILES_MAX {
+        for file in std::mem::take(&mut candidates)
+            .into_iter()
+            .flat_map(files_at)
+        {
+            if is_code(&file) && file.canonicalize().is_ok_and(|path| seen.insert(path)) {
+                candidates.extend(paths_named_in(&file));
+                files.push(file);
+            }
+        }
+    }
+    files.truncate(FILES_MAX);
+    files
+}
+
+/// Returns whether a file holds code. Other files may be the node's output.
+pub fn is_code(file: &Path) -> bool {
+    let mut prefix = [0; 4];
+    let extension = file.extension().unwrap_or_default();
+    file.is_file()
+        && (CODE_EXTENSIONS.iter().any(|it| extension == *it)
+            || File::open(file).is_ok_and(|mut file| file.read_exact(&mut prefix).is_ok())
+                && CODE_PREFIXES.iter().any(|it| prefix.starts_with(it)))
+}
+
+/// Returns the entries of a directory, such as a package, or else the path itself.
+fn files_at(path: PathBuf) -> BTreeSet<PathBuf> {
+    match fs::read_dir(&path) {
+        Ok(entries) => entries.flatten().map(|entry| entry.path()).collect(),
+        Err(_) => BTreeSet::from([path]),
+    }
+}
+
+/// Returns the paths that the words of a script may stand for.
+fn paths_named_in(script: &Path) -> Vec<PathBuf> {
+    let is_small = script
+        .metadata()
+        .is_ok_and(|it| it.len() <= SCRIPT_BYTES_MAX);
+    let text = is_small.then(|| fs::read_to_string(script).ok()).flatten();
+    let text = text.unwrap_or_default();
+    let words = text.split(|c: char| !c.is_alphanumeric() && !"_-./".contains(c));
+    let directory = script.parent().unwrap_or(script);
+    let extension = script.extension().unwrap_or("py".as_ref());
+    let mut paths = Vec::new();
+    for word in BTreeSet::from_iter(words.filter(|word| word.contains(char::is_alphabetic))) {
+        // A script may put its own directory in front of a path.
+        let file = directory.join(word.trim_start_matches('/'));
+        // Python and Java separate the parts of a path with dots.
+        let module = directory.join(word.trim_matches(['.', '/']).replace('.', "/"));
+        paths.extend([
+            file.with_extension(extension),
+            module.with_extension(extension),
+            file,
+        ]);
+        // A directory such as `/tmp` holds other people's code.
+        paths.extend(Some(PathBuf::from(word)).filter(|path| path.is_file()));
+    }
+    paths
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn code_that_a_script_names_belongs_to_its_build() {
+        let directory = tempfile::tempdir().unwrap();
+        let files = [
+            (
+                "run",
+                "#!/bin/sh\nexec python3 \"$(dirname \"$0\")/src/node.py\" 2>node.log",
+            ),
+            ("src/node.py", "import sys, kv\nfrom raft.log import Log"),
+            ("src/kv.py", "import node"),
+            ("src/raft/log.py", ""),
+            ("src/other_challenge.py", ""),
+            ("node.log", "started"),
+        ];
+        fs::create_dir_all(directory.path().join("src/raft")).unwrap();
+        for (name, text) in files {
+            fs::write(directory.path().join(name), text).unwrap();
+        }
+        let found = code_files(&directory.path().join("run"), &[]);
+        let found = found
+            .iter()
+            .filter_map(|it| it.strip_prefix(&directory).ok());
+        assert!(found.eq(files[..4].iter().map(|(name, _)| Path::new(name))));
+    }
+}

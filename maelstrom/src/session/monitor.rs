@@ -1,0 +1,149 @@
+//! Lets other threads see how far a run has come, and what the checkers found, before the run is explained and stored.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "progress is shown in real time, and affects no result"
+)]
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use eddy_harness::observer::Position;
+
+use crate::results::RunResult;
+use crate::run::Unfinished;
+
+/// The real time between two searches for a repeating message.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A shared handle to the [`Status`] of one run. The default monitor has no name, and prints nothing.
+#[derive(Clone, Debug, Default)]
+pub struct Monitor(Arc<Mutex<Status>>);
+
+/// What a run is doing.
+#[derive(Debug, Default)]
+pub struct Status {
+    /// The name of the run, such as `broadcast-3c, seed 6`.
+    pub name: Option<String>,
+    /// The work that follows the run itself, such as `checking`. It may include replays.
+    pub step: Option<&'static str>,
+    /// The position of the run, or that of the step's replay.
+    position: Option<Position>,
+    /// When a real-time run reported its position. An idle cluster causes no further reports.
+    reported_at: Option<Instant>,
+    /// The message that dominates the latest traffic of the run.
+    pub repetition: Option<Repetition>,
+    sampled_at: Option<Instant>,
+    /// Whether someone waits for `checked`.
+    pub wants_check: bool,
+    /// The result according to the checkers, without an explanation.
+    pub checked: Option<RunResult>,
+    /// Whether `checked` has changed since the board looked at it.
+    pub has_news: bool,
+    /// The run's place in the store, until its verdict has been printed.
+    pub unfinished: Option<Unfinished>,
+    /// Whether the run and all its steps are over.
+    pub has_ended: bool,
+}
+
+/// A message that repeats.
+#[derive(Debug)]
+pub struct Repetition {
+    /// The sender, the receiver, the rate and the body.
+    pub description: String,
+    /// Since when every sample has had a repeating message.
+    pub since: Instant,
+}
+
+impl Monitor {
+    pub fn named(name: String) -> Monitor {
+        let monitor = Monitor::default();
+        monitor.status().name = Some(name);
+        monitor
+    }
+
+    pub fn status(&self) -> MutexGuard<'_, Status> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Begins a [step](Status::step).
+    pub fn begin(&self, step: &'static str) {
+        let mut status = self.status();
+        status.step = Some(step);
+        status.position = None;
+        status.repetition = None;
+    }
+
+    /// Forgets an earlier run, so that the next one does not count as its replay.
+    pub fn restart(&self) {
+        let mut status = self.status();
+        status.step = None;
+        status.checked = None;
+    }
+
+    /// Records a result of the run that may still lack its explanation.
+    pub fn publish(&self, result: RunResult) {
+        let mut status = self.status();
+        (status.checked, status.has_news) = (Some(result), true);
+    }
+}
+
+impl Status {
+    /// Records how far the run or its replay has come. `repeating_message` is slow, and is called once a second.
+    pub fn reach(
+        &mut self,
+        position: Position,
+        is_real_time: bool,
+        repeating_message: &dyn Fn() -> Option<String>,
+    ) {
+        let now = Instant::now();
+        self.position = Some(position);
+        self.reported_at = is_real_time.then_some(now);
+        if self.step.is_none() && now - *self.sampled_at.get_or_insert(now) >= SAMPLE_INTERVAL {
+            self.sampled_at = Some(now);
+            let since = self.repetition.as_ref().map_or(now, |it| it.since);
+            self.repetition =
+                repeating_message().map(|description| Repetition { description, since });
+        }
+    }
+
+    /// Returns a line that says where the run was interrupted, unless the run has no name.
+    pub fn interruption(&self) -> Option<String> {
+        let line = format!("Interrupted {} ({}).", self.name.as_ref()?, self.activity());
+        Some(match &self.repetition {
+            Some(repetition) => format!("{line} {}", repetition.description),
+            None => line,
+        })
+    }
+
+    fn position(&self) -> Option<Position> {
+        let mut position = self.position?;
+        position.time += self.reported_at.map_or(Duration::ZERO, |at| at.elapsed());
+        Some(position)
+    }
+
+    /// Returns a text such as `load, 7.0 of 30 s` or `writing the report`.
+    pub fn activity(&self) -> String {
+        let Some(position) = self.position() else {
+            return self.step.unwrap_or("starting").to_owned();
+        };
+        let name = self.step.unwrap_or(position.phase);
+        let seconds = position.time.as_secs_f64();
+        match position.total {
+            Some(total) if position.time <= total => {
+                format!("{name}, {seconds:.1} of {} s", total.as_secs_f64())
+            }
+            _ => format!("{name}, at {seconds:.1} s"),
+        }
+    }
+
+    /// Returns the fraction of its planned time that the run has reached.
+    pub fn fraction(&self) -> f64 {
+        if self.step.is_some() {
+            return 1.0;
+        }
+        self.position()
+            .and_then(|position| Some(position.time.div_duration_f64(position.total?).min(1.0)))
+            .unwrap_or(0.0)
+    }
+}
