@@ -3,16 +3,13 @@
 import { by, write } from '../../report/assets/cluster/dom.js';
 import { order } from './orders.js';
 
-/** @typedef {import('./feed.js').Feed} Feed */
 /** @typedef {import('./feed.js').News} News */
 
 const CLOCKS = 'Time is that of the network and the clients. Nodes have their own clocks.';
 const SLOW = 'The clocks of nodes run on: at this pace nodes with timeouts elect and repeat all the time. Only simulated clusters, as “eddy live raft”, slow nodes down, too.';
 
 export class Clock {
-  /** @param {Feed} feed */
-  constructor(feed) {
-    this.feed = feed;
+  constructor() {
     /** @type {HTMLInputElement[]} */
     this.paces = [...by('clock').querySelectorAll('input')];
     for (const input of this.paces) input.onchange = () => order({ do: 'pace', pace: Number(input.value) });

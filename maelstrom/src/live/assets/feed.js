@@ -64,8 +64,6 @@ export class Feed {
     this.pace = 1;
     this.time = 0;
     this.heardAt = performance.now();
-    /** @type {(news: News) => void} */
-    this.onNews = () => {};
     /** @type {((news: News) => void)[]} */
     this.listeners = [];
     /** The operations in progress, by the index of their invocation. @type {Map<number, Operation>} */
@@ -103,7 +101,6 @@ export class Feed {
     this.commands.push(...news.commands);
     this.forget();
     if (news['is-over']) this.events.close();
-    this.onNews(news);
     for (const listener of this.listeners) listener(news);
   }
 

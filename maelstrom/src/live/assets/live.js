@@ -32,7 +32,7 @@ const setting = JSON.parse(by('data').textContent ?? '');
 const calm = matchMedia('(prefers-reduced-motion: reduce)');
 const feed = new Feed(setting.nodes);
 const { recording } = feed;
-const clock = new Clock(feed);
+const clock = new Clock();
 const ask = new Ask({
   ...setting,
   running: () => setting.nodes.filter((node) => !stopOf(node, recording.faultsAt(feed.now()))),
@@ -57,7 +57,7 @@ const picture = new Cluster(by('picture'), recording, {
   onCut: (side, rest) => order({ do: 'cut', groups: [side, rest] }),
 });
 
-feed.onNews = (news) => {
+feed.listeners.push((news) => {
   clock.show(news);
   ask.skip(news.figures.operations ?? 0);
   rate.show(news.traffic);
@@ -65,7 +65,7 @@ feed.onNews = (news) => {
   happenings.show(news);
   findings.show(news);
   legend();
-};
+});
 
 function legend() {
   const kinds = [...recording.kinds].filter((kind) => !SETUP.includes(kind)).sort();

@@ -56,10 +56,6 @@ export class States {
     this.terms = new Map();
   }
 
-  get isEmpty() {
-    return this.courses.size === 0;
-  }
-
   /**
    * Takes what a node says from a time on.
    * @param {number} at

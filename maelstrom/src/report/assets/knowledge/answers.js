@@ -4,7 +4,6 @@
 import { byName, firstIndex } from '../cluster/order.js';
 
 /** @typedef {import('../cluster/recording.js').Message} Message */
-/** @typedef {import('../cluster/recording.js').Recording} Recording */
 /** @typedef {import('../cluster/cluster.js').Knowledge} Knowledge */
 /** @typedef {import('./knowledge.js').Fact} Fact */
 
@@ -79,24 +78,18 @@ export class Answers {
     if (!reply) {
       const request = /"msg_id":\s*(\d+)/.exec(message.body);
       if (request) this.requests.set(`${message.from} ${message.to} ${request[1]}`, message.body);
-      return false;
+      return;
     }
     const key = `${message.to} ${message.from} ${reply[1]}`;
     const request = this.requests.get(key);
     this.requests.delete(key);
     if (message.type !== 'error' && message.to.startsWith('c')) push(this.answered, message.from, message.sent);
     const says = SAYS[message.type];
-    if (!says || request === undefined) return false;
+    if (!says || request === undefined) return;
     if (message.type in SAYS_WITHOUT_KEYS) this.areFactsKeys = false;
     try {
       for (const [name, value] of says(JSON.parse(message.body), JSON.parse(request))) this.say(message, name, text(value));
     } catch { /* A body that was cut off, or that has another form, says nothing. */ }
-    return false;
-  }
-
-  /** Nothing waits for more messages. */
-  rest() {
-    return false;
   }
 
   /**

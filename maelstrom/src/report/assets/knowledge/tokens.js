@@ -7,29 +7,17 @@ const TOKEN = /"((?:[^"\\]|\\.)*)"(\s*:)?|-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?/g;
 const ENVELOPE = new Set(['type', 'msg_id', 'in_reply_to']);
 
 /**
- * Calls `see` with each number and text of a body, as JSON, and with the name of the innermost field that holds it.
- * @param {string} body
- * @param {(field: string, value: string) => void} see
- */
-function eachScalar(body, see) {
-  let field = '';
-  for (const [token, name, colon] of body.matchAll(TOKEN)) {
-    if (colon) field = name;
-    else if (!ENVELOPE.has(field)) see(field, token);
-  }
-}
-
-/**
- * Returns the scalars in one of these fields.
+ * Returns the numbers and texts of a body, as JSON, whose innermost field is one of these.
  * @param {string} body
  * @param {Set<string>} fields
  */
 export function scalarsIn(body, fields) {
-  /** @type {string[]} */
   const found = [];
-  eachScalar(body, (field, value) => {
-    if (fields.has(field)) found.push(value);
-  });
+  let field = '';
+  for (const [token, name, colon] of body.matchAll(TOKEN)) {
+    if (colon) field = name;
+    else if (fields.has(field) && !ENVELOPE.has(field)) found.push(token);
+  }
   return found;
 }
 
