@@ -58,9 +58,7 @@ pub(crate) trait Site: Send + Sync + 'static {
     /// # Errors
     ///
     /// Returns an error response if the request is rejected. The body is not read in that case.
-    fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
-        Ok(request.uri().path())
-    }
+    fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response>;
 
     /// Returns the response to a request. This may block.
     fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response;

@@ -51,6 +51,6 @@ impl Workbench {
 
     /// Parses the command-line arguments, runs the requested subcommand, and returns its exit code.
     pub fn main(self) -> ExitCode {
-        cli::run(std::env::args_os(), &self)
+        cli::run(&self)
     }
 }

@@ -54,12 +54,7 @@ pub(super) fn run(options: &CompareOptions) -> Result<u8> {
                 directory.display()
             )));
         }
-        (None, arguments) => {
-            let paths = resolve_all(arguments, store)?;
-            let runs: Vec<RunDirectory> =
-                paths.iter().map(|path| RunDirectory::open(path)).collect();
-            Comparison::from_runs(&runs.iter().collect::<Vec<_>>())?
-        }
+        (None, arguments) => Comparison::from_runs(&resolve_all(arguments, store)?)?,
     };
     if let Some(path) = &options.html {
         std::fs::write(path, comparison.to_page())

@@ -9,7 +9,7 @@ use crate::Workbench;
 use crate::results::Bench;
 use crate::scheduler::{RunPreferences, Task};
 use crate::spec::values::{parse_interval, parse_positive};
-use crate::spec::{Seeds, TestConfig};
+use crate::spec::{Seeds, TestConfig, has_option};
 use crate::workload::Topology;
 
 /// The workload option that `--topology` sets.
@@ -66,12 +66,7 @@ impl HarnessOptions {
     pub fn apply(&self, tasks: Vec<Task>, workbench: &Workbench) -> Result<Vec<Task>> {
         let has_topology = |task: &Task| {
             let workload = workbench.workloads.find(task.config.workload());
-            workload.is_ok_and(|workload| {
-                workload
-                    .options()
-                    .iter()
-                    .any(|option| option.name == TOPOLOGY_OPTION)
-            })
+            workload.is_ok_and(|workload| has_option(&workload, TOPOLOGY_OPTION))
         };
         ensure!(
             self.topology.is_none() || tasks.iter().any(has_topology),

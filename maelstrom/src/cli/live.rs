@@ -20,7 +20,7 @@ use crate::report::RunDirectory;
 use crate::run::{CheckedRun, LiveSession, run_and_check};
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{
-    ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec, own_program_name,
+    ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec, has_option, own_program_name,
 };
 use crate::workload::DataModel;
 use eddy_harness::phases::RecordedPrefix;
@@ -187,10 +187,7 @@ fn with_default_consistency_model(mut config: TestConfig, workbench: &Workbench)
     let workload = workbench.workloads.find(config.workload());
     if workload.is_ok_and(|workload| {
         workload.data_model() == Some(DataModel::TxnRegisters)
-            && workload
-                .options()
-                .iter()
-                .any(|option| option.name == CONSISTENCY_MODELS_OPTION)
+            && has_option(&workload, CONSISTENCY_MODELS_OPTION)
     }) {
         let models = config
             .workload_options
@@ -267,7 +264,6 @@ fn reject_unsupported_options(
     }
     if config.test_count.is_some_and(|count| count > 1)
         || reporting.shrink
-        || reporting.shrink_for.is_some()
         || reporting.junit.is_some()
     {
         return Err(
@@ -286,13 +282,12 @@ fn validate_for_live(spec: TestSpec) -> Result<TestSpec, String> {
                 .to_owned(),
         );
     }
-    if threads >= nodes {
-        Ok(spec)
-    } else {
-        Err(format!(
+    if threads < nodes {
+        return Err(format!(
             "a live cluster needs at least one client thread for each node: {threads} is less than {nodes}"
-        ))
+        ));
     }
+    Ok(spec)
 }
 
 /// Returns the body of an example request, preferably one without side effects.

@@ -133,17 +133,14 @@ enum Command {
     Man,
 }
 
-/// Parses the arguments and executes the command. `workbench` holds the registered workloads and faults.
-pub(crate) fn run(
-    arguments: impl IntoIterator<Item = OsString>,
-    workbench: &Workbench,
-) -> ExitCode {
-    let mut arguments = arguments.into_iter().peekable();
+/// Executes this process's command line. `workbench` holds the registered workloads and faults.
+pub(crate) fn run(workbench: &Workbench) -> ExitCode {
+    let arguments: Vec<OsString> = std::env::args_os().collect();
     // When started under the name `maelstrom`, Eddy imitates Maelstrom's output.
     let is_named_maelstrom = arguments
-        .peek()
+        .first()
         .is_some_and(|name| as_maelstrom::is_maelstrom_name(name));
-    let exit_code = match parse(arguments, workbench) {
+    let exit_code = match parse(&arguments, workbench) {
         Ok(mut cli) => {
             if is_named_maelstrom {
                 enable_maelstrom_output(&mut cli.command);
@@ -296,12 +293,8 @@ fn with_accepted_values(option: clap::Arg, names: &str) -> clap::Arg {
     option.help(format!("{}: {names}", help.unwrap_or_default()))
 }
 
-fn parse(
-    arguments: impl IntoIterator<Item = OsString>,
-    workbench: &Workbench,
-) -> Result<Cli, clap::Error> {
-    let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let matches = build_command(workbench).try_get_matches_from(&arguments)?;
+fn parse(arguments: &[OsString], workbench: &Workbench) -> Result<Cli, clap::Error> {
+    let matches = build_command(workbench).try_get_matches_from(arguments)?;
     let mut cli = Cli::from_arg_matches(&matches)?;
     let matches = matches
         .subcommand()
@@ -334,7 +327,7 @@ mod tests {
     fn live_command_accepts_a_challenge_and_a_step() {
         for line in ["raft", "broadcast flood", "--port 1 broadcast flood"] {
             let words = ["eddy", "live"].into_iter().chain(line.split(' '));
-            let cli = parse(words.map(OsString::from), &Workbench::new()).unwrap();
+            let cli = parse(&Vec::from_iter(words.map(Into::into)), &Workbench::new()).unwrap();
             let Command::Live(options) = cli.command else {
                 panic!("{line}: expected eddy live");
             };

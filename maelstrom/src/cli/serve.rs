@@ -7,7 +7,7 @@ use clap::Args;
 
 use super::console::{missing_store_message, print};
 use super::usage_error;
-use crate::http::{Hosts, Request, Response, Server, Site};
+use crate::http::{Hosts, Server};
 use crate::report::StoreBrowser;
 use eddy_harness::host::Interrupts;
 
@@ -35,34 +35,13 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     // Ctrl-C would not stop Eddy. `Interrupts::watch` installs a handler, which stays installed after the returned
     // guard is dropped.
     drop(Interrupts::watch()?);
-    let browser = StoreBrowser::open(store)?;
     let server = Server::listen(host, *port)?;
+    let browser = StoreBrowser::open(store, Hosts::for_server(host, server.address()))?;
     print(&format!(
         "Showing the runs in {} at http://{}/ until Ctrl-C",
         store.display(),
         server.address()
     ));
-    let allowed_hosts = Hosts::for_server(host, server.address());
-    server.run(HostCheckedSite {
-        allowed_hosts,
-        browser,
-    });
+    server.run(browser);
     Ok(0)
-}
-
-/// A site that serves the stored runs. It rejects a request if the `Host` header does not name this server.
-struct HostCheckedSite {
-    allowed_hosts: Hosts,
-    browser: StoreBrowser,
-}
-
-impl Site for HostCheckedSite {
-    fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
-        self.allowed_hosts.admit(request)?;
-        self.browser.admit(request)
-    }
-
-    fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response {
-        self.browser.answer(path, request, body)
-    }
 }

@@ -104,12 +104,12 @@ enum BenchOption {
 }
 
 impl BenchOption {
-    fn benches(self) -> &'static [Bench] {
+    fn benches(self) -> Vec<Bench> {
         match self {
-            BenchOption::Eddy => &[Bench::Eddy],
-            BenchOption::Simulated => &[Bench::Simulated],
-            BenchOption::Maelstrom => &[Bench::Maelstrom],
-            BenchOption::Both => &[Bench::Eddy, Bench::Maelstrom],
+            BenchOption::Eddy => vec![Bench::Eddy],
+            BenchOption::Simulated => vec![Bench::Simulated],
+            BenchOption::Maelstrom => vec![Bench::Maelstrom],
+            BenchOption::Both => vec![Bench::Eddy, Bench::Maelstrom],
         }
     }
 }
@@ -124,13 +124,9 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
         if word == "--" {
             node_args.extend(words.by_ref());
         } else if selects_step(&word) {
-            let value = if word.contains('=') {
-                None
-            } else {
-                words.next()
-            };
+            let value_count = usize::from(!word.contains('='));
             node_args.push(word);
-            node_args.extend(value);
+            node_args.extend(words.by_ref().take(value_count));
         } else {
             options.push(word);
         }
@@ -141,11 +137,7 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
 /// Runs the selected suites, and returns the exit code. `workbench` provides the available workloads and faults.
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, workbench).map_err(usage_error)?;
-    let benches = options
-        .bench
-        .into_iter()
-        .flat_map(BenchOption::benches)
-        .copied();
+    let benches = options.bench.map_or_else(Vec::new, BenchOption::benches);
     let preferences = RunPreferences {
         may_take_minutes: true,
         prints_each_result: true,

@@ -17,14 +17,14 @@ use crate::suite::Suite;
 
 /// One of the Fly.io challenges, such as 4, or one part of a challenge, such as 3b.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Challenge {
+struct Challenge {
     /// The number, or 0 for a workload that is not among Fly.io's challenges. No file matches such a workload.
-    pub number: u8,
+    number: u8,
     part: Option<char>,
 }
 
 impl Challenge {
-    pub fn for_suite(suite: &Suite) -> Challenge {
+    fn for_suite(suite: &Suite) -> Challenge {
         // The first lookup key is the challenge's name, such as `3d`.
         let mut key_chars = list::lookup_keys(suite)[0].chars();
         let number = key_chars.next().and_then(|digit| digit.to_digit(10));
@@ -53,8 +53,9 @@ impl Programs {
     pub(super) fn match_quality(
         &self,
         candidate: &Candidate,
-        challenge: Challenge,
+        suite: &Suite,
     ) -> Option<MatchQuality> {
+        let challenge = Challenge::for_suite(suite);
         match candidate.purpose {
             Purpose::Challenge { number, part } if number == challenge.number => match part {
                 None => Some(MatchQuality::Challenge),
@@ -70,6 +71,13 @@ impl Programs {
                     .then_some(MatchQuality::PassedProbe)
             }
         }
+    }
+
+    /// Returns how well the best node matches a challenge, or `None` if no node does.
+    fn best_quality(&self, suite: &Suite) -> Option<MatchQuality> {
+        self.candidates_of_kind(Kind::Node)
+            .filter_map(|node| self.match_quality(node, suite))
+            .min()
     }
 
     pub(super) fn candidates_of_kind(&self, kind: Kind) -> impl Iterator<Item = &Candidate> {
@@ -88,8 +96,7 @@ impl Programs {
     /// Returns the files without execute permission whose names suggest that they solve a challenge, most likely first.
     /// Other such files are probably libraries.
     pub(super) fn non_executable_matches(&self, suite: &Suite) -> Vec<&Candidate> {
-        let match_quality =
-            |file: &Candidate| self.match_quality(file, Challenge::for_suite(suite));
+        let match_quality = |file: &Candidate| self.match_quality(file, suite);
         let mut files: Vec<&Candidate> = self
             .candidates_of_kind(Kind::NotExecutable)
             .filter(|file| {
@@ -102,22 +109,16 @@ impl Programs {
 
     /// Returns the nodes that best match a challenge, most likely first. If there are several, the user has to choose.
     pub(super) fn best_matches(&self, suite: &Suite) -> Vec<&Candidate> {
-        let challenge = Challenge::for_suite(suite);
-        let match_quality = |node: &Candidate| self.match_quality(node, challenge);
-        let Some(best_quality) = self
-            .candidates_of_kind(Kind::Node)
-            .filter_map(match_quality)
-            .min()
-        else {
+        let Some(best_quality) = self.best_quality(suite) else {
             return Vec::new();
         };
         let mut best_matches: Vec<&Candidate> = self
             .candidates_of_kind(Kind::Node)
-            .filter(|node| match_quality(node) == Some(best_quality))
+            .filter(|node| self.match_quality(node, suite) == Some(best_quality))
             .collect();
         best_matches.sort_by_key(|node| Reverse(node.modified_at));
         if best_quality == MatchQuality::Challenge {
-            best_matches.splice(..0, self.node_for_earlier_part(challenge));
+            best_matches.splice(..0, self.node_for_earlier_part(suite));
         }
         let mut distinct_nodes: Vec<&Candidate> = Vec::new();
         for node in &best_matches {
@@ -141,7 +142,8 @@ impl Programs {
     /// the final solution. Either program could therefore be the best choice for 5c. If `kafka-5a` exists too, `kafka`
     /// is assumed to be the final solution, and no alternative is needed. This method therefore returns `None` if there
     /// is a node for part `a`.
-    fn node_for_earlier_part(&self, challenge: Challenge) -> Option<&Candidate> {
+    fn node_for_earlier_part(&self, suite: &Suite) -> Option<&Candidate> {
+        let challenge = Challenge::for_suite(suite);
         let earlier_parts = || {
             self.candidates_of_kind(Kind::Node)
                 .filter_map(|node| match node.purpose {
@@ -165,11 +167,8 @@ impl Programs {
     /// challenge's request types in its contents, and belong to the user's repository.
     pub(super) fn unconfirmed_matches(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::for_suite(suite);
-        let match_quality = |candidate: &Candidate| self.match_quality(candidate, challenge);
-        let best_quality = self
-            .candidates_of_kind(Kind::Node)
-            .filter_map(match_quality)
-            .min();
+        let match_quality = |candidate: &Candidate| self.match_quality(candidate, suite);
+        let best_quality = self.best_quality(suite);
         let mentions_challenge =
             |file: &Candidate| file.mentioned_challenges.contains(&challenge.number);
         let is_possible_node = |file: &&Candidate| match (match_quality(file), best_quality) {

@@ -4,6 +4,7 @@
 //! Running the wrong file can destroy data, whereas asking the user for confirmation takes only a few seconds. Any
 //! doubtful file is therefore classified as [`Kind::Unconfirmed`].
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
@@ -119,13 +120,8 @@ pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> 
 }
 
 fn detect_format(file: &Path, name: &ProgramName) -> Option<Format> {
-    let extension = file
-        .extension()
-        .map(|extension| extension.to_string_lossy());
-    if extension
-        .as_deref()
-        .is_some_and(|extension| IGNORED_EXTENSIONS.contains(&extension))
-    {
+    let extension = file.extension().map(OsStr::to_string_lossy);
+    if IGNORED_EXTENSIONS.contains(&extension.as_deref().unwrap_or_default()) {
         return None;
     }
     let mut first_bytes = Vec::new();

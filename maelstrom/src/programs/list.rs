@@ -22,7 +22,7 @@ const OTHER_WORKLOADS: [&str; 4] = ["g-set", "pn-counter", "lin-kv", "txn-list-a
 
 /// Returns a suite for each of Maelstrom's workloads that is not among Fly.io's challenges.
 pub(crate) fn other_workload_suites() -> Vec<Suite> {
-    let mut suites = Suite::named("all").expect("the built-in suites are well-formed");
+    let mut suites = Suite::built_in();
     suites.retain(|suite| OTHER_WORKLOADS.contains(&&*suite.name));
     suites
 }

@@ -43,7 +43,6 @@ use anyhow::{Context, Result, bail};
 use eddy_harness::host::Command;
 
 use crate::suite::Suite;
-use choice::Challenge;
 use inspect::Kind;
 pub(crate) use interview::Terminal;
 use list::FILE_NAME;
@@ -203,14 +202,11 @@ impl Programs {
     }
 
     fn program_for(&self, suite: &Suite) -> Option<Program> {
-        match (
-            self.configured_program(suite),
-            &self.best_matches(suite)[..],
-        ) {
-            (Some(program), _) => Some(program.clone()),
-            (None, &[only_match]) => Some(only_match.into()),
-            (None, _) => None,
-        }
+        let only_match = || match self.best_matches(suite)[..] {
+            [node] => Some(node.into()),
+            _ => None,
+        };
+        self.configured_program(suite).cloned().or_else(only_match)
     }
 
     /// Probes each node whose path does not mention a challenge, to find out which challenges the node implements.
@@ -238,9 +234,7 @@ impl Programs {
                     file.kind == Kind::NotExecutable
                         && file.name.confidence() == Confidence::Certain
                         && file.path.parent() == Some(&self.directory)
-                        && self
-                            .match_quality(file, Challenge::for_suite(suite))
-                            .is_some()
+                        && self.match_quality(file, suite).is_some()
                 })
             });
         if let Some(file) = non_executable_file {

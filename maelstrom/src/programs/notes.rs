@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::choice::Challenge;
 use super::inspect::Kind;
 use super::names::{Confidence, Purpose};
 use super::search::Candidate;
@@ -34,12 +33,10 @@ impl Programs {
                     .any(|program| program.path == candidate.path)
         };
         let mut paths_by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-        for candidate in self
-            .candidates
-            .iter()
-            .filter(|candidate| !is_used(candidate))
-        {
-            if let Some(reason) = self.unused_reason(candidate, suites) {
+        for candidate in &self.candidates {
+            if !is_used(candidate)
+                && let Some(reason) = self.unused_reason(candidate, suites)
+            {
                 paths_by_reason
                     .entry(reason)
                     .or_default()
@@ -139,10 +136,7 @@ impl Programs {
     fn unused_reason(&self, candidate: &Candidate, suites: &[Suite]) -> Option<String> {
         let is_among =
             |others: Vec<&Candidate>| others.iter().any(|other| other.path == candidate.path);
-        let matches_suite = |suite: &Suite| {
-            self.match_quality(candidate, Challenge::for_suite(suite))
-                .is_some()
-        };
+        let matches_suite = |suite: &Suite| self.match_quality(candidate, suite).is_some();
         let lacks_only_permission = |suite: &Suite| {
             self.program_for(suite).is_none()
                 && self.unconfirmed_matches(suite).is_empty()

@@ -60,12 +60,8 @@ fn create_directory(files: &[(&str, &str)]) -> TempDir {
 }
 
 fn create_binaries(names: &[&str]) -> TempDir {
-    create_directory(
-        &names
-            .iter()
-            .map(|name| (*name, PLAIN_BINARY))
-            .collect::<Vec<_>>(),
-    )
+    let files = Vec::from_iter(names.iter().map(|name| (*name, PLAIN_BINARY)));
+    create_directory(&files)
 }
 
 fn select(directory: &TempDir) -> Result<Selection> {
@@ -235,8 +231,7 @@ fn numbered_scripts_are_used_once_the_suggested_config_is_saved() {
     ]);
     let error = select(&directory).unwrap_err().to_string();
     assert!(!error.contains("chmod"), "{error}");
-    let (_, config) = error.split_once(":\n\n").unwrap();
-    fs::write(directory.path().join(FILE_NAME), config).unwrap();
+    save_suggestion(&directory, &error);
     assert_eq!(
         format_choices(&select(&directory).unwrap()),
         "1=01-echo.py 2=02-unique_id.py"

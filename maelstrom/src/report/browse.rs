@@ -18,9 +18,9 @@ use eddy_harness::store::MAELSTROM_STORE;
 use maud::{Markup, html};
 
 use self::run::RunCache;
+use super::Comparison;
 use super::page::{self, percent_encode};
-use super::{Comparison, RunDirectory};
-use crate::http::{HTML, Method, Request, Response, Site, TEXT};
+use crate::http::{HTML, Hosts, Method, Request, Response, Site, TEXT};
 use crate::spec::official_tests;
 
 /// The style sheet for images in a directory listing.
@@ -29,21 +29,25 @@ const IMAGE_STYLE: &str = "img { max-width: 100%; background: white }";
 /// A website for browsing a store.
 pub struct StoreBrowser {
     root: PathBuf,
+    allowed_hosts: Hosts,
     run_cache: RunCache,
 }
 
 impl StoreBrowser {
-    /// Opens the store whose directory is `root`.
+    /// Opens the store whose directory is `root`. The site rejects a request for a host that is not allowed.
     ///
     /// # Errors
     ///
     /// Returns an error if the directory does not exist.
-    pub fn open(root: &Path) -> Result<StoreBrowser> {
+    pub fn open(root: &Path, allowed_hosts: Hosts) -> Result<StoreBrowser> {
         let root = root
             .canonicalize()
             .with_context(|| format!("there is no store at {}", root.display()))?;
-        let run_cache = RunCache::default();
-        Ok(StoreBrowser { root, run_cache })
+        Ok(StoreBrowser {
+            root,
+            allowed_hosts,
+            run_cache: RunCache::default(),
+        })
     }
 
     /// Resolves a path relative to the store. Returns `None` if the path does not exist or is outside the store.
@@ -91,17 +95,14 @@ impl StoreBrowser {
             let (_, value) = parameters.find(|(key, _)| *key == name)?;
             let full_path = self.resolve_path(&percent_decode(value)?)?;
             let run = run::ListedRun::read(&self.root, &full_path)?;
-            Some((
-                RunDirectory::open(&full_path),
-                format!("/{}/", percent_encode(&run.path)),
-            ))
+            Some((full_path, format!("/{}/", percent_encode(&run.path))))
         };
         let (Some((a, a_url)), Some((b, b_url))) =
             (run_from_parameter("a"), run_from_parameter("b"))
         else {
             return Response::text_error(404, "There are no such runs to compare.");
         };
-        match Comparison::from_runs(&[&a, &b]) {
+        match Comparison::from_runs(&[a, b]) {
             Ok(mut comparison) => {
                 comparison.run_urls = vec![a_url, b_url];
                 Response::html(comparison.to_page())
@@ -112,6 +113,11 @@ impl StoreBrowser {
 }
 
 impl Site for StoreBrowser {
+    fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
+        self.allowed_hosts.admit(request)?;
+        Ok(request.uri().path())
+    }
+
     fn answer(&self, target: &str, request: &Request<()>, _: &[u8]) -> Response {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             return Response::method_not_allowed("GET, HEAD");

@@ -4,6 +4,7 @@
 mod tests;
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use eddy_harness::text::{rounded, shortened};
@@ -14,7 +15,7 @@ use super::runs::is_run;
 use super::{BuildComparison, Measurement, RunDirectory, RunRecord, page};
 use crate::history::History;
 use crate::results::{Assessment, Metric, StoredRun};
-use crate::spec::{SuiteTag, applicable_options};
+use crate::spec::{SuiteTag, displayed_options};
 use crate::table::{Table, align_columns, wrap_text};
 
 /// The latency quantiles to compare, with their labels.
@@ -76,23 +77,27 @@ pub struct ComparedRow {
 
 /// The data that was read from a stored run.
 struct ComparedRun {
-    path: String,
+    path: PathBuf,
     stored: StoredRun,
     /// The run's history. Empty if the run aborted before writing its history.
     history: History,
 }
 
 impl ComparedRun {
-    fn read(directory: &RunDirectory) -> Result<ComparedRun> {
-        let lacks_history = is_run(directory.path()) && !directory.has_history();
-        let history = if lacks_history {
+    fn read_all(paths: &[PathBuf]) -> Result<Vec<ComparedRun>> {
+        paths.iter().map(|path| ComparedRun::read(path)).collect()
+    }
+
+    fn read(path: &Path) -> Result<ComparedRun> {
+        let directory = RunDirectory::open(path);
+        let history = if is_run(path) && !directory.has_history() {
             History::default()
         } else {
             directory.history()?
         };
         Ok(ComparedRun {
-            path: directory.path().display().to_string(),
-            stored: StoredRun::with_history(directory, &history),
+            path: path.to_owned(),
+            stored: StoredRun::with_history(&directory, &history),
             history,
         })
     }
@@ -142,19 +147,13 @@ impl Comparison {
     ///
     /// Returns an error if a directory does not contain a run, or if a file cannot be read. The error includes the
     /// path.
-    pub fn from_runs(directories: &[&RunDirectory]) -> Result<Comparison> {
-        let runs = directories
+    pub fn from_runs(paths: &[PathBuf]) -> Result<Comparison> {
+        let runs = ComparedRun::read_all(paths)?;
+        let measurements = runs
             .iter()
-            .map(|directory| ComparedRun::read(directory))
-            .collect::<Result<Vec<ComparedRun>>>()?;
-        let measurements = directories
-            .iter()
-            .zip(&runs)
-            .map(|(directory, run)| Measurement::from_stored(directory, &run.stored));
-        Ok(Comparison::new(
-            BuildComparison::of_runs(measurements.collect()),
-            &runs,
-        ))
+            .map(|run| Measurement::from_stored(&RunDirectory::open(&run.path), &run.stored));
+        let builds = BuildComparison::of_runs(measurements.collect());
+        Ok(Comparison::new(builds, &runs))
     }
 
     /// Adds the details of the latest stored run of each build.
@@ -163,11 +162,7 @@ impl Comparison {
     ///
     /// Returns an error that includes the path if a file cannot be read.
     pub fn from_builds(builds: BuildComparison) -> Result<Comparison> {
-        let runs = builds
-            .example_runs()
-            .iter()
-            .map(|path| ComparedRun::read(&RunDirectory::open(path)))
-            .collect::<Result<Vec<ComparedRun>>>()?;
+        let runs = ComparedRun::read_all(&builds.example_runs())?;
         Ok(Comparison::new(builds, &runs))
     }
 
@@ -182,7 +177,7 @@ impl Comparison {
             ("latencies of ok operations (ms)", latency_rows(runs), note),
         ];
         let run_urls = runs.iter().map(|run| {
-            let path = std::path::absolute(&run.path).unwrap_or_else(|_| run.path.clone().into());
+            let path = std::path::absolute(&run.path).unwrap_or_else(|_| run.path.clone());
             page::percent_encode(&path.join("index.html").to_string_lossy())
         });
         let section = |(title, rows, note)| Section { title, rows, note };
@@ -365,17 +360,12 @@ fn render_section(section: &Section) -> Markup {
         .into_iter()
         .chain((0..count).map(column_label));
     let mut table = Table::new(header).with_numeric_columns(1..count + 1);
-    for ComparedRow {
-        name,
-        values,
-        changes,
-    } in &section.rows
-    {
-        let values = fit_cells(values, MAX_VALUE_CHARS);
-        let cells = values.iter().zip(changes).map(|(value, change)| {
+    for row in &section.rows {
+        let values = fit_cells(&row.values, MAX_VALUE_CHARS);
+        let cells = values.iter().zip(&row.changes).map(|(value, change)| {
             html! { (value) @if !change.is_empty() { " " span.quiet { "(" (change) ")" } } }
         });
-        table.push([html! { (name) }].into_iter().chain(cells));
+        table.push([html! { (row.name) }].into_iter().chain(cells));
     }
     html! {
         h2 { (section.heading()) }
@@ -401,7 +391,7 @@ fn build_row(
 fn overview_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
     type Getter = fn(&ComparedRun) -> Option<String>;
     let properties: [(&str, Getter); 10] = [
-        ("run", |run| Some(run.path.clone())),
+        ("run", |run| Some(run.path.display().to_string())),
         ("test", |run| SuiteTag::format_names(&run.stored.tags)),
         ("workload", |run| Some(run.record()?.workload.clone())),
         ("started", |run| Some(run.record()?.started.clone())),
@@ -420,15 +410,7 @@ fn overview_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
 }
 
 fn option_rows(runs: &[ComparedRun]) -> Vec<ComparedRow> {
-    let options_for_record = |record: &RunRecord| {
-        let options = applicable_options(record);
-        RunRecord {
-            options,
-            ..record.clone()
-        }
-        .options()
-    };
-    let options = |run: &ComparedRun| run.record().map_or_else(Vec::new, options_for_record);
+    let options = |run: &ComparedRun| run.record().map_or_else(Vec::new, displayed_options);
     let mut names: Vec<String> = Vec::new();
     for (name, _) in runs.iter().flat_map(options) {
         if !names.contains(&name) {
@@ -547,13 +529,10 @@ fn truncate_cell(text: &str, max_chars: usize) -> String {
     if length <= max_chars {
         return line.to_owned();
     }
-    let kept_chars = max_chars - 1;
     if line.contains(' ') {
         shortened(line, max_chars)
     } else {
-        format!(
-            "…{}",
-            line.chars().skip(length - kept_chars).collect::<String>()
-        )
+        let end: String = line.chars().skip(length + 1 - max_chars).collect();
+        format!("…{end}")
     }
 }

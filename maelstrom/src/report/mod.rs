@@ -205,8 +205,6 @@ pub fn write_pages(
     }
     let index_result = file_names(directory).and_then(|mut files| {
         files.extend(pending_files.iter().map(|&name| name.to_owned()));
-        files.sort_unstable();
-        files.dedup();
         if results.is_some() && !is_maelstrom_run {
             // Link to `results.edn` and `results.json`, although they do not exist yet. They are written last, because
             // they record whether the reports were written.

@@ -300,11 +300,8 @@ impl Plot {
     fn add_legend_entry(&mut self, series: &Series) {
         let (class, shape) = POINT_SHAPES[series.shape_index % POINT_SHAPES.len()];
         let path = format!("M{} {}{shape}", px(LEGEND_X), px(self.legend_y));
-        let unnamed_series = Series {
-            color: series.color,
-            ..Series::default()
-        };
-        self.draw_path(&unnamed_series, class, &path, "");
+        let marker = self.svg.element("path").with("class", class);
+        marker.with("stroke", series.color).with("d", path).empty();
         self.add_legend_text(&series.name);
     }
 

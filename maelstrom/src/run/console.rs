@@ -1,6 +1,5 @@
 //! Console output during a run.
 
-use std::cell::Cell;
 use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
@@ -56,7 +55,7 @@ pub struct Console {
     /// The writer for `eddy.log`, or the error from opening that file. It is `None` once the log is closed.
     log: Option<Result<LineStream<String>>>,
     /// The total size of all log messages so far. This includes messages that were dropped because the log was full.
-    logged_bytes: Cell<usize>,
+    logged_bytes: usize,
     bar: Option<ProgressBar>,
     /// The elapsed time that the progress bar currently shows, in seconds.
     shown_elapsed_secs: Option<u64>,
@@ -72,7 +71,7 @@ impl Console {
     pub fn new(log: Result<LineStream<String>>, verbosity: Verbosity) -> Console {
         Console {
             log: Some(log),
-            logged_bytes: Cell::new(0),
+            logged_bytes: 0,
             bar: None,
             shown_elapsed_secs: None,
             // If Eddy was started under the name `maelstrom`, it imitates Maelstrom's output. It then logs every
@@ -134,10 +133,10 @@ impl Console {
     }
 
     /// Writes a line to the log unless the log is full. Also prints the line if `is_shown` is true.
-    fn emit(&self, level: &str, text: &str, is_shown: bool) {
-        let previous_bytes = self.logged_bytes.get();
-        self.logged_bytes.set(previous_bytes + text.len());
-        if !RUN_LOG_BYTES.is_exceeded_by(previous_bytes + text.len()) {
+    fn emit(&mut self, level: &str, text: &str, is_shown: bool) {
+        let previous_bytes = self.logged_bytes;
+        self.logged_bytes += text.len();
+        if !RUN_LOG_BYTES.is_exceeded_by(self.logged_bytes) {
             self.log(level, text);
         } else if !RUN_LOG_BYTES.is_exceeded_by(previous_bytes) {
             self.log(
@@ -180,27 +179,7 @@ impl Console {
             escaped(&describe_active_faults(&self.faults))
         )
     }
-}
 
-pub fn timestamp() -> String {
-    ZonedDateTime::now()
-        .strftime("%Y-%m-%d %H:%M:%S,%3f")
-        .to_string()
-}
-
-impl Observer for Console {
-    fn observe(&mut self, event: Event<'_>) {
-        match event {
-            Event::Entry(operation) => self.operation(operation),
-            Event::Milestone(text) => self.milestone(text),
-            Event::Warning(text) => self.warning(text),
-            Event::Progress { elapsed, total } => self.progress(elapsed, total),
-            _ => {}
-        }
-    }
-}
-
-impl Console {
     fn operation(&mut self, operation: &Operation) {
         if as_maelstrom::is_enabled() {
             let mut line = String::new();
@@ -242,6 +221,24 @@ impl Console {
             .get_or_insert_with(|| progress::bar(total.as_secs(), "s", false));
         bar.set_position(elapsed.as_secs());
         bar.set_message(message);
+    }
+}
+
+pub fn timestamp() -> String {
+    ZonedDateTime::now()
+        .strftime("%Y-%m-%d %H:%M:%S,%3f")
+        .to_string()
+}
+
+impl Observer for Console {
+    fn observe(&mut self, event: Event<'_>) {
+        match event {
+            Event::Entry(operation) => self.operation(operation),
+            Event::Milestone(text) => self.milestone(text),
+            Event::Warning(text) => self.warning(text),
+            Event::Progress { elapsed, total } => self.progress(elapsed, total),
+            _ => {}
+        }
     }
 }
 

@@ -193,12 +193,11 @@ mod tests {
     use glomers::Context;
 
     use super::*;
-    use crate::Workbench;
 
     /// Runs challenge 3c, and returns what the monitor knows before the caller has checked the outcome.
     fn early_result(variant: Variant) -> Option<RunResult> {
         let options = "-w broadcast --bin /bin/sh --time-limit 20 --rate 10 --nemesis partition";
-        let spec = TestSpec::parse(options.split(' ').map(Into::into), &Workbench::new()).unwrap();
+        let spec = TestSpec::example(options).unwrap();
         let plan = RunPlan::new(&spec, Seed(6)).unwrap();
         let factory = NodeFactory::new(move |cx: &Context| variant.node(cx));
         let mut host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(6)).unwrap();

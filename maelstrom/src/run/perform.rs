@@ -390,35 +390,24 @@ fn run_cluster(
         message_log: recorder.take_message_log(),
         ..run_plan.runner_plan()
     };
-    if config.is_simulated() {
-        let host = run_plan
-            .supervised_host(Some(&log_dir))?
-            .echo_stderr(config.log_stderr);
-        return Ok(run_on(Box::new(host), runner_plan, run_plan, recorder));
-    }
-    let mut host = run_plan
-        .process_host(&log_dir)?
-        .echo_stderr(config.log_stderr);
-    if let Some(session) = session {
-        host = host.watch_states(true);
-        let waker = host.waker()?;
-        session
-            .live
-            .attach_run(directory.path(), move || waker.wake());
-        runner_plan.storms = StormPolicy::Warn;
-        runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
-        runner_plan.steering = Some(Box::new(session.commands));
-    }
-    Ok(run_on(Box::new(host), runner_plan, run_plan, recorder))
-}
-
-fn run_on(
-    mut host: Box<dyn Host>,
-    plan: Plan,
-    run_plan: &RunPlan<'_>,
-    recorder: &mut Recorder,
-) -> Ended {
-    let outcome = run_plan.execute(plan, &mut *host, recorder);
+    let mut host: Box<dyn Host> = if config.is_simulated() {
+        let host = run_plan.supervised_host(Some(&log_dir))?;
+        Box::new(host.echo_stderr(config.log_stderr))
+    } else {
+        let mut host = run_plan.process_host(&log_dir)?;
+        if let Some(session) = session {
+            host = host.watch_states(true);
+            let waker = host.waker()?;
+            session
+                .live
+                .attach_run(directory.path(), move || waker.wake());
+            runner_plan.storms = StormPolicy::Warn;
+            runner_plan.prefix = session.prefix.map(|(prefix, _)| prefix);
+            runner_plan.steering = Some(Box::new(session.commands));
+        }
+        Box::new(host.echo_stderr(config.log_stderr))
+    };
+    let outcome = run_plan.execute(runner_plan, &mut *host, recorder);
     host.suspend();
-    Ended { outcome, host }
+    Ok(Ended { outcome, host })
 }

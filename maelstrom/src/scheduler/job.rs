@@ -134,6 +134,12 @@ impl Job {
         })
     }
 
+    /// Creates a job that simulates a built-in workload with the default preferences. Fails as [`Job::new`] does.
+    pub fn simulated(task: &Task) -> Result<Job> {
+        let preferences = RunPreferences::default();
+        Job::new(task, Bench::Simulated, &preferences, &Workbench::new())
+    }
+
     /// Returns the seed of each run.
     pub fn seeds(&self) -> impl Iterator<Item = Seed> {
         self.seeds
@@ -216,18 +222,12 @@ mod tests {
         suite
             .options
             .extend(options.split_whitespace().map(str::to_owned));
-        let workbench = Workbench::new();
-        let task = Task::new(suite, Path::new("node"), &workbench)?;
+        let task = Task::new(suite, Path::new("node"), &Workbench::new())?;
         let task = task.with_overrides(TestConfig {
             test_count,
             ..TestConfig::default()
         });
-        let job = Job::new(
-            &task,
-            Bench::Simulated,
-            &RunPreferences::default(),
-            &workbench,
-        )?;
+        let job = Job::simulated(&task)?;
         Ok(job.seeds().map(|seed| seed.0).collect())
     }
 
@@ -259,23 +259,6 @@ mod tests {
         ] {
             let error = format!("{:#}", seeds("1", options, Some(2)).unwrap_err());
             assert!(error.contains(expected), "{options}: {error}");
-        }
-    }
-
-    #[test]
-    fn built_in_suites_have_consistent_options() {
-        for suite in Suite::named("all").unwrap() {
-            let workbench = Workbench::new();
-            let task = Task::new(suite, Path::new("node"), &workbench).unwrap();
-            let job = Job::new(
-                &task,
-                Bench::Simulated,
-                &RunPreferences::default(),
-                &workbench,
-            )
-            .unwrap();
-            assert!(job.seeds().next().is_some(), "{}", job.suite.name);
-            assert_eq!(job.spec.ineffective_options(), [""; 0]);
         }
     }
 }

@@ -98,19 +98,15 @@ impl Maelstrom {
                 .transpose()?,
             ..spec.config.clone()
         };
+        let node_args = &spec.config.node_args;
         let mut command = self.command();
         command
             .arg("test")
             .args(maelstrom_config.to_args())
             .arg("--bin")
             .arg(&build.command().program)
-            .args((!spec.config.node_args.is_empty()).then_some("--"))
-            .args(
-                spec.config
-                    .node_args
-                    .iter()
-                    .map(|arg| with_absolute_path(arg)),
-            )
+            .args((!node_args.is_empty()).then_some("--"))
+            .args(node_args.iter().map(|arg| with_absolute_path(arg)))
             .current_dir(working_directory);
         let command_line = to_shell(&command);
         let output = process::run_to_completion(command, Duration::MAX, &spec.session.cancellation);

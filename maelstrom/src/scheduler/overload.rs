@@ -12,8 +12,7 @@
     reason = "overload is measured in real time"
 )]
 
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -75,24 +74,20 @@ fn measure_mean_delay() -> Duration {
 
 /// Calls `work` and returns its result, along with a flag that is true if the machine was overloaded during the call.
 pub(super) fn with_overload_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
-    let is_done = AtomicBool::new(false);
     thread::scope(|scope| {
-        let watcher = scope.spawn(|| {
-            while !is_done.load(Ordering::Relaxed) {
+        // The watcher ends when the sender is dropped, which also happens if `work` panics.
+        let (sender, end) = mpsc::channel::<()>();
+        let watcher = scope.spawn(move || {
+            while end.try_recv() == Err(TryRecvError::Empty) {
                 if measure_scheduling_delay() > OVERLOAD_THRESHOLD {
                     return true;
                 }
             }
             false
         });
-        // The watcher must end even if `work` panics.
-        let result = catch_unwind(AssertUnwindSafe(work));
-        is_done.store(true, Ordering::Relaxed);
-        let was_overloaded = watcher.join().expect("the watcher does not panic");
-        (
-            result.unwrap_or_else(|panic| resume_unwind(panic)),
-            was_overloaded,
-        )
+        let result = work();
+        drop(sender);
+        (result, watcher.join().expect("the watcher does not panic"))
     })
 }
 

@@ -13,10 +13,9 @@ use std::path::Path;
 use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
-use super::job::Job;
-use super::{RunPreferences, Task};
+use super::{Job, Task};
 use crate::Workbench;
-use crate::results::{Bench, Metrics, ReferenceRun, RunResult};
+use crate::results::{Metrics, ReferenceRun, RunResult};
 use crate::seed::Seed;
 use crate::simulation::Run;
 use crate::spec::RunPlan;
@@ -28,16 +27,8 @@ fn official_job(challenge: &str) -> Job {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
         .remove(0);
-    let workbench = Workbench::new();
-    Task::new(suite, Path::new("node"), &workbench)
-        .and_then(|task| {
-            Job::new(
-                &task,
-                Bench::Simulated,
-                &RunPreferences::default(),
-                &workbench,
-            )
-        })
+    Task::new(suite, Path::new("node"), &Workbench::new())
+        .and_then(|task| Job::simulated(&task))
         .expect("the official options fit together")
 }
 

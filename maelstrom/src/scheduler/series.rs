@@ -127,12 +127,9 @@ impl<'a> Series<'a> {
 
     pub fn result(&self, job: &Job) -> SuiteResult {
         let mut runs = self.runs.clone();
-        runs.extend(
-            self.out_of_order
-                .values()
-                .filter(|_| !self.is_finished)
-                .cloned(),
-        );
+        if !self.is_finished {
+            runs.extend(self.out_of_order.values().cloned());
+        }
         for run in &mut runs {
             job.mark_unstored_failure(run);
         }

@@ -220,12 +220,13 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::scheduler::{Job, RunPreferences};
+    use crate::scheduler::Job;
     use crate::suite::Suite;
 
     #[test]
     fn token_is_checked_only_against_the_cluster_of_its_own_seed() {
         let workbench = Workbench::new();
+        let suite = Suite::named("lin-kv").unwrap().remove(0);
         let test_for_seed = |seed: u64, token: &str| -> Result<TestSpec> {
             let overrides = TestConfig {
                 swarm: true,
@@ -233,19 +234,9 @@ mod tests {
                 shrunk: Some(token.parse().unwrap()),
                 ..TestConfig::default()
             };
-            let task = Task::new(
-                Suite::named("lin-kv")?.remove(0),
-                Path::new("node"),
-                &workbench,
-            )?
-            .into_search(true, overrides, &workbench)?;
-            let job = Job::new(
-                &task,
-                Bench::Simulated,
-                &RunPreferences::default(),
-                &workbench,
-            )?;
-            Ok(job.test_for_seed(Seed(seed)))
+            let task = Task::new(suite.clone(), Path::new("node"), &workbench)?
+                .into_search(true, overrides, &workbench)?;
+            Ok(Job::simulated(&task)?.test_for_seed(Seed(seed)))
         };
         let mut fitting_seeds = 0;
         for seed in 1..=30 {

@@ -27,7 +27,7 @@ pub use command_line::{
     command_line, command_line_without_seed, own_program_name, shell_quote, with_flag,
 };
 pub use config::TestConfig;
-pub use official::{Conditions, OfficialTest, applicable_options, official_tests};
+pub use official::{Conditions, OfficialTest, displayed_options, official_tests};
 pub use record::build_record;
 pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::RunPlan;
@@ -114,11 +114,10 @@ impl TestSpec {
     /// Returns a warning for each specified option that has no effect on this test.
     pub fn ineffective_options(&self) -> Vec<String> {
         let config = &self.config;
-        let workload_options = self.workload.options();
         let mut warnings: Vec<String> = config
             .workload_options
             .keys()
-            .filter(|name| workload_options.iter().all(|option| option.name != **name))
+            .filter(|name| !has_option(&self.workload, name))
             .map(|name| format!("--{name} has no effect on this workload"))
             .collect();
         let has_quorums = self
@@ -201,10 +200,9 @@ impl TestConfig {
             }
         }
         let mut faults = workbench.faults.clone();
-        workload
-            .faults(&settings)
-            .into_iter()
-            .for_each(|fault| faults.add(fault));
+        for fault in workload.faults(&settings) {
+            faults.add(fault);
+        }
         values::check_client_count(&settings)?;
         self.check_faults(&faults)?;
         self.check_adversary(&settings)?;
@@ -262,6 +260,11 @@ impl TestConfig {
     }
 }
 
+/// Returns whether a workload declares the option `name`.
+pub fn has_option(workload: &AnyWorkload, name: &str) -> bool {
+    workload.options().iter().any(|option| option.name == name)
+}
+
 /// Reads the timed commands in a `--schedule` file.
 fn read_commands(path: &Path, settings: &Settings) -> Result<steering::Schedule, String> {
     let with_path = |problem: String| format!("--schedule {}: {problem}", path.display());
@@ -273,12 +276,16 @@ fn read_commands(path: &Path, settings: &Settings) -> Result<steering::Schedule,
 mod tests {
     use super::*;
 
+    impl TestSpec {
+        /// Parses options that are separated by spaces.
+        pub fn example(options: &str) -> anyhow::Result<TestSpec> {
+            let words = options.split_whitespace().map(Into::into);
+            TestSpec::parse(words, &Workbench::new())
+        }
+    }
+
     fn spec(arguments: &str) -> Result<TestSpec, String> {
-        let argv = ["--bin", "node", "-w", "echo"]
-            .into_iter()
-            .chain(arguments.split_whitespace());
-        let spec = TestSpec::parse(argv.map(Into::into), &Workbench::new());
-        spec.map_err(|error| error.to_string())
+        TestSpec::example(&format!("-w echo {arguments}")).map_err(|error| error.to_string())
     }
 
     #[test]

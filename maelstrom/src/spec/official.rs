@@ -26,16 +26,14 @@ pub struct OfficialTest {
 
 /// Returns the official tests, in challenge order.
 pub fn official_tests() -> &'static [OfficialTest] {
-    static TESTS: LazyLock<Vec<OfficialTest>> = LazyLock::new(parse_official_tests);
+    static TESTS: LazyLock<Vec<OfficialTest>> = LazyLock::new(|| {
+        let parse_test = |suite: Suite| OfficialTest {
+            conditions: conditions_of_suite(&suite),
+            suite,
+        };
+        Suite::official().into_iter().map(parse_test).collect()
+    });
     &TESTS
-}
-
-fn parse_official_tests() -> Vec<OfficialTest> {
-    let parse_test = |suite: Suite| OfficialTest {
-        conditions: conditions_of_suite(&suite),
-        suite,
-    };
-    Suite::official().into_iter().map(parse_test).collect()
 }
 
 fn conditions_of_suite(suite: &Suite) -> Conditions {
@@ -50,8 +48,7 @@ fn conditions_of_suite(suite: &Suite) -> Conditions {
 /// those arguments belongs to that suite alone.
 pub(super) fn matching_suites(record: &RunRecord) -> Vec<Suite> {
     static SUITES: LazyLock<Vec<(Conditions, Suite)>> = LazyLock::new(|| {
-        Suite::named("all")
-            .expect("the built-in suites are well-formed")
+        Suite::built_in()
             .into_iter()
             .map(|suite| (conditions_of_suite(&suite), suite))
             .collect()
@@ -75,12 +72,11 @@ pub(super) fn matching_suites(record: &RunRecord) -> Vec<Suite> {
 impl TestSpec {
     /// Returns this test's options, normalized for comparison.
     pub fn conditions(&self) -> Conditions {
-        let faults = self.config.faults();
         let interval = self.config.nemesis_interval().as_secs_f64();
         Conditions::from_options(&RunRecord {
             latency_dist: Some(self.latency.distribution().to_string()),
             fault_interval_s: (!self.config.periodic_faults().is_empty()).then_some(interval),
-            faults,
+            faults: self.config.faults(),
             ..RunRecord::new(self.workload.name(), &self.settings, Seed(0))
         })
     }
@@ -92,7 +88,12 @@ impl TestSpec {
         if self.commands.is_some() || self.config.preempt {
             return Vec::new();
         }
-        self.conditions().challenges()
+        let conditions = self.conditions();
+        official_tests()
+            .iter()
+            .filter(|test| test.conditions == conditions)
+            .map(|test| test.suite.clone())
+            .collect()
     }
 }
 
@@ -124,15 +125,6 @@ impl Conditions {
     /// Returns whether the test has partitions.
     pub fn has_partitions(&self) -> bool {
         self.record.faults.iter().any(|name| name == "partition")
-    }
-
-    /// Returns the challenges whose official test has these conditions.
-    fn challenges(&self) -> Vec<Suite> {
-        official_tests()
-            .iter()
-            .filter(|test| test.conditions == *self)
-            .map(|test| test.suite.clone())
-            .collect()
     }
 
     /// Normalizes the options in `record`. Unlike `Conditions::of`, this function does not check the recorded command
@@ -167,7 +159,7 @@ impl Conditions {
 
 /// Returns the options of the run's workload, with defaults filled in. `record.options` cannot be used directly,
 /// because Maelstrom also records the options of other workloads, and omits some default values.
-pub fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
+fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
     let Ok(workload) = Workloads::default().find(&record.workload) else {
         return record.options.clone();
     };
@@ -179,21 +171,26 @@ pub fn applicable_options(record: &RunRecord) -> BTreeMap<String, String> {
         .collect()
 }
 
+/// Returns the names and values of a run's options. Of the workload options, only the applicable ones are included.
+pub fn displayed_options(record: &RunRecord) -> Vec<(String, String)> {
+    let mut record = record.clone();
+    record.options = applicable_options(&record);
+    record.options()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn challenges(options: &str) -> Vec<String> {
-        let words = ["--bin", "node"].into_iter().chain(options.split(' '));
-        let spec = TestSpec::parse(words.map(Into::into), &Workbench::new()).unwrap();
-        let suites = spec.challenges().into_iter();
+        let suites = TestSpec::example(options).unwrap().challenges().into_iter();
         suites.filter_map(|suite| suite.challenge).collect()
     }
 
     #[test]
     fn arguments_tell_suites_with_the_same_options_apart() {
         let options = "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100";
-        let spec = TestSpec::parse(options.split(' ').map(Into::into), &Workbench::new()).unwrap();
+        let spec = TestSpec::example(options).unwrap();
         for (program, expected) in [
             ("node", &["3d", "3e"][..]),
             ("node --strategy simple", &["3d", "3e"]),

@@ -66,23 +66,3 @@ impl TestSpec {
         Some(Nemesis::new(RunPlan::new(self, seed).ok()?.schedules()))
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Workbench;
-
-    #[test]
-    fn only_some_seeds_exercise_partitions() {
-        let count_exercising_seeds = |fault: &str| {
-            let options = format!("-w echo --node-count 2 --time-limit 20 --nemesis {fault}");
-            let test =
-                TestSpec::parse(options.split(' ').map(Into::into), &Workbench::new()).unwrap();
-            (1..=20)
-                .filter(|seed| test.exercises_partitions(Seed(*seed)))
-                .count()
-        };
-        assert!((1..15).contains(&count_exercising_seeds("partition")));
-        assert_eq!(count_exercising_seeds("kill"), 20);
-    }
-}

@@ -320,20 +320,12 @@ impl RunPlan<'_> {
 mod tests {
     use std::collections::BTreeSet;
 
-    use anyhow::Result;
-
     use super::*;
-    use crate::Workbench;
-
-    fn parse_spec(options: &str) -> Result<TestSpec> {
-        let words = ["--bin", "node"].into_iter().chain(options.split(' '));
-        TestSpec::parse(words.map(Into::into), &Workbench::new())
-    }
 
     #[test]
     fn swarm_samples_vary_within_the_option_bounds() {
         let test =
-            parse_spec("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
+            TestSpec::example("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
                 .unwrap();
         let (mut cluster_sizes, mut clients_per_node) = (BTreeSet::new(), BTreeSet::new());
         let mut faults = BTreeSet::new();
@@ -362,7 +354,7 @@ mod tests {
     #[test]
     fn outages_occur_only_in_a_swarm_and_match_its_faults() {
         let outages = |options: &str| -> Vec<Outage> {
-            let test = parse_spec(&format!("-w g-set {options}")).unwrap();
+            let test = TestSpec::example(&format!("-w g-set {options}")).unwrap();
             let outages_for_seed = |seed| RunPlan::new(&test, Seed(seed)).unwrap().outages();
             (1..=60).flat_map(outages_for_seed).collect()
         };
@@ -379,8 +371,8 @@ mod tests {
 
     #[test]
     fn summary_says_when_only_the_adversary_sends_requests() {
-        let test =
-            parse_spec("-w lin-kv --simulate --swarm --nemesis adversary --rate 10").unwrap();
+        let test = TestSpec::example("-w lin-kv --simulate --swarm --nemesis adversary --rate 10")
+            .unwrap();
         let summaries: Vec<String> = (1..=20)
             .map(|seed| RunPlan::new(&test, Seed(seed)).unwrap().summary())
             .collect();
@@ -393,17 +385,15 @@ mod tests {
     #[test]
     fn every_swarm_fault_kind_is_accepted_by_nemesis_option() {
         for kind in FaultKind::ALL {
-            let test = parse_spec(&format!(
-                "-w echo --simulate --swarm --nemesis {}",
-                kind.option_name()
-            ));
+            let name = kind.option_name();
+            let test = TestSpec::example(&format!("-w echo --simulate --swarm --nemesis {name}"));
             assert_eq!(test.unwrap().swarm_fault_kinds(), [kind]);
         }
     }
 
     #[test]
     fn pinned_operation_from_another_workload_is_rejected() {
-        let test = parse_spec("-w lin-kv --seed 1").unwrap();
+        let test = TestSpec::example("-w lin-kv --seed 1").unwrap();
         let problem =
             |token: &str| RunPlan::new(&test.reduced(&token.parse().unwrap()), Seed(1)).err();
         // The part of a token after `;` is a pinned operation, in the form `TIME_MS THREAD FUNCTION VALUE`.
@@ -421,7 +411,8 @@ mod tests {
     fn reduction_incompatible_with_workload_is_rejected() {
         // In the token, `c5` limits the run to five clients. With three nodes, lin-kv requires the client count to be a
         // multiple of six.
-        let problem = parse_spec("-w lin-kv --node-count 3 --seed 1 --shrunk 0,c5").unwrap_err();
+        let problem =
+            TestSpec::example("-w lin-kv --node-count 3 --seed 1 --shrunk 0,c5").unwrap_err();
         assert!(
             problem
                 .to_string()

@@ -7,16 +7,17 @@ use std::fs;
 use anyhow::{Context, Result};
 use eddy_harness::metrics::Metric;
 use eddy_harness::store::{RunDirectory, RunRecord};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::official::matching_suites;
-use crate::suite::{GoalPolicy, Suite};
+use crate::suite::Suite;
 
 /// The file in a run's directory that holds the run's tags.
 const FILE_NAME: &str = "suites.json";
 
 /// A suite that a run belongs to. A run has several tags if suites differ only in their targets, as 3d and 3e do.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(from = "StoredTag", into = "StoredTag")]
 pub struct SuiteTag {
     /// The suite. In a stored run's tag, it has only the goals that were enforced.
     pub suite: Suite,
@@ -35,8 +36,10 @@ struct StoredTag {
     our_solution: bool,
     #[serde(default)]
     lifted_targets: bool,
-    limits: BTreeMap<String, f64>,
-    enforced_goals: BTreeMap<String, f64>,
+    #[serde(serialize_with = "serialize_targets")]
+    limits: BTreeMap<Metric, f64>,
+    #[serde(serialize_with = "serialize_targets")]
+    enforced_goals: BTreeMap<Metric, f64>,
 }
 
 impl SuiteTag {
@@ -88,71 +91,53 @@ impl SuiteTag {
     }
 }
 
-impl Serialize for SuiteTag {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        StoredTag::from_tag(self).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for SuiteTag {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<SuiteTag, D::Error> {
-        StoredTag::deserialize(deserializer)?
-            .into_tag()
-            .ok_or_else(|| de::Error::custom("a target has an unknown metric"))
-    }
-}
-
-impl StoredTag {
-    fn from_tag(tag: &SuiteTag) -> StoredTag {
-        let suite = &tag.suite;
-        let by_key = |targets: &BTreeMap<Metric, f64>| {
-            targets
-                .iter()
-                .map(|(metric, target)| (metric_key(metric).to_owned(), *target))
-                .collect()
-        };
+impl From<SuiteTag> for StoredTag {
+    fn from(tag: SuiteTag) -> StoredTag {
+        let suite = tag.suite;
         StoredTag {
-            name: suite.name.clone(),
-            challenge: suite.challenge.clone(),
-            options: suite.options.clone(),
+            name: suite.name,
+            challenge: suite.challenge,
+            options: suite.options,
             custom_options: tag.has_custom_options,
             our_solution: suite.is_final_or_simple_solution,
             lifted_targets: suite.has_lifted_targets,
-            limits: by_key(&suite.limits),
+            limits: suite.limits,
             enforced_goals: if suite.goal_policy.is_enforced() {
-                by_key(&suite.goals)
+                suite.goals
             } else {
                 BTreeMap::new()
             },
         }
     }
+}
 
-    /// Returns `None` if a metric is unknown.
-    fn into_tag(self) -> Option<SuiteTag> {
-        let by_metric = |targets: BTreeMap<String, f64>| {
-            targets
-                .into_iter()
-                .map(|(key, target)| Some((key.try_into().ok()?, target)))
-                .collect::<Option<BTreeMap<Metric, f64>>>()
-        };
+impl From<StoredTag> for SuiteTag {
+    fn from(tag: StoredTag) -> SuiteTag {
+        // The run's record has the program and its arguments.
         let suite = Suite {
-            name: self.name,
-            challenge: self.challenge,
-            // The run's record has the program and its arguments.
-            bin: String::new(),
-            args: Vec::new(),
-            options: self.options,
-            limits: by_metric(self.limits)?,
-            goals: by_metric(self.enforced_goals)?,
-            goal_policy: GoalPolicy::Enforced,
-            is_final_or_simple_solution: self.our_solution,
-            has_lifted_targets: self.lifted_targets,
+            name: tag.name,
+            challenge: tag.challenge,
+            options: tag.options,
+            limits: tag.limits,
+            goals: tag.enforced_goals,
+            is_final_or_simple_solution: tag.our_solution,
+            has_lifted_targets: tag.lifted_targets,
+            ..Suite::default()
         };
-        Some(SuiteTag {
+        SuiteTag {
             suite,
-            has_custom_options: self.custom_options,
-        })
+            has_custom_options: tag.custom_options,
+        }
     }
+}
+
+/// Serializes targets under the names that [`Metric`] is deserialized from.
+fn serialize_targets<S: Serializer>(
+    targets: &BTreeMap<Metric, f64>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let by_key = targets.iter().map(|(metric, it)| (metric_key(metric), it));
+    BTreeMap::from_iter(by_key).serialize(serializer)
 }
 
 /// Returns the name of a metric in a suite file.
@@ -177,7 +162,7 @@ mod tests {
     fn targets_of_every_built_in_suite_survive_storage() {
         let temp_dir = tempfile::tempdir().unwrap();
         let directory = RunDirectory::open(temp_dir.path());
-        for suite in Suite::named("all").unwrap() {
+        for suite in Suite::built_in() {
             let tag = SuiteTag {
                 suite: suite.clone(),
                 has_custom_options: false,

@@ -22,7 +22,7 @@ mod swarm;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
@@ -36,13 +36,12 @@ pub use swarm::{Requirements, Strategy};
 const SUITES: &str = include_str!("../../suites.toml");
 
 /// A test with its targets.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Suite {
     /// The name, such as `broadcast-3d`.
     pub name: String,
     /// The challenge number, such as `3d`, if the suite is one of Fly.io's challenges.
-    #[serde(default)]
     pub challenge: Option<String>,
     /// The path of the node program, relative to the suite file or to `--bin-dir`.
     pub bin: String,
@@ -128,29 +127,27 @@ impl Suite {
     ///
     /// Returns an error if no suite matches. The error lists the existing suites.
     pub fn named(name: &str) -> Result<Vec<Suite>> {
-        Suite::select(Suite::parse(SUITES).context("suites.toml")?, name)
+        Suite::select(Suite::parse(SUITES)?, name)
+    }
+
+    /// Returns all built-in suites, with the official challenges first.
+    pub fn built_in() -> Vec<Suite> {
+        Suite::named("all").expect("the built-in suites are well-formed")
     }
 
     /// Returns the suites for Fly.io's challenges, in challenge order.
     pub fn official() -> Vec<Suite> {
-        Suite::filter_for_user_program(
-            Suite::named("all").expect("the built-in suites are well-formed"),
-        )
+        Suite::filter_for_user_program(Suite::built_in())
     }
 
     /// Returns a suite that runs a workload with the default options.
     pub fn of_workload(workload: &str) -> Suite {
         Suite {
             name: workload.to_owned(),
-            challenge: None,
             bin: workload.to_owned(),
-            args: Vec::new(),
             options: vec!["-w".to_owned(), workload.to_owned()],
-            limits: BTreeMap::new(),
-            goals: BTreeMap::new(),
             goal_policy: GoalPolicy::Waived,
-            is_final_or_simple_solution: false,
-            has_lifted_targets: false,
+            ..Suite::default()
         }
     }
 
@@ -289,7 +286,7 @@ mod tests {
 
     #[test]
     fn built_in_suites_have_unique_names_and_list_challenges_first() {
-        let suites = Suite::named("all").unwrap();
+        let suites = Suite::built_in();
         let names: BTreeSet<&String> = suites.iter().map(|suite| &suite.name).collect();
         assert_eq!(names.len(), suites.len());
         // Fly.io has 14 challenges, counting parts such as 3a and 3b separately.

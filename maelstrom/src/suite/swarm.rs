@@ -107,12 +107,7 @@ impl Requirements {
             }),
             rate: Some(rate.into()),
             time_limit: Some(seconds.into()),
-            nemesis: Some(
-                self.fault_names(strategy)
-                    .into_iter()
-                    .map(str::to_owned)
-                    .collect(),
-            ),
+            nemesis: Some(self.fault_names(strategy)),
             ..TestConfig::default()
         };
         let with_latency = |latency, config| TestConfig {
@@ -136,7 +131,7 @@ impl Requirements {
         }
     }
 
-    fn fault_names(&self, strategy: Strategy) -> Vec<&str> {
+    fn fault_names(&self, strategy: Strategy) -> Vec<String> {
         let strategy_faults: &[&str] = match strategy {
             Strategy::HighLoad | Strategy::NoFaults => return Vec::new(),
             Strategy::Adversary => &[Adversary::NAME],
@@ -146,13 +141,12 @@ impl Requirements {
         // The adversary's attacks already include the faults in `UNRELIABLE_NETWORK_FAULTS`.
         let is_covered = |fault: &str| {
             fault == Adversary::NAME
-                || strategy_faults.contains(&fault)
                 || strategy == Strategy::Adversary && UNRELIABLE_NETWORK_FAULTS.contains(&fault)
         };
-        let mut faults = strategy_faults.to_vec();
+        let mut faults = Vec::from_iter(strategy_faults.iter().map(ToString::to_string));
         for fault in &self.faults {
-            if !is_covered(fault) && !faults.contains(&fault.as_str()) {
-                faults.push(fault);
+            if !is_covered(fault) && !faults.contains(fault) {
+                faults.push(fault.clone());
             }
         }
         faults

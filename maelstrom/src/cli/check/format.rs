@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use clap::builder::ValueParser;
 use clap::{Args, ValueEnum};
 use eddy_checkers::history::{Dialect, Order, Transcript};
 use eddy_models::{CasReturns, Keys, Options};
@@ -14,22 +15,22 @@ pub(super) struct FormatOptions {
     /// What a field means, such as key=room. The meanings are type, process, f, value, argument, answer, key, from, to,
     /// status, success, failure, indeterminate, found, condition, error, index, time, start, end, duration and ignore.
     /// A prefix limits the meaning to one operation, as in read:status=result. May be repeated
-    #[arg(long, value_name = "MEANING=NAME", value_parser = parse_field)]
+    #[arg(long, value_name = "MEANING=NAME", value_parser = mapping_parser(Dialect::set_field, "key=topic"))]
     field: Vec<Mapping>,
 
     /// What an operation's name means: add=credit treats "credit" as the model's "add", and ignore=ping skips "ping".
     /// May be repeated
-    #[arg(long, value_name = "OPERATION=NAME", value_parser = parse_operation)]
+    #[arg(long, value_name = "OPERATION=NAME", value_parser = mapping_parser(Dialect::set_operation, "add=credit"))]
     operation: Vec<Mapping>,
 
     /// What an operation's answer or status means, such as fail=nope, 'info=timeout*' or cas:fail=null. The meanings
     /// are ok, fail, info (indeterminate), empty (nothing was found) and value. May be repeated
-    #[arg(long, value_name = "MEANING=ANSWER", value_parser = parse_answer)]
+    #[arg(long, value_name = "MEANING=ANSWER", value_parser = mapping_parser(Dialect::set_answer, "fail=busy"))]
     answer: Vec<Mapping>,
 
     /// What a value of the type field means, such as invoke=sent. The meanings are invoke, ok, fail and info. May be
     /// repeated
-    #[arg(long = "type", value_name = "MEANING=WORD", value_parser = parse_type)]
+    #[arg(long = "type", value_name = "MEANING=WORD", value_parser = mapping_parser(Dialect::set_type, "invoke=sent"))]
     types: Vec<Mapping>,
 
     /// How the entries are ordered [default: inferred]
@@ -108,27 +109,15 @@ type Mapping = (String, String);
 /// A [`Dialect`] method that defines what a word in the history means.
 type Setter = fn(&mut Dialect, &str, &str) -> Result<()>;
 
-fn parse_field(text: &str) -> Result<Mapping> {
-    parse_mapping(text, Dialect::set_field, "key=topic")
-}
-
-fn parse_answer(text: &str) -> Result<Mapping> {
-    parse_mapping(text, Dialect::set_answer, "fail=busy")
-}
-
-fn parse_operation(text: &str) -> Result<Mapping> {
-    parse_mapping(text, Dialect::set_operation, "add=credit")
-}
-
-fn parse_type(text: &str) -> Result<Mapping> {
-    parse_mapping(text, Dialect::set_type, "invoke=sent")
-}
-
-fn parse_mapping(text: &str, setter: Setter, example: &str) -> Result<Mapping> {
-    let parts = text.split_once('=');
-    let (meaning, word) = parts.with_context(|| format!("expected a form such as {example}"))?;
-    setter(&mut Dialect::default(), meaning, word)?;
-    Ok((meaning.to_owned(), word.to_owned()))
+/// Returns a parser for the mappings that `setter` accepts.
+fn mapping_parser(setter: Setter, example: &'static str) -> ValueParser {
+    ValueParser::new(move |text: &str| -> Result<Mapping> {
+        let (meaning, word) = text
+            .split_once('=')
+            .with_context(|| format!("expected a form such as {example}"))?;
+        setter(&mut Dialect::default(), meaning, word)?;
+        Ok((meaning.to_owned(), word.to_owned()))
+    })
 }
 
 impl FormatOptions {

@@ -5,7 +5,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 use serde_json::{Value as Json, json};
@@ -21,10 +21,6 @@ const PROGRAM: &str = "glomers-book";
 /// spans several seconds.
 const DEFAULT_LATENCY_MS: u64 = 50;
 
-/// Alternative names for challenges, as `(algorithm, challenge)` pairs. For example, `eddy live raft` runs the `lin-kv`
-/// challenge.
-const ALGORITHM_ALIASES: [(&str, &str); 1] = [("raft", "lin-kv")];
-
 /// Serves a web page that simulates a challenge.
 ///
 /// Each challenge has a lesson that develops a solution in steps. `options.node_args` holds the challenge's name and,
@@ -35,10 +31,10 @@ const ALGORITHM_ALIASES: [(&str, &str); 1] = [("raft", "lin-kv")];
 /// Returns an error if there is no such challenge, or if `glomers-book` is not installed next to Eddy.
 pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Result<u8> {
     let requested_name = options.node_args.first().map_or("", String::as_str);
-    let alias = ALGORITHM_ALIASES
-        .iter()
-        .find(|(algorithm, _)| *algorithm == requested_name);
-    let name = alias.map_or(requested_name, |(_, challenge)| challenge);
+    let name = match requested_name {
+        "raft" => "lin-kv",
+        name => name,
+    };
     let program = find_book_program()?;
     let catalog = Command::new(&program).arg("--catalog").output();
     let catalog = catalog.with_context(|| format!("{}", program.display()))?;
@@ -96,6 +92,7 @@ fn find_book_program() -> Result<PathBuf> {
 /// A running `glomers-book` process.
 struct BookProcess {
     child: Child,
+    requests: ChildStdin,
     responses: BufReader<ChildStdout>,
 }
 
@@ -106,23 +103,17 @@ impl BookProcess {
             .stdout(Stdio::piped())
             .spawn()
             .with_context(|| format!("{}", program.display()))?;
-        let responses = child
-            .stdout
-            .take()
-            .context("the simulation has no stdout pipe")?;
-        let responses = BufReader::new(responses);
-        Ok(BookProcess { child, responses })
+        Ok(BookProcess {
+            requests: child.stdin.take().expect("stdin is piped"),
+            responses: BufReader::new(child.stdout.take().expect("stdout is piped")),
+            child,
+        })
     }
 
     fn send_request(&mut self, request: &str) -> Result<String> {
         // The request must be on one line. Parsing and reserializing it removes any line breaks.
         let request: Json = serde_json::from_str(request)?;
-        let child_stdin = self
-            .child
-            .stdin
-            .as_mut()
-            .context("the simulation has no stdin pipe")?;
-        writeln!(child_stdin, "{request}").context("the simulation has ended")?;
+        writeln!(self.requests, "{request}").context("the simulation has ended")?;
         let mut response = String::new();
         let length = self.responses.read_line(&mut response)?;
         anyhow::ensure!(length > 0, "the simulation has ended");

@@ -32,7 +32,7 @@ fn create_store_and_browser() -> (tempfile::TempDir, StoreBrowser) {
     write("g-set/20250103T000000+0000/node-logs/<n 1>.log", "words");
     std::os::unix::fs::symlink("20250103T000000+0000", root.join("g-set/latest")).unwrap();
     std::os::unix::fs::symlink(directory.path(), root.join("out")).unwrap();
-    let browser = StoreBrowser::open(&root).unwrap();
+    let browser = StoreBrowser::open(&root, Hosts::Any).unwrap();
     (directory, browser)
 }
 
@@ -169,7 +169,7 @@ fn create_legacy_store() -> (tempfile::TempDir, String) {
 #[test]
 fn legacy_player_and_timeline_are_regenerated() {
     let (directory, run) = create_legacy_store();
-    let browser = StoreBrowser::open(directory.path()).unwrap();
+    let browser = StoreBrowser::open(directory.path(), Hosts::Any).unwrap();
     assert!(get(&browser, "/").1.contains("invalid</span>"));
     assert_eq!(get(&browser, &format!("/{run}/")).1, "a page of that time");
     for (page, module) in [

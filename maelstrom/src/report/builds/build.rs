@@ -8,7 +8,7 @@ use super::measurement::{Measurement, Status, test_options};
 use crate::report::RunRecord;
 use crate::results::{Bench, MachineLoad, Metric, low_rate};
 use crate::session::stamp_of_command;
-use crate::spec::{SuiteTag, applicable_options, own_program_name, shell_quote};
+use crate::spec::{SuiteTag, displayed_options, own_program_name, shell_quote};
 use crate::suite::Suite;
 
 /// The options that change a run although its record has them only in the command.
@@ -286,11 +286,7 @@ pub(super) fn conditions_of(record: &RunRecord) -> BTreeMap<String, String> {
 
 /// Returns everything that distinguishes a run's test from others, by name.
 fn options_of(record: &RunRecord) -> BTreeMap<String, String> {
-    let recorded = RunRecord {
-        options: applicable_options(record),
-        ..record.clone()
-    };
-    let mut options = BTreeMap::from_iter(recorded.options());
+    let mut options = BTreeMap::from_iter(displayed_options(record));
     options.remove("program");
     options.insert("workload".to_owned(), record.workload.clone());
     for option in with_values(&test_options(record)) {

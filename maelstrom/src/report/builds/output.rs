@@ -66,12 +66,7 @@ impl BuildComparison {
             wrap_text(&self.caveats().join("\n"), ""),
             advice.join("\n"),
         ];
-        let parts: Vec<&str> = parts
-            .iter()
-            .map(|part| part.trim_end())
-            .filter(|part| !part.is_empty())
-            .collect();
-        parts.join("\n\n")
+        join_nonempty(parts.iter().map(|part| part.trim_end()), "\n\n")
     }
 
     /// Returns the keys that `eddy compare --json` has beside those of the single runs.
@@ -269,12 +264,11 @@ fn describe(build: &Build) -> String {
         record.label.clone().unwrap_or_default(),
         record.started.clone(),
     ];
-    let parts: Vec<&str> = parts
-        .iter()
-        .map(|part| part.trim())
-        .filter(|part| !part.is_empty())
-        .collect();
-    parts.join(", ")
+    join_nonempty(parts.iter().map(|part| part.trim()), ", ")
+}
+
+fn join_nonempty<'a>(parts: impl Iterator<Item = &'a str>, separator: &str) -> String {
+    Vec::from_iter(parts.filter(|part| !part.is_empty())).join(separator)
 }
 
 /// Returns the mean and the range of a metric, as in `1.23 (1.21–1.25)`.

@@ -10,8 +10,6 @@ use glomers::{Context, IntoNode};
 
 use super::measurement::Status;
 use super::*;
-use crate::Workbench;
-use crate::report::RunRecord;
 use crate::results::{MachineLoad, Metrics, RunResult};
 use crate::scheduler::reference_seeds;
 use crate::seed::Seed;
@@ -46,7 +44,7 @@ fn simulate<M: IntoNode + 'static>(
     [seed, node_seed]: [u64; 2],
     make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> RunResult {
-    let spec = TestSpec::parse(options.split(' ').map(Into::into), &Workbench::new()).unwrap();
+    let spec = TestSpec::example(options).unwrap();
     let plan = RunPlan::new(&spec, Seed(seed)).unwrap();
     let factory = NodeFactory::new(make_node);
     let host = SimulatedHost::new(factory, &spec.settings.nodes, Seed(node_seed)).unwrap();

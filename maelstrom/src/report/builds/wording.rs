@@ -257,15 +257,8 @@ pub(super) fn labels(builds: &[Build]) -> Vec<String> {
     let namings: [fn(&Build) -> Option<String>; 4] = [
         |build| build.record().label.clone(),
         |build| {
-            Some(
-                build
-                    .record()
-                    .program
-                    .last()?
-                    .rsplit('/')
-                    .next()?
-                    .to_owned(),
-            )
+            let last_word = build.record().program.last()?;
+            last_word.rsplit('/').next().map(str::to_owned)
         },
         |build| Some(build.program()),
         |build| Some(build.runs[0].time.clone()),

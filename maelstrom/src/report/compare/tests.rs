@@ -1,25 +1,30 @@
 //! Tests the side-by-side comparison of stored runs.
 
+use tempfile::TempDir;
+
 use super::*;
 use crate::check;
 use crate::seed::Seed;
 use crate::workload::{GSet, Settings};
 use eddy_checkers::notation::history;
 
-/// Creates a directory for a run of the g-set workload, and writes the history to it. If `has_results` is true, also
-/// checks the history and writes the results.
+/// The history of one successful operation.
+const ONE_ADD: &str = "0 invoke add 1\n0 ok add 1\n";
+
+/// Creates the directory `name` for a run of the g-set workload, and writes the history to it. If `has_results` is true,
+/// also checks the history and writes the results.
 fn create_run(
-    temp_dir: &std::path::Path,
+    parent: &TempDir,
+    name: &str,
     history_text: &str,
     rate: f64,
     has_results: bool,
 ) -> RunDirectory {
-    let nodes = vec!["n0".to_owned()];
     let settings = Settings {
         rate,
-        ..Settings::new(&GSet, nodes)
+        ..Settings::new(&GSet, vec!["n0".to_owned()])
     };
-    let mut directory = RunDirectory::at(temp_dir).unwrap();
+    let mut directory = RunDirectory::at(&parent.path().join(name)).unwrap();
     let record = RunRecord::new("g-set", &settings, Seed(7));
     directory.begin(&record).unwrap();
     let history = history(history_text);
@@ -33,14 +38,19 @@ fn create_run(
     directory
 }
 
+fn compare(runs: &[&RunDirectory]) -> Result<Comparison> {
+    let paths = Vec::from_iter(runs.iter().map(|run| run.path().to_owned()));
+    Comparison::from_runs(&paths)
+}
+
 #[test]
 fn comparison_covers_options_metrics_latencies_and_verdicts() {
     let temp_dir = tempfile::tempdir().unwrap();
     let history_a = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
     let history_b = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n1 invoke add 2\n1 fail add 2\n0 ok read [1]";
-    let a = create_run(&temp_dir.path().join("a"), history_a, 5.0, true);
-    let b = create_run(&temp_dir.path().join("b"), history_b, 10.0, true);
-    let comparison = Comparison::from_runs(&[&a, &b]).unwrap();
+    let a = create_run(&temp_dir, "a", history_a, 5.0, true);
+    let b = create_run(&temp_dir, "b", history_b, 10.0, true);
+    let comparison = compare(&[&a, &b]).unwrap();
     let rows: Vec<&ComparedRow> = comparison.sections.iter().flat_map(|s| &s.rows).collect();
     let find = |name: &str| *rows.iter().find(|row| row.name == name).unwrap();
     let values = |name: &str| find(name).values.clone();
@@ -70,11 +80,10 @@ fn comparison_covers_options_metrics_latencies_and_verdicts() {
 #[test]
 fn runs_without_results_can_be_compared() {
     let temp_dir = tempfile::tempdir().unwrap();
-    let text = "0 invoke add 1\n0 ok add 1";
-    let a = create_run(&temp_dir.path().join("a"), text, 5.0, false);
-    let b = create_run(&temp_dir.path().join("b"), text, 5.0, false);
+    let a = create_run(&temp_dir, "a", ONE_ADD, 5.0, false);
+    let b = create_run(&temp_dir, "b", ONE_ADD, 5.0, false);
     b.write_failure("Node n0 exited").unwrap();
-    let comparison = Comparison::from_runs(&[&a, &b]).unwrap();
+    let comparison = compare(&[&a, &b]).unwrap();
     let mut rows = comparison.sections[0].rows.iter();
     let verdict = rows.find(|row| row.name == "verdict").unwrap();
     assert_eq!(verdict.values, ["still running", "ABORTED"]);
@@ -86,40 +95,25 @@ fn runs_without_results_can_be_compared() {
 #[test]
 fn maelstrom_run_without_history_is_shown_as_aborted() {
     let temp_dir = tempfile::tempdir().unwrap();
-    let a = create_run(
-        &temp_dir.path().join("a"),
-        "0 invoke add 1\n0 ok add 1",
-        5.0,
-        true,
-    );
+    let a = create_run(&temp_dir, "a", ONE_ADD, 5.0, true);
     let b = RunDirectory::at(&temp_dir.path().join("b")).unwrap();
     let log = "WARN\t[jepsen test runner] jepsen.core: Test crashed!\nNode n1 crashed\n";
     std::fs::write(b.file("jepsen.log"), log).unwrap();
-    let text = Comparison::from_runs(&[&a, &b]).unwrap().to_text();
+    let text = compare(&[&a, &b]).unwrap().to_text();
     assert!(
         text.contains("ABORTED") && text.contains("Node n1 crashed"),
         "{text}"
     );
     let not_a_run = RunDirectory::open(temp_dir.path());
-    assert!(Comparison::from_runs(&[&a, &not_a_run]).is_err());
+    assert!(compare(&[&a, &not_a_run]).is_err());
 }
 
 #[test]
 fn each_run_is_compared_with_the_first() {
     let temp_dir = tempfile::tempdir().unwrap();
-    let add = "0 invoke add 1\n0 ok add 1\n";
-    let runs = [(1, 5.0), (1, 5.0), (3, 9.0)].into_iter().enumerate();
-    let runs: Vec<RunDirectory> = runs
-        .map(|(i, (adds, rate))| {
-            create_run(
-                &temp_dir.path().join(i.to_string()),
-                &add.repeat(adds),
-                rate,
-                false,
-            )
-        })
-        .collect();
-    let comparison = Comparison::from_runs(&runs.iter().collect::<Vec<_>>()).unwrap();
+    let runs = [("a", 1, 5.0), ("b", 1, 5.0), ("c", 3, 9.0)]
+        .map(|(name, adds, rate)| create_run(&temp_dir, name, &ONE_ADD.repeat(adds), rate, false));
+    let comparison = compare(&runs.each_ref()).unwrap();
     let json = comparison.to_json();
     assert_eq!(
         json["options that differ"][0]["values"],
@@ -133,20 +127,15 @@ fn each_run_is_compared_with_the_first() {
 #[test]
 fn option_that_does_not_apply_to_the_workload_is_ignored() {
     let temp_dir = tempfile::tempdir().unwrap();
-    let text = "0 invoke add 1\n0 ok add 1";
-    let eddy = create_run(&temp_dir.path().join("eddy"), text, 5.0, false);
-    let maelstrom = create_run(&temp_dir.path().join("maelstrom"), text, 5.0, false);
+    let eddy = create_run(&temp_dir, "eddy", ONE_ADD, 5.0, false);
+    let maelstrom = create_run(&temp_dir, "maelstrom", ONE_ADD, 5.0, false);
     // Add an option that does not apply to the g-set workload.
     let mut record = maelstrom.record().unwrap().unwrap();
     record
         .options
         .insert("max-txn-length".to_owned(), "4".to_owned());
-    std::fs::write(
-        maelstrom.file("test.json"),
-        serde_json::to_string(&record).unwrap(),
-    )
-    .unwrap();
-    let comparison = Comparison::from_runs(&[&eddy, &maelstrom]).unwrap();
+    std::fs::write(maelstrom.file("test.json"), json!(record).to_string()).unwrap();
+    let comparison = compare(&[&eddy, &maelstrom]).unwrap();
     // Section 1 lists the options that differ.
     assert_eq!(comparison.sections[1].rows, []);
 }
@@ -155,18 +144,13 @@ fn option_that_does_not_apply_to_the_workload_is_ignored() {
 fn node_arguments_name_the_builds_and_appear_among_the_options() {
     let temp_dir = tempfile::tempdir().unwrap();
     let runs = ["flood", "star"].map(|step| {
-        let run = create_run(
-            &temp_dir.path().join(format!("{step}-run")),
-            "0 invoke add 1\n0 ok add 1",
-            5.0,
-            true,
-        );
+        let run = create_run(&temp_dir, &format!("{step}-run"), ONE_ADD, 5.0, true);
         let mut record = run.record().unwrap().unwrap();
         record.program = vec!["node".to_owned(), step.to_owned()];
         std::fs::write(run.file("test.json"), json!(record).to_string()).unwrap();
         run
     });
-    let comparison = Comparison::from_runs(&runs.each_ref()).unwrap();
+    let comparison = compare(&runs.each_ref()).unwrap();
     assert!(comparison.builds.answer().starts_with("star against flood"));
     let page = comparison.to_page();
     let (_, options) = page.split_once("options that differ").unwrap();

@@ -15,7 +15,7 @@ pub fn lower_bound(failures: u64, trials: u64, alpha: f64) -> f64 {
             high = middle;
         }
     }
-    if failures == 0 { 0.0 } else { low }
+    low
 }
 
 /// Returns the probability that at least `failures` of `trials` runs fail, if each run fails with probability `p`.

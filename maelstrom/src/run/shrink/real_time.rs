@@ -189,9 +189,8 @@ impl Trials {
 
 impl Search {
     fn has_time_for(&self, runs: u64) -> bool {
-        let runs = u32::try_from(runs).unwrap_or(u32::MAX);
         self.cancellation.check().is_ok()
-            && Instant::now() + self.run_duration * runs <= self.deadline
+            && Instant::now() + self.run_duration * runs as u32 <= self.deadline
     }
 
     /// Runs a candidate until it has failed [`REQUIRED_FAILURES`] times. Stops early if the remaining trials are too
@@ -348,14 +347,10 @@ mod tests {
 
     #[test]
     fn each_candidate_reduces_one_option() {
-        let workbench = Workbench::new();
         let words = "--bin node -w broadcast --node-count 5 --nemesis partition,kill --latency 10 \
                      --rate 100 --time-limit 20";
-        let spec = TestSpec::parse(words.split_whitespace().map(Into::into), &workbench).unwrap();
-        let changes: Vec<String> = smaller_tests(&spec)
-            .into_iter()
-            .map(|(change, _)| change)
-            .collect();
+        let spec = TestSpec::example(words).unwrap();
+        let (changes, mut configs): (Vec<_>, Vec<_>) = smaller_tests(&spec).into_iter().unzip();
         assert_eq!(
             changes,
             [
@@ -372,8 +367,7 @@ mod tests {
             ]
         );
         // Index 4 is the candidate "2 nodes".
-        let (_, smaller_config) = smaller_tests(&spec).swap_remove(4);
-        let spec = smaller_config.resolve(&workbench).unwrap();
+        let spec = configs.remove(4).resolve(&Workbench::new()).unwrap();
         assert_eq!(spec.settings.nodes, ["n0", "n1"]);
     }
 

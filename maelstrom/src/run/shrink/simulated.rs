@@ -108,7 +108,12 @@ pub fn find_smallest_run(
     let is_canceled = cancellation.check().is_err();
     let (Some(Shrunk { reduction, trials }), Some(original_size)) = (shrunk, original_size.get())
     else {
-        print(&format!("\nNOT SHRUNK: {}", reason_not_shrunk(is_canceled)));
+        print(if is_canceled {
+            "\nNOT SHRUNK: the search was interrupted."
+        } else {
+            "\nNOT SHRUNK: only a run with an anomaly, a crash, a warning that proves a bug or a violation of total \
+             availability can be shrunk. This run failed for another reason, such as a low share of successful operations."
+        });
         return Ok(None);
     };
     let run_count = counted(trials as usize, "run");
@@ -148,15 +153,6 @@ fn initial_reduction(spec: &TestSpec) -> Reduction {
         initial.commands = Kept::Only((0..commands.len() as u64).collect());
     }
     initial
-}
-
-fn reason_not_shrunk(is_canceled: bool) -> &'static str {
-    if is_canceled {
-        "the search was interrupted."
-    } else {
-        "only a run with an anomaly, a crash, a warning that proves a bug or a violation of total availability can be \
-         shrunk. This run failed for another reason, such as a low share of successful operations."
-    }
 }
 
 /// The size of a run.

@@ -8,8 +8,7 @@ use proptest::sample::{select, subsequence};
 
 use super::*;
 use crate::Workbench;
-use crate::results::Bench;
-use crate::scheduler::{Challenge, Job, RunPreferences};
+use crate::scheduler::{Challenge, Job};
 use crate::spec::{RunPlan, Seeds, TestArgs};
 use crate::suite::Suite;
 
@@ -164,8 +163,7 @@ fn replay_command_of_every_suite_and_strategy_is_accepted_and_plans_the_same_run
             (run.summary(), &run.settings, outages, bin, node_args)
         )
     };
-    for (suite, swarm) in Suite::named("all")
-        .unwrap()
+    for (suite, swarm) in Suite::built_in()
         .into_iter()
         .flat_map(|suite| [(suite.clone(), false), (suite, true)])
     {
@@ -179,13 +177,9 @@ fn replay_command_of_every_suite_and_strategy_is_accepted_and_plans_the_same_run
             ..TestConfig::default()
         };
         let task = challenge.tasks(&config, &workbench).unwrap().remove(0);
-        let job = Job::new(
-            &task,
-            Bench::Simulated,
-            &RunPreferences::default(),
-            &workbench,
-        )
-        .unwrap();
+        let job = Job::simulated(&task).unwrap();
+        assert!(job.seeds().next().is_some(), "{}", job.suite.name);
+        assert_eq!(job.spec.ineffective_options(), [""; 0]);
         // The longest rotation of strategies has 15 seeds.
         for seed in (1..=16).map(Seed) {
             let spec = job.test_for_seed(seed);
