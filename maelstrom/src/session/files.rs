@@ -19,6 +19,11 @@ const CODE_EXTENSIONS: &[&str] = &[
 /// The first bytes of a script, and of an executable for Linux or macOS.
 const CODE_PREFIXES: [&[u8]; 3] = [b"#!", b"\x7fELF", b"\xcf\xfa\xed\xfe"];
 
+/// A script with one of these words may compile the program whenever it starts, as `go build && exec ./node` does.
+const BUILD_WORDS: [&str; 9] = [
+    "build", "c++", "cc", "clang", "g++", "gcc", "javac", "make", "rustc",
+];
+
 /// A larger file is not searched for names. It is a binary or a bundle.
 const SCRIPT_BYTES_MAX: u64 = 256 << 10;
 
@@ -45,13 +50,10 @@ pub fn stamp_of_command(program: &Path, arguments: &[String]) -> String {
 pub fn code_files(program: &Path, arguments: &[String]) -> Vec<PathBuf> {
     let mut files = vec![program.to_owned()];
     let mut seen = BTreeSet::from_iter(program.canonicalize());
-    let mut candidates = Vec::from_iter(arguments.iter().map(PathBuf::from));
+    let mut candidates = Vec::from_iter(arguments.iter().map(PathBuf::from).flat_map(files_at));
     candidates.extend(paths_named_in(program));
     while !candidates.is_empty() && files.len() < FILES_MAX {
-        for file in std::mem::take(&mut candidates)
-            .into_iter()
-            .flat_map(files_at)
-        {
+        for file in std::mem::take(&mut candidates) {
             if is_code(&file) && file.canonicalize().is_ok_and(|path| seen.insert(path)) {
                 candidates.extend(paths_named_in(&file));
                 files.push(file);
@@ -80,13 +82,15 @@ fn files_at(path: PathBuf) -> BTreeSet<PathBuf> {
     }
 }
 
-/// Returns the paths that the words of a script may stand for.
+/// Returns the text of a file, unless the file is large or binary.
+fn read_script(file: &Path) -> Option<String> {
+    let is_small = file.metadata().ok()?.len() <= SCRIPT_BYTES_MAX;
+    is_small.then(|| fs::read_to_string(file).ok())?
+}
+
+/// Returns the paths that the words of a script may stand for, apart from what the script itself compiles.
 fn paths_named_in(script: &Path) -> Vec<PathBuf> {
-    let is_small = script
-        .metadata()
-        .is_ok_and(|it| it.len() <= SCRIPT_BYTES_MAX);
-    let text = is_small.then(|| fs::read_to_string(script).ok()).flatten();
-    let text = text.unwrap_or_default();
+    let text = read_script(script).unwrap_or_default();
     let words = text.split(|c: char| !c.is_alphanumeric() && !"_-./".contains(c));
     let directory = script.parent().unwrap_or(script);
     let extension = script.extension().unwrap_or("py".as_ref());
@@ -104,7 +108,15 @@ fn paths_named_in(script: &Path) -> Vec<PathBuf> {
         // A directory such as `/tmp` holds other people's code.
         paths.extend(Some(PathBuf::from(word)).filter(|path| path.is_file()));
     }
+    let compiles = text
+        .split_whitespace()
+        .any(|word| BUILD_WORDS.contains(&word));
+    let is_output = |path: &Path| compiles && is_code(path) && read_script(path).is_none();
     paths
+        .into_iter()
+        .flat_map(files_at)
+        .filter(|path| !is_output(path))
+        .collect()
 }
 
 #[cfg(test)]
@@ -134,5 +146,16 @@ mod tests {
             .iter()
             .filter_map(|it| it.strip_prefix(&directory).ok());
         assert!(found.eq(files[..4].iter().map(|(name, _)| Path::new(name))));
+    }
+
+    #[test]
+    fn binary_that_a_script_compiles_is_not_part_of_its_build() {
+        let directory = tempfile::tempdir().unwrap();
+        let script = directory.path().join("run");
+        fs::write(directory.path().join("node"), b"\x7fELF\xff").unwrap();
+        for (text, file_count) in [("exec ./node", 2), ("go build && exec ./node", 1)] {
+            fs::write(&script, text).unwrap();
+            assert_eq!(code_files(&script, &[]).len(), file_count, "{text}");
+        }
     }
 }
