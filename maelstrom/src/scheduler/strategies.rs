@@ -193,9 +193,9 @@ impl Strategies {
         result.virtual_time = Duration::ZERO;
         if was_overloaded && result.outcome() != Outcome::Passed {
             result.termination = RunTermination::Overloaded;
-        } else if result.bug_reason().is_some() {
+        } else if result.bug_reason().is_some() && !result.has_only_late_values() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes
-            // `store/latest`.
+            // `store/latest`. Late values in the control test do not end the search.
             if !spec
                 .session
                 .cancellation
