@@ -194,6 +194,12 @@ impl StartedRun<'_> {
         unfinished
     }
 
+    /// Stores why the run aborted. From then on, a user who quits no longer makes its verdict `unknown`.
+    fn write_failure(&self, failure: &anyhow::Error) -> Result<()> {
+        self.interrupts
+            .run_uninterrupted(|| self.directory.write_failure(&format!("{failure:#}")))
+    }
+
     /// Runs the nodes and the clients, and streams the history and the messages to the store.
     fn execute(
         &mut self,
@@ -215,7 +221,7 @@ impl StartedRun<'_> {
         let console = recorder.finish(&mut self.write_errors);
         let ended = ended.inspect_err(|error| {
             // Ignore a write failure, because the run's error is printed anyway.
-            let _ = directory.write_failure(&format!("{error:#}"));
+            let _ = self.write_failure(error);
         })?;
         let write_result = directory.write_recovery(&ended.outcome.recovery_record);
         self.write_errors
@@ -277,7 +283,7 @@ impl StartedRun<'_> {
             console.warning(problem);
         }
         // Ignore further write errors. The run's own failure matters more, and it is printed in any case.
-        let _ = directory.write_failure(&format!("{failure:#}"));
+        let _ = self.write_failure(&failure);
         let summary = RunSummary {
             journal: Some(&outcome.journal),
             failure: Some(&failure),
