@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::records::{Records, to_history_time};
-use crate::history::Operation;
+use super::layout::Payload;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// The error code that a service returns for a read of a key that does not exist.
@@ -32,24 +31,11 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// Returns whether this access happened during `operation`, and came from the node that handled the operation.
-    pub fn belongs_to(&self, records: &Records<'_>, operation: &Operation) -> bool {
-        let (invocation, Some(completion)) = records.invocation_and_completion(operation) else {
-            return false;
-        };
-        let request = &records.table.rows[self.request];
-        let is_during_operation = (invocation.time.as_micros()..=completion.time.as_micros())
-            .contains(&to_history_time(request.sent_us).as_micros());
-        // `ends` returns the names of the message's sender and receiver.
-        let [sender, _] = records.table.ends(request);
-        // In a simulation, consecutive operations can share one instant, so the order of the messages counts too.
-        let is_in_order = records.request_row(operation).is_none_or(|start| {
-            start < self.request
-                && records.table.rows[start]
-                    .answer
-                    .is_none_or(|end| self.request < end)
-        });
-        is_during_operation && is_in_order && sender == records.node(operation)
+    pub fn payload(&self) -> Payload {
+        Payload {
+            name: Some(self.key.clone()),
+            data: self.value.clone(),
+        }
     }
 }
 

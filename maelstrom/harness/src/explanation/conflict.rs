@@ -1,19 +1,16 @@
-//! Explains two state reports that contradict each other, such as two leaders in one term. The events are the messages
-//! on which each node acted, and the kills in between, which may have erased a vote or an entry.
+//! Explains two state reports that contradict each other, such as two leaders in one term. The events are the last
+//! messages that each node received, and the kills in between, which may have erased a vote or an entry.
 
 use super::draft::Draft;
 use super::records::{Records, to_history_time};
 use super::{Explanation, Shape, Tone};
 use crate::audits::{Report, find_conflict};
-use crate::text::shortened;
 use crate::trace::{MessageRow, StateLog};
 
 /// The number of messages that are shown before each report. Two votes make a quorum of five nodes.
 const MESSAGES_PER_REPORT: usize = 2;
 
 const KILLS_MAX: usize = 3;
-
-const BODY_CHARS_MAX: usize = 120;
 
 /// Explains the first conflict between state reports, if there is one and the messages show what led to it.
 pub(super) fn explain(records: &Records<'_>, states: &StateLog) -> Option<Explanation> {
@@ -58,7 +55,7 @@ fn add_report(draft: &mut Draft<'_>, report: &Report) -> Option<usize> {
     received.sort_by_key(|row| row.received_us);
     let mut event = None;
     for row in &received[received.len().saturating_sub(MESSAGES_PER_REPORT)..] {
-        let body = shortened(table.body(row), BODY_CHARS_MAX);
+        let body = records.quote(row);
         let text = format!("{node} received {body} from {}.", table.ends(row)[0]);
         event = Some(draft.add_message(row, Tone::Plain, &table.kinds[row.kind], text));
     }

@@ -8,8 +8,7 @@ use super::phrases::{self, Subject};
 use super::records::{Records, format_duration, to_history_time};
 use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
-use crate::text::{counted, shortened};
-use crate::trace::{FaultInterval, MessageRow};
+use crate::trace::{EndpointRole, FaultInterval, MessageRow, role};
 
 /// A message is *late* for an operation if it was sent at least this long before the operation began.
 const LATE_MESSAGE_AGE: Duration = Duration::from_millis(100);
@@ -20,8 +19,8 @@ const LATE_MESSAGES_MAX: usize = 4;
 #[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub records: &'a Records<'a>,
-    /// What the explanation is about: a key, or a member of a set.
-    pub subject: Subject<'a>,
+    /// What the explanation is about: a key, a value, or both.
+    pub subject: Subject,
     pub events: Vec<Event>,
     /// An optional picture that replaces the timeline. The picture is either a grid of Kafka log offsets or a cycle of
     /// transactions, and it refers to events by index.
@@ -168,13 +167,13 @@ impl<'a> Draft<'a> {
         {
             return;
         }
-        let (node, quote) = (records.table.ends(request)[1], records.quote(request));
+        let (node, quote) = (records.table.ends(request)[1], self.quote(request));
         let (row, text) = match records.answer(request) {
             Some(reply) => (
                 reply,
                 format!(
                     "{node} answered a client's {quote} with {}.",
-                    records.quote(reply)
+                    self.quote(reply)
                 ),
             ),
             None => (request, format!("a client sent {node} {quote}.")),
@@ -195,9 +194,14 @@ impl<'a> Draft<'a> {
             message,
             tone,
             records.kind(message),
-            &records.quote(message),
+            &self.quote(message),
         );
         self.add_fault_that_dropped(message);
+    }
+
+    /// Returns a message's body without its IDs. Of a long list or map, it keeps the part about the subject.
+    pub fn quote(&self, message: &MessageRow) -> String {
+        self.subject.quote_message(self.records.table, message)
     }
 
     /// Returns whether `count` more events fit.
@@ -208,11 +212,6 @@ impl<'a> Draft<'a> {
     /// Returns the history index of every operation that has been added.
     pub fn operation_indices(&self) -> Vec<usize> {
         self.events.iter().filter_map(Event::operation).collect()
-    }
-
-    /// Like [`add_operation`](Draft::add_operation), but takes the operation's index in the history.
-    pub fn add_operation_by_index(&mut self, index: usize, tone: Tone) -> usize {
-        self.add_operation(self.records.operation(index), tone)
     }
 
     /// Adds an operation with a generated label and sentence, and returns the index of its event. If the operation
@@ -228,7 +227,7 @@ impl<'a> Draft<'a> {
             return event;
         }
         let (at, label_and_text) =
-            phrases::describe_operation(self.records, operation, self.subject);
+            phrases::describe_operation(self.records, operation, &self.subject);
         self.add_labeled_operation(operation, at, tone, label_and_text)
     }
 
@@ -313,15 +312,9 @@ impl<'a> Draft<'a> {
         self.timeline.clash = Some((correct_event, wrong_event));
     }
 
-    /// Adds the last messages that crossed a partition late, and reached a node while it prepared a wrong reply. Such a
-    /// node did not answer from its own state alone. If there are any, returns a clause that says so.
-    fn add_late_messages(&mut self) -> Option<String> {
+    /// Adds the last messages that crossed a partition late, and reached a node while it handled `operation`.
+    fn add_late_messages(&mut self, operation: &Operation) {
         let records = self.records;
-        let marks = self.timeline.marks.iter();
-        let mut wrong_marks =
-            marks.filter(|mark| mark.shape == Shape::Operation && mark.tone == Tone::Wrong);
-        let index = wrong_marks.find_map(|mark| self.events[mark.event].operation())?;
-        let operation = records.operation(index);
         let (invocation, completion) = records.invocation_and_completion(operation);
         let (node, period) = (
             records.node(operation),
@@ -356,13 +349,11 @@ impl<'a> Draft<'a> {
             let age = format_duration(to_history_time(
                 row.received_us.unwrap_or_default() - row.sent_us,
             ));
-            let body = shortened(records.table.body(row), 120);
+            let body = self.quote(row);
             let text =
                 format!("{to} received an old message that {from} had sent {age} earlier: {body}.");
             self.add_message(row, Tone::Wrong, kind, text);
         }
-        let messages = counted(late.len(), "old message");
-        (!late.is_empty()).then(|| format!("{node} had just received {messages}"))
     }
 
     /// Adds the run's server-to-server messages, but only if all of them fit within `EVENTS_MAX`. In such a small run,
@@ -404,14 +395,19 @@ impl<'a> Draft<'a> {
 
     /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
     /// `cause` (why).
-    pub fn finish(mut self, anomaly: &str, claim: &str, mut cause: Option<String>) -> Explanation {
+    pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
-            if let Some(clause) = self.add_late_messages() {
-                cause = cause.map(|cause| format!("{cause}; {clause}"));
+            let wrong_operation = (self.timeline.marks.iter())
+                .filter(|mark| mark.shape == Shape::Operation && mark.tone == Tone::Wrong)
+                .find_map(|mark| self.events[mark.event].operation());
+            if let Some(index) = wrong_operation {
+                self.add_late_messages(self.records.operation(index));
             }
             self.add_messages_if_all_fit();
         }
-        self.timeline.value = self.subject.member.map(ToString::to_string);
+        if let Subject { key: None, member } = &self.subject {
+            self.timeline.value = member.as_ref().map(ToString::to_string);
+        }
         let claim = self.records.capitalized(claim);
         let (events, picture) = self.into_events_and_picture();
         Explanation {
@@ -434,8 +430,15 @@ impl<'a> Draft<'a> {
         if !matches!(picture, Picture::Cycle(_)) {
             order.sort_by_key(|&event| {
                 let Event { at, record, .. } = self.events[event];
-                // Simultaneous events are ordered by their position in the message table.
-                (at.as_micros(), records.message_row(record))
+                // Simultaneous events are ordered by their position in the message table. A service may handle two
+                // requests in the opposite order, which only its replies show.
+                let row = records.message_row(record).map(|row| {
+                    let message = &records.table.rows[row];
+                    let is_to_service =
+                        role(records.table.ends(message)[1]) == EndpointRole::Service;
+                    message.answer.filter(|_| is_to_service).unwrap_or(row)
+                });
+                (at.as_micros(), row)
             });
         }
         let sorted_position =

@@ -2,18 +2,19 @@
 //! fault, or delivers one message that was dropped. The run must be deterministic. Nothing is replayed unless the
 //! records already show a cause that blames that fault or message.
 //!
-//! A cause is confirmed if the replay passes. But if a run has several independent anomalies, one intervention cannot
-//! make the run pass. A cause is therefore also confirmed if the anomaly in question is gone from the replay, provided
-//! that a second replay without any faults passes.
+//! A cause is *confirmed* only if the anomaly is gone: the replay passes, the node returns the missing element, or its
+//! sum is right. But a run may have several independent anomalies, and one intervention removes only one of them. A
+//! cause therefore also stands if a sum's error shrinks, or if the contradicting operations do not recur. The evidence
+//! then says only that.
 //!
-//! The second replay is a safeguard. An intervention changes the timing of later events, so the anomaly might merely
-//! have moved to another place in the run. The second replay shows that the anomaly at least depends on faults.
+//! Unless the replay passes, a second replay without any faults must pass. An intervention changes the timing of later
+//! events, so the anomaly might merely have moved. The second replay shows that the anomaly at least depends on faults.
 
 use std::time::Duration;
 
 use super::Evidence;
 use super::anomaly::{Anomaly, Symptom};
-use super::records::Records;
+use super::records::{Records, amount};
 use super::replayer::{Replayed, Replayer, Unconfirmed};
 use crate::check::counter::CounterAnalysis;
 use crate::check::{Results, Verdict};
@@ -29,6 +30,10 @@ const NO_FAULTS: Intervention = Intervention::SuspendFaults(Duration::ZERO, Dura
 /// How long a replay continues after the time of the anomaly's last operation. An intervention shifts later events, and
 /// a checker may need later reads to order the writes. A second costs a twentieth of a challenge's run.
 const HORIZON_MARGIN: Duration = Duration::from_secs(1);
+
+/// An operation of a replay is the same as one of the original run if it has the same client and result, and is at most
+/// this much earlier or later. With much more, a client's earlier read of the same value would match too.
+const SHIFT_MAX: Duration = Duration::from_millis(50);
 
 /// Performs the replays of one run, and caches their outcomes.
 pub(super) struct Experiments<'a> {
@@ -49,7 +54,7 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the evidence that `intervention` prevents the anomaly.
+    /// Returns the evidence that `intervention` prevents or reduces the anomaly.
     pub fn confirm(
         &mut self,
         anomaly: &Anomaly<'_>,
@@ -67,16 +72,14 @@ impl<'a> Experiments<'a> {
             return Ok(Evidence::ReplayPasses(intervention));
         }
         let replay = Records::new(records.workload, results, history, None);
-        if anomaly_recurs(&replay, records, anomaly) {
-            return Err(Unconfirmed::Rejected);
-        }
+        let evidence = compare(anomaly, &replay, intervention).ok_or(Unconfirmed::Rejected)?;
         let without_faults = self.without_faults.get_or_insert_with(|| {
             let replay = self.replayer.replay(records, NO_FAULTS, Duration::ZERO)?;
             is_valid(&replay.results)
                 .then_some(())
                 .ok_or(Unconfirmed::Rejected)
         });
-        without_faults.map(|()| Evidence::ReplayCures(intervention))
+        without_faults.map(|()| evidence)
     }
 
     /// Returns a replay with `intervention` that reaches `horizon`. Runs it unless it is cached or would exceed
@@ -104,7 +107,7 @@ impl<'a> Experiments<'a> {
     }
 }
 
-/// Returns the time until which `anomaly_recurs` needs the history of a replay.
+/// Returns the time until which `compare` needs the history of a replay.
 fn horizon(anomaly: &Anomaly<'_>) -> Duration {
     match anomaly.symptoms.first() {
         // Only the final reads decide these.
@@ -124,57 +127,56 @@ fn is_valid(results: &Results) -> bool {
     results.workload().verdict() == Verdict::Valid
 }
 
-/// Returns whether a replay shows the same anomaly as the original run.
-fn anomaly_recurs(replay: &Records<'_>, original: &Records<'_>, anomaly: &Anomaly<'_>) -> bool {
+/// Returns what `intervention` changed about the anomaly in a replay that still fails, or `None` if it did not help.
+fn compare(
+    anomaly: &Anomaly<'_>,
+    replay: &Records<'_>,
+    intervention: Intervention,
+) -> Option<Evidence> {
+    let original = anomaly.draft.records;
     match anomaly.symptoms.first() {
         Some(Symptom::MissingElement(missing)) => {
             let node = original.node(missing.read);
-            let mut completions = replay
+            let last_read = replay
                 .history
                 .clients()
-                .rev()
-                .filter(|op| op.kind == Kind::Ok);
-            let last_read = completions.find(|op| op.f == "read" && replay.node(op) == node);
-            last_read.is_none_or(|read| {
-                !read
-                    .value
-                    .as_seq()
-                    .unwrap_or_default()
-                    .contains(missing.element)
-            })
+                .rfind(|op| op.kind == Kind::Ok && op.f == "read" && replay.node(op) == node)?;
+            last_read
+                .value
+                .as_seq()?
+                .contains(missing.element)
+                .then_some(Evidence::ReplayCures(intervention))
         }
         Some(Symptom::WrongSum { read }) => {
-            // A counter read returned the wrong sum. Several causes may contribute to the error, and the intervention
-            // removes only one of them. The anomaly therefore counts as gone if the size of the error changes.
+            let analysis = replay.results.workload_as::<CounterAnalysis>()?;
             let node = original.node(read);
-            let sum_error = |records: &Records<'_>| {
-                let analysis = records.results.workload_as::<CounterAnalysis>()?;
-                let read = analysis
-                    .errors
-                    .iter()
-                    .find(|read| records.node(read) == node)?;
-                // `certain` is the sum of the acknowledged additions.
-                Some(i128::from(read.value.as_int()?) - analysis.certain)
+            let Some(new_read) = analysis.errors.iter().find(|it| replay.node(it) == node) else {
+                let mut final_reads = analysis.final_reads.iter();
+                return final_reads
+                    .any(|it| replay.node(it) == node)
+                    .then_some(Evidence::ReplayCures(intervention));
             };
-            sum_error(replay) == sum_error(original)
+            // `certain` is the sum of the acknowledged additions.
+            let before = amount(read) - original.results.workload_as::<CounterAnalysis>()?.certain;
+            let after = amount(new_read) - analysis.certain;
+            let errors = [before, after].map(i128::unsigned_abs);
+            (errors[1] < errors[0]).then_some(Evidence::ReplayShrinks(intervention, errors))
         }
         _ => {
-            // `anomaly.draft` is the unfinished explanation of the anomaly, and lists the operations involved. The
-            // anomaly recurs if the checker rejects one of those operations in the replay.
-            let involved_indices = anomaly.draft.operation_indices();
+            let involved = original.operations(&anomaly.draft.operation_indices());
             let is_same = |a: &Operation, b: &Operation| {
-                (a.process, a.time, &a.value) == (b.process, b.time, &b.value)
+                (a.process, a.kind, &a.value) == (b.process, b.kind, &b.value)
+                    && a.time.abs_diff(b.time) <= SHIFT_MAX
             };
-            let rejected_operations = replay
-                .contradictions
+            // The checker reports only some examples, so it may not mention operations that did recur.
+            let have_all_recurred = involved
                 .iter()
-                .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?));
-            rejected_operations.into_iter().any(|rejected_operation| {
-                original
-                    .operations(&involved_indices)
-                    .iter()
-                    .any(|involved_operation| is_same(involved_operation, rejected_operation))
-            })
+                .all(|op| replay.history.clients().any(|it| is_same(op, it)));
+            let is_still_rejected = (replay.contradictions.iter())
+                .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?))
+                .any(|rejected| involved.iter().any(|op| is_same(op, rejected)));
+            (!have_all_recurred && !is_still_rejected)
+                .then_some(Evidence::ReplayDiffers(intervention))
         }
     }
 }

@@ -7,94 +7,62 @@ use super::{Evidence, Explanation};
 use crate::net::{Fate, Intervention};
 use crate::trace::{FaultInterval, MessageRow};
 
-/// A kind of cause. If several explain an anomaly, Eddy reports the first, so the more specific ones come first.
-/// `docs/explanations.md` describes each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Cause {
-    PollsSkipRequestedOffset,
-    PollOutOfOrder,
-    PrematureError,
-    LostUpdate,
-    UncheckedWrite,
-    IgnoredRefusal,
-    OverwroteAfterRestart,
-    Overwritten,
-    StoredTwice,
-    StaleServiceRead,
-    CountedTwice,
-    AdditionsDropped,
-    OwnAdditionsOnly,
-    SplitBrain,
-    CrossedUpdates,
-    IsolatedAnswer,
-    OldValueReturned,
-    Killed,
-    MissedUpdate,
-    SetReplaced,
-    NeverResent,
-    Discarded,
-    NotForwarded,
-    ArrivedLate,
-    NeverSent,
-    PollOvertookSend,
-    PollFromWrongOffset,
-    NoMessages,
-    LocalAnswer,
-    Interleaved,
-    ClockIds,
-    RoundedIds,
-    SameIdSequence,
-    UnmatchedReply,
-    UnansweredRequest,
-    SilentNode,
-    RepeatsWithoutProgress,
-    SilentLink,
+macro_rules! causes {
+    ($($variant:ident = $name:literal,)*) => {
+        /// A kind of cause. If several explain an anomaly, Eddy reports the first, so the more specific ones come first.
+        /// `docs/explanations.md` describes each.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub(super) enum Cause {
+            $($variant,)*
+        }
+
+        impl Cause {
+            /// Returns the name that appears in `results.json`.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Cause::$variant => $name,)*
+                }
+            }
+        }
+    };
 }
 
-impl Cause {
-    /// Returns the name that appears in `results.json`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Cause::PollsSkipRequestedOffset => "polls-skip-requested-offset",
-            Cause::PollOutOfOrder => "poll-out-of-order",
-            Cause::PrematureError => "premature-error",
-            Cause::LostUpdate => "lost-update",
-            Cause::UncheckedWrite => "unchecked-write",
-            Cause::IgnoredRefusal => "ignored-refusal",
-            Cause::OverwroteAfterRestart => "overwrote-after-restart",
-            Cause::Overwritten => "overwritten",
-            Cause::StoredTwice => "stored-twice",
-            Cause::StaleServiceRead => "stale-service-read",
-            Cause::CountedTwice => "counted-twice",
-            Cause::AdditionsDropped => "additions-dropped",
-            Cause::OwnAdditionsOnly => "own-additions-only",
-            Cause::SplitBrain => "split-brain",
-            Cause::CrossedUpdates => "crossed-updates",
-            Cause::IsolatedAnswer => "isolated-answer",
-            Cause::OldValueReturned => "old-value-returned",
-            Cause::Killed => "killed",
-            Cause::MissedUpdate => "missed-update",
-            Cause::SetReplaced => "set-replaced",
-            Cause::NeverResent => "never-resent",
-            Cause::Discarded => "discarded",
-            Cause::NotForwarded => "not-forwarded",
-            Cause::ArrivedLate => "arrived-late",
-            Cause::NeverSent => "never-sent",
-            Cause::PollOvertookSend => "poll-overtook-send",
-            Cause::PollFromWrongOffset => "poll-from-wrong-offset",
-            Cause::NoMessages => "no-messages",
-            Cause::LocalAnswer => "local-answer",
-            Cause::Interleaved => "interleaved",
-            Cause::ClockIds => "clock-ids",
-            Cause::RoundedIds => "rounded-ids",
-            Cause::SameIdSequence => "same-id-sequence",
-            Cause::UnmatchedReply => "unmatched-reply",
-            Cause::UnansweredRequest => "unanswered-request",
-            Cause::SilentNode => "silent-node",
-            Cause::RepeatsWithoutProgress => "repeats-without-progress",
-            Cause::SilentLink => "silent-link",
-        }
-    }
+causes! {
+    PollsSkipRequestedOffset = "polls-skip-requested-offset",
+    PollOutOfOrder = "poll-out-of-order",
+    PrematureError = "premature-error",
+    LostUpdate = "lost-update",
+    IgnoredRefusal = "ignored-refusal",
+    OverwroteAfterRestart = "overwrote-after-restart",
+    Overwritten = "overwritten",
+    StaleServiceRead = "stale-service-read",
+    CountedTwice = "counted-twice",
+    AdditionsDropped = "additions-dropped",
+    OwnAdditionsOnly = "own-additions-only",
+    SplitBrain = "split-brain",
+    CrossedUpdates = "crossed-updates",
+    IsolatedAnswer = "isolated-answer",
+    Killed = "killed",
+    MissedUpdate = "missed-update",
+    SetReplaced = "set-replaced",
+    NeverResent = "never-resent",
+    Discarded = "discarded",
+    NotForwarded = "not-forwarded",
+    ArrivedLate = "arrived-late",
+    NeverSent = "never-sent",
+    PollOvertookSend = "poll-overtook-send",
+    PollFromWrongOffset = "poll-from-wrong-offset",
+    NoMessages = "no-messages",
+    LocalAnswer = "local-answer",
+    Interleaved = "interleaved",
+    ClockIds = "clock-ids",
+    RoundedIds = "rounded-ids",
+    SameIdSequence = "same-id-sequence",
+    UnmatchedReply = "unmatched-reply",
+    UnansweredRequest = "unanswered-request",
+    SilentNode = "silent-node",
+    RepeatsWithoutProgress = "repeats-without-progress",
+    SilentLink = "silent-link",
 }
 
 /// A selection of events, and the cause that they show, if any.

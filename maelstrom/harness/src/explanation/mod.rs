@@ -10,7 +10,8 @@
 //! fault. A run without an anomaly may still have a `stall`, a `conflict` or a lost `commit` to explain.
 //!
 //! An explanation is a selection of recorded events. Every count, and every "never" or "every", is computed from the
-//! records, and `tests/audit/` checks those sentences independently. If the events show no cause, they appear alone.
+//! records, and module `link` decides which events belong together. If the events show no cause, they appear alone.
+//! `tests/audit/` checks those counts and links against stored runs, with code of its own.
 //!
 //! The same [`Explanation`] appears on the console, in the HTML pages, in `results.json` and in the report of a shrunk
 //! (minimized) run. Its [`Picture`] describes how to draw it.
@@ -23,9 +24,12 @@ mod conflict;
 mod draft;
 mod experiment;
 mod finding;
+mod layout;
+mod link;
 mod logs;
 mod loss;
 mod phrases;
+mod quote;
 mod records;
 mod replayer;
 mod results;

@@ -21,12 +21,12 @@ const ELEMENTS_SHOWN: usize = 5;
 /// An excerpt of a list shows the relevant element, and this many elements on each side of it.
 const CONTEXT_ELEMENTS: usize = 2;
 
-/// What an explanation is about: a key, or a member of a set. If `key` is given, an operation is described only by its
-/// effect on that key. If `member` is given, a read is described only by whether it returned that member.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Subject<'a> {
-    pub key: Option<&'a Value>,
-    pub member: Option<&'a Value>,
+/// What an explanation is about. If `key` is given, an operation is described only by its effect on that key. If `member`
+/// is given, a read of a set is described only by whether it returned that member. Quotes keep the parts about both.
+#[derive(Clone, Default)]
+pub(super) struct Subject {
+    pub key: Option<Value>,
+    pub member: Option<Value>,
 }
 
 /// The effect of a register operation or a transaction on one key.
@@ -77,6 +77,9 @@ impl<'a> KeyAccess<'a> {
                 format!("{old} → {new}"),
                 format!("changed key {key} from {old} to {new}"),
             ),
+            [Some(_), None] if self.observed.is_some_and(Value::is_nil) => {
+                ("read: empty".to_owned(), format!("found key {key} empty"))
+            }
             [Some(old), None] => (
                 format!("read {old}"),
                 format!("read value {old} from key {key}"),
@@ -120,7 +123,7 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
 pub(super) fn describe_operation(
     records: &Records<'_>,
     operation: &Operation,
-    subject: Subject<'_>,
+    subject: &Subject,
 ) -> (Duration, [String; 2]) {
     let (invocation, completion) = records.invocation_and_completion(operation);
     let ok_completion = records.ok_completion(operation);
@@ -135,6 +138,7 @@ pub(super) fn describe_operation(
     let node_phrase = |preposition: &str| records.node_phrase(operation, preposition);
     let key_access = subject
         .key
+        .as_ref()
         .and_then(|key| Some((key, KeyAccess::from_operation(records, operation, key)?)));
     let effects = records.workload.effects(invocation);
     // An operation on a set or a counter has one effect, without a key.
@@ -157,7 +161,7 @@ pub(super) fn describe_operation(
         let outcome = describe_outcome(invocation, completion, result);
         format!("asked{}: {request} → {outcome}", node_phrase(" "))
     };
-    let (label, action) = match (key_access, phrase, subject.member) {
+    let (label, action) = match (key_access, phrase, &subject.member) {
         (Some((key, key_access)), ..) => {
             let (label, action) = key_access.describe(key);
             (
@@ -227,8 +231,10 @@ pub(super) fn describe_operation(
         }
         _ => {
             let request = describe_request(invocation);
-            let result = (value != &invocation.value && value.as_map().is_none())
-                .then(|| summarize_micro_ops(value).unwrap_or_else(|| value.to_prose()));
+            let result = (value != &invocation.value && value.as_map().is_none()).then(|| {
+                summarize_micro_ops(value)
+                    .unwrap_or_else(|| shortened(&value.to_prose(), VALUE_CHARS_MAX))
+            });
             let action = asked(&request, result);
             (summarize_micro_ops(value).unwrap_or(request), action)
         }
@@ -279,11 +285,10 @@ fn describe_register_access(effects: &[Effect<'_>]) -> Option<String> {
     })
 }
 
-/// Describes the micro-operations (reads, writes, sends or polls) that make up `value`. The description has at most
-/// `VALUE_CHARS_MAX` characters. Returns `None` if the value is not a list of micro-operations.
+/// Describes the micro-operations (reads, writes, sends or polls) that make up `value`. Any of them may be
+/// the one in question, so none is left out. Returns `None` if the value is not a list of micro-operations.
 fn summarize_micro_ops(value: &Value) -> Option<String> {
     describe_micro_ops(value, ELEMENTS_SHOWN)
-        .map(|description| shortened(&description, VALUE_CHARS_MAX))
 }
 
 fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
@@ -335,8 +340,7 @@ fn describe_outcome(
     let latency = reply.time.saturating_sub(invocation.time);
     let latency_suffix =
         (latency.as_millis() > 0).then(|| format!(", after {}", format_duration(latency)));
-    let result = Some(shortened(&result, VALUE_CHARS_MAX));
-    [result, error, latency_suffix]
+    [Some(result), error, latency_suffix]
         .into_iter()
         .flatten()
         .collect()

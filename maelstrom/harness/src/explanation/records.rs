@@ -8,28 +8,20 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use serde_json::Value as Json;
-
 use super::Record;
 use super::access::{self, Access};
-use super::phrases::list;
+use super::phrases::{Subject, list};
 use crate::check::{Contradiction, Results};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 use crate::net::Fate;
 use crate::service::NAMES as SERVICE_NAMES;
-use crate::text::shortened;
 use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
 use crate::values::{ValueFields, ValueKind};
 use crate::workload::Decoder;
 
 /// The index of a message in the message table.
 pub(super) type Row = usize;
-
-const BODY_CHARS_MAX: usize = 200;
-
-/// A long list or map is cut to this length, so that the fields after it stay visible.
-const COLLECTION_CHARS_MAX: usize = 48;
 
 /// The empty message table, for runs that recorded no messages.
 static NO_MESSAGES: LazyLock<MessageTable> = LazyLock::new(MessageTable::default);
@@ -128,34 +120,9 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns a message's body without its IDs.
+    /// Returns a message's body without its IDs, for a sentence that is not about one key or value.
     pub fn quote(&self, row: &MessageRow) -> String {
-        let body = self.table.body(row);
-        if self.table.is_body_truncated(row) {
-            return format!(
-                "{} of more than {} KiB",
-                self.kind(row),
-                (body.len() - 1) / 1024
-            );
-        }
-        let Ok(Json::Object(fields)) = body.parse() else {
-            return shortened(body, BODY_CHARS_MAX);
-        };
-        let mut fields = Vec::from_iter(fields);
-        fields.retain(|(name, _)| name != "msg_id" && name != "in_reply_to");
-        fields.sort_by_key(|(name, _)| name != "type");
-        let fields = fields.into_iter().map(|(name, value)| {
-            let max_chars = if value.is_string() {
-                BODY_CHARS_MAX
-            } else {
-                COLLECTION_CHARS_MAX
-            };
-            format!("{name:?}:{}", shortened(&value.to_string(), max_chars))
-        });
-        shortened(
-            &format!("{{{}}}", Vec::from_iter(fields).join(",")),
-            BODY_CHARS_MAX,
-        )
+        Subject::default().quote_message(self.table, row)
     }
 
     /// Returns the most recent successful reads in a set workload, latest first. Each `SetRead` says whether the read

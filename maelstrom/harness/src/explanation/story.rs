@@ -7,14 +7,10 @@ use super::Tone;
 use super::access::Access;
 use super::draft::Draft;
 use super::finding::{Cause, Finding};
-use super::records::{Records, to_history_time};
-use crate::trace::MessageRow;
+use super::records::{Records, Row, to_history_time};
 
 /// The headline and the picture quote a value only if it has at most this many characters.
 const SHORT_VALUE_CHARS: usize = 16;
-
-/// An event quotes this many characters from each end of a long value.
-const VALUE_END_CHARS: usize = 30;
 
 #[derive(Clone, Copy)]
 pub(super) struct Story<'a> {
@@ -25,8 +21,6 @@ pub(super) struct Story<'a> {
     pub overwrite: Option<&'a Access>,
     /// The read that should have returned the value.
     pub read: Option<&'a Access>,
-    /// The entry that matters, if the key holds a map.
-    pub entry: Option<&'a str>,
 }
 
 impl<'a> Story<'a> {
@@ -36,7 +30,6 @@ impl<'a> Story<'a> {
             stored,
             overwrite: None,
             read: None,
-            entry: None,
         }
     }
 
@@ -104,7 +97,7 @@ impl<'a> Story<'a> {
             (self.read, Tone::Wrong),
         ] {
             if let Some(access) = access.filter(|_| draft.has_room_for(1)) {
-                add_access(&mut draft, access, self.entry, tone);
+                add_access(&mut draft, access, tone);
             }
         }
         draft
@@ -179,34 +172,38 @@ impl<'a> Story<'a> {
     }
 }
 
-/// Blames a node for acknowledging a client's `request`, although a service had refused its write `attempt`.
-pub(super) fn tell_refusal<'a>(
-    mut draft: Draft<'a>,
-    request: &MessageRow,
-    attempt: &MessageRow,
-) -> Option<Finding<'a>> {
-    let records = draft.records;
-    let ([node, service], refusal) = (records.table.ends(attempt), records.answer(attempt)?);
-    let text = format!(
-        "{service} answered {node}'s {} with {}.",
-        records.quote(attempt),
-        records.quote(refusal)
-    );
-    draft.add_message(refusal, Tone::Wrong, "cas refused", text);
-    let clause = format!(
-        "{service} refused a compare-and-set of {node}, which still acknowledged the {}",
-        records.kind(request)
-    );
-    Some(draft.blame(Cause::IgnoredRefusal, clause))
+/// Adds a service's refusal of the write `attempt` as an event.
+pub(super) fn add_refusal(draft: &mut Draft<'_>, attempt: Row) {
+    let (records, attempt) = (draft.records, &draft.records.table.rows[attempt]);
+    let [node, service] = records.table.ends(attempt);
+    if let Some(refusal) = records.answer(attempt) {
+        let [request, reply] = [attempt, refusal].map(|row| draft.quote(row));
+        let text = format!("{service} answered {node}'s {request} with {reply}.");
+        draft.add_message(refusal, Tone::Wrong, "cas refused", text);
+    }
 }
 
-/// Adds one access as an event. Of a large map, the event shows only `entry`.
-pub(super) fn add_access(draft: &mut Draft<'_>, access: &Access, entry: Option<&str>, tone: Tone) {
+/// Blames a node for acknowledging a client's `request`, although a service had refused its write `attempt`.
+pub(super) fn blame_refusal(draft: Draft<'_>, request: Row, attempt: Row) -> Finding<'_> {
+    let (records, rows) = (draft.records, &draft.records.table.rows);
+    let [node, service] = records.table.ends(&rows[attempt]);
+    let clause = format!(
+        "{service} refused a compare-and-set of {node}, which still acknowledged the {}",
+        records.kind(&rows[request])
+    );
+    draft.blame(Cause::IgnoredRefusal, clause)
+}
+
+/// Adds one access as an event.
+pub(super) fn add_access(draft: &mut Draft<'_>, access: &Access, tone: Tone) {
     let (records, table) = (draft.records, draft.records.table);
     let request = &table.rows[access.request];
     let ([node, service], kind) = (table.ends(request), records.kind(request));
-    let (key, value) = (&access.key, quote(&access.value, entry));
+    let (key, value) = (&access.key, draft.subject.quote(&access.value));
     let text = match (access.is_read, kind) {
+        (true, "read") if access.value.is_null() => {
+            format!("{node} found key {key} of {service} empty.")
+        }
         (true, "read") => format!("{node} read {value} from key {key} of {service}."),
         (true, _) => format!(
             "{service} accepted {node}'s {kind} of {value} to key {key}, which changed nothing."
@@ -227,30 +224,14 @@ pub(super) fn add_access(draft: &mut Draft<'_>, access: &Access, entry: Option<&
     node.clone_into(&mut draft.events[event].place);
 }
 
-fn quote(value: &Json, entry: Option<&str>) -> String {
-    let text: Vec<char> = value.to_string().chars().collect();
-    match (value, entry) {
-        (Json::Null, _) => "nothing".to_owned(),
-        _ if text.len() <= 2 * VALUE_END_CHARS => String::from_iter(text),
-        (Json::Object(map), Some(entry)) if map.contains_key(entry) => {
-            format!("{{…{entry:?}:{}…}}", quote(&map[entry], None))
-        }
-        _ => String::from_iter(
-            [
-                &text[..VALUE_END_CHARS],
-                &['…'],
-                &text[text.len() - VALUE_END_CHARS..],
-            ]
-            .concat(),
-        ),
+fn short_value(access: &Access) -> Option<String> {
+    match &access.value {
+        Json::Null if access.is_read => Some("an empty key".to_owned()),
+        value => Some(value.to_string()).filter(|text| text.chars().count() <= SHORT_VALUE_CHARS),
     }
 }
 
-fn short_value(access: &Access) -> Option<String> {
-    Some(quote(&access.value, None)).filter(|text| text.chars().count() <= SHORT_VALUE_CHARS)
-}
-
 /// Returns the value of an access, or `fallback` if it is too long for a headline.
-pub(super) fn value_or(access: &Access, fallback: &str) -> String {
+fn value_or(access: &Access, fallback: &str) -> String {
     short_value(access).unwrap_or_else(|| fallback.to_owned())
 }

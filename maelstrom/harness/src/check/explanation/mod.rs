@@ -88,6 +88,14 @@ pub enum Evidence {
     /// The records show the cause, but replays could neither confirm nor refute it within their budget.
     #[doc(hidden)]
     ReplayTooLong,
+    /// The intervention brings a wrong sum closer to the right one, from the first distance to the second. The run passes
+    /// when it is replayed without any faults.
+    #[doc(hidden)]
+    ReplayShrinks(Intervention, [u128; 2]),
+    /// With the intervention, the contradicting operations do not all recur, but the run still fails. It passes when it
+    /// is replayed without any faults.
+    #[doc(hidden)]
+    ReplayDiffers(Intervention),
 }
 
 impl Evidence {
@@ -108,6 +116,18 @@ impl Evidence {
             Evidence::ReplayCures(intervention) => {
                 format!(
                     "Confirmed by replay: {}, this anomaly disappears, and without any fault the run passes.",
+                    describe_intervention(intervention)
+                )
+            }
+            Evidence::ReplayShrinks(intervention, [before, after]) => {
+                format!(
+                    "In a replay {}, the sum is off by {after} instead of {before}. Without any fault, the run passes.",
+                    describe_intervention(intervention)
+                )
+            }
+            Evidence::ReplayDiffers(intervention) => {
+                format!(
+                    "In a replay {}, these operations do not all recur, but the run still fails. Without any fault, it passes.",
                     describe_intervention(intervention)
                 )
             }

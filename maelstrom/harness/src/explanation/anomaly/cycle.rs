@@ -4,6 +4,7 @@
 //! An explanation has a one-sentence headline, a list of events and a picture. There is one event for each dependency.
 
 use std::collections::BTreeSet;
+use std::slice;
 
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::txn::{Dependency, TxnAnalysis, step_in_words};
@@ -111,17 +112,24 @@ fn writer_in_fractured_read(dependencies: &[Dependency]) -> Option<usize> {
     }
 }
 
+/// Returns a phrase such as `Two transactions on n0 and n1`, or `… of client 3` if the nodes are unknown.
+pub(super) fn describe_transactions(records: &Records<'_>, operations: &[&Operation]) -> String {
+    let count = ["Two", "Three", "Four", "Five", "Six"][operations.len() - 2];
+    let nodes: BTreeSet<String> = operations.iter().map(|op| records.node(op)).collect();
+    let preposition = if records.are_nodes_known(operations) {
+        "on"
+    } else {
+        "of"
+    };
+    format!("{count} transactions {preposition} {}", list(nodes))
+}
+
 impl<'a> Cycle<'a> {
     /// Returns the two halves of the headline. The first half, the *claim*, states what is wrong. The second half gives
     /// the evidence. `clauses` holds a description of each dependency.
     fn headline_parts(&self, records: &Records<'_>, clauses: &[String]) -> (String, String) {
         let (count, dependencies) = (self.operations.len(), self.dependencies);
-        let count_word = ["Two", "Three", "Four", "Five", "Six"][count - 2];
-        let nodes: BTreeSet<String> = self.operations.iter().map(|op| records.node(op)).collect();
-        let are_nodes_known = records.are_nodes_known(&self.operations);
-        // The subject is "transactions on n1" if the nodes are known, and "transactions of client 3" otherwise.
-        let preposition = if are_nodes_known { "on" } else { "of" };
-        let subject = format!("{count_word} transactions {preposition} {}", list(nodes));
+        let subject = describe_transactions(records, &self.operations);
         let contradiction_claim = format!("{subject} contradict each other");
         let [first, second] = clauses else {
             let order = (1..count).map(|number| format!("T{number} comes before T{}", number + 1));
@@ -144,7 +152,24 @@ impl<'a> Cycle<'a> {
                 &missed_dependency.key,
             ]
             .map(format_value);
+            let has_seen_it_too = records.workload.reads(self.operations[reader]).any(|read| {
+                let values = read.value.as_seq().unwrap_or(slice::from_ref(read.value));
+                Some(read.key) == missed_dependency.key.as_ref()
+                    && values
+                        .iter()
+                        .any(|it| Some(it) == missed_dependency.next.as_ref())
+            });
+            let reread_phrase =
+                records.subject_and_verb(&[self.operations[reader]], ["returned", "read"]);
             let (writer, reader) = (writer + 1, reader + 1);
+            if has_seen_it_too {
+                return (
+                    format!("{reread_phrase} two versions of key {other_key} in one transaction"),
+                    format!(
+                        "one read of T{reader} saw value {next}, which T{writer} wrote, and another did not"
+                    ),
+                );
+            }
             return (
                 format!("{reader_phrase} only a part of transaction T{writer}"),
                 format!(
@@ -247,7 +272,6 @@ impl<'a> Cycle<'a> {
                     write,
                     missed_by: reader,
                     key,
-                    seen_value: None,
                     expected_value: value,
                 };
                 // In write skew, the read may precede the write, so nothing was lost.

@@ -1,28 +1,26 @@
 //! Finds examples of two anomalies, for use in the explanation of a failed run. In the first anomaly, two reads
-//! disagree about the order of a list. In the second, several transactions overwrite the same version of a key.
+//! disagree about the order of a list. In the second, two transactions read the same version of a key and then change it.
 //!
 //! A `Contradiction` is a finding of the checker. Each example is an `Anomaly`, whose `Draft` collects the events to
 //! show to the user.
 
 use std::collections::BTreeSet;
 
-use super::register::double_overwrite_claim;
+use super::cycle::describe_transactions;
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
-use crate::explanation::phrases::{KeyAccess, excerpt};
+use crate::explanation::phrases::{KeyAccess, excerpt, list};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
+use crate::workload::DataModel;
 
 /// The maximum number of keys to examine when looking for reads that disagree.
 const KEYS_MAX: usize = 8;
 /// The maximum number of reads to compare for each key. The reads with the shortest lists are kept.
 const READS_MAX: usize = 60;
-
-/// When several transactions overwrote the same version, an example shows at most this many of them.
-const OVERWRITES_MAX: usize = 3;
 
 /// Returns examples of reads that disagree about the order of a list, at most one per key. If there are no such
 /// examples, looks for transactions that overwrote the same version, and returns at most one example of that anomaly.
@@ -116,7 +114,6 @@ fn describe_order_conflict<'a>(
             write,
             missed_by,
             key,
-            seen_value: None,
             expected_value: diverging_elements[0],
         })
     });
@@ -153,26 +150,15 @@ fn describe_order_conflict<'a>(
         )
     });
     draft.set_contradiction(events[0], events[1]);
-    let are_nodes_known = records.are_nodes_known(&[first, second]);
-    let [a, b] = [first, second].map(|read| records.node(read));
-    let lost_element = diverging_elements[0].to_prose();
-    let claim = match (is_lost, are_nodes_known) {
-        (false, true) => format!(
-            "{a} returned [{first_list}] for key {key_name}, but {b} returned [{second_list}]"
-        ),
-        (false, false) => {
-            format!("{a} read [{first_list}] from key {key_name}, but {b} read [{second_list}]")
-        }
-        (true, true) => {
-            format!(
-                "key {key_name} lost element {lost_element} ({a} returned [{first_list}], and later {b} returned [{second_list}])"
-            )
-        }
-        (true, false) => {
-            format!(
-                "key {key_name} lost element {lost_element} ({a} read [{first_list}], and later {b} read [{second_list}])"
-            )
-        }
+    let [a, b] =
+        [first, second].map(|read| records.subject_and_verb(&[read], ["returned", "read"]));
+    let claim = if is_lost {
+        format!(
+            "key {key_name} lost element {} ({a} [{first_list}], and later {b} [{second_list}])",
+            diverging_elements[0].to_prose()
+        )
+    } else {
+        format!("{a} [{first_list}] for key {key_name}, but {b} [{second_list}]")
     };
     Some(Anomaly {
         symptoms: [missed_write, lost_write, order_symptom]
@@ -197,30 +183,52 @@ fn find_append<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Optio
     })
 }
 
-/// Describes transactions that read the same version of a key and then overwrote it.
+/// Describes two transactions that read the same version of a key and then changed it.
 fn describe_overwrites<'a>(
     records: &'a Records<'a>,
     contradiction: &'a Contradiction,
 ) -> Option<Anomaly<'a>> {
     let (key, version) = (contradiction.key.as_ref()?, contradiction.values.first()?);
-    let mut operations = records.operations(&contradiction.operations);
-    operations.truncate(OVERWRITES_MAX);
-    let first_two: [&Operation; 2] = *operations.first_chunk()?;
-    let mut draft = Draft::new(records);
-    draft.subject.key = Some(key);
-    let missed_write = MissedWrite {
-        write: first_two[0],
-        missed_by: first_two[1],
-        key,
-        seen_value: None,
-        expected_value: KeyAccess::from_operation(records, first_two[0], key)?.written?,
+    let pair: [&Operation; 2] = *records
+        .operations(&contradiction.operations)
+        .first_chunk()?;
+    let is_list = records.workload.data_model() == Some(DataModel::Lists);
+    let describe_read = |value: &Value| match value.as_seq() {
+        Some([_, ..]) => format!("read [{}]", excerpt(value, None)),
+        _ if is_list => "read []".to_owned(),
+        _ => format!("read {}", value.to_plain_json()),
     };
-    let events = first_two.map(|operation| draft.add_operation(operation, Tone::Wrong));
-    for operation in &operations[2..] {
-        draft.add_operation(operation, Tone::Wrong);
-    }
+    let verb = if is_list { "appended" } else { "wrote" };
+    let (mut draft, key_name) = (Draft::new(records), key.to_prose());
+    let events = pair.map(|operation| {
+        let effects = records.workload.effects(operation);
+        let steps = effects.iter().filter(|it| it.key == key).map(|step| {
+            if step.is_write() {
+                format!("{verb} {}", step.value.to_prose())
+            } else {
+                describe_read(step.value)
+            }
+        });
+        let text = format!(
+            "{}. In key {key_name}, it {}.",
+            records.describe_action(operation, "ran a transaction", " on "),
+            list(steps)
+        );
+        let label = describe_read(version);
+        draft.add_labeled_operation(operation, operation.time, Tone::Wrong, [label, text])
+    });
     draft.set_contradiction(events[0], events[1]);
-    let claim = double_overwrite_claim(records, key, version, &operations);
+    let claim = format!(
+        "{} both {} from key {key_name} and then {verb} to it",
+        describe_transactions(records, &pair),
+        describe_read(version)
+    );
+    let missed_write = MissedWrite {
+        write: pair[0],
+        missed_by: pair[1],
+        key,
+        expected_value: KeyAccess::from_operation(records, pair[0], key)?.written?,
+    };
     Some(Anomaly {
         symptoms: vec![Symptom::MissedWrite(missed_write)],
         ..Anomaly::new(&contradiction.anomaly, claim, draft)

@@ -11,10 +11,7 @@ use crate::explanation::records::{Records, format_duration};
 use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
-use crate::workload::Phrase;
-
-/// The maximum length of a claim, in characters. The *claim* is the part of the headline that states what is wrong.
-const CLAIM_CHARS_MAX: usize = 220;
+use crate::workload::{Effect, Phrase};
 
 /// The maximum length of a value in a claim, in characters.
 const VALUE_CHARS_MAX: usize = 80;
@@ -89,8 +86,12 @@ fn failed_write_symptom<'a>(
     records: &Records<'_>,
     operation: &'a Operation,
 ) -> Option<Symptom<'a>> {
-    let value = records.workload.writes(operation).next()?.value;
-    (operation.kind == Kind::Fail).then_some(Symptom::FailedWriteWasRead { operation, value })
+    let Effect { key, value, .. } = records.workload.writes(operation).next()?;
+    (operation.kind == Kind::Fail).then_some(Symptom::FailedWriteWasRead {
+        operation,
+        key,
+        value,
+    })
 }
 
 /// Returns a draft explanation that lists the first few operations and faults of a run. The run does not need to have
@@ -267,8 +268,7 @@ fn describe_term_regression<'a>(
 
 /// Turns a checker's description into a claim. The claim cites no operations, because the events already show them.
 fn quote_checker(description: &str) -> String {
-    let claim = without_citations(first_example(description));
-    shortened(claim.trim_end_matches('.'), CLAIM_CHARS_MAX)
+    without_citations(first_example(description).trim_end_matches('.'))
 }
 
 #[cfg(test)]

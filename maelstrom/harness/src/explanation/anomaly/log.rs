@@ -91,7 +91,6 @@ fn describe_collision<'a>(
         write: sends[0],
         missed_by: sends[1],
         key,
-        seen_value: None,
         expected_value: message,
     };
     let [a, b] = pair.map(|send| {
@@ -183,9 +182,14 @@ fn describe_in_grid<'a>(
     let failure_event = failed_send.map(|(send, _)| affected.failed_send_event(send));
     draft.events = failure_event.into_iter().chain(view_events).collect();
     draft.picture = Some(picture);
-    let mut symptoms = Vec::from_iter(
-        failed_send.map(|(operation, value)| Symptom::FailedWriteWasRead { operation, value }),
-    );
+    let mut symptoms =
+        Vec::from_iter(
+            failed_send.map(|(operation, value)| Symptom::FailedWriteWasRead {
+                operation,
+                key,
+                value,
+            }),
+        );
     if POLL_ANOMALIES.contains(&&*contradiction.anomaly) {
         symptoms.push(Symptom::BadPolls {
             key,
@@ -209,7 +213,6 @@ fn describe_in_grid<'a>(
                 write: send.operation,
                 missed_by: poll.operation,
                 key,
-                seen_value: None,
                 expected_value: send.messages[0].1,
             }))
         });
@@ -338,7 +341,7 @@ impl<'a> AffectedMessages<'a> {
     }
 
     fn failed_send_event(&self, send: &Operation) -> Event {
-        let (at, [_, text]) = describe_operation(self.records, send, Default::default());
+        let (at, [_, text]) = describe_operation(self.records, send, &Default::default());
         Event {
             at,
             place: self.records.node(send),
@@ -549,29 +552,6 @@ impl<'a> AffectedMessages<'a> {
 mod tests {
     use crate::explanation::tests::explain_run;
     use crate::workload::Kafka;
-
-    #[test]
-    fn duplicate_offset_is_blamed_on_lack_of_communication() {
-        let history = r#"
-            0 invoke send [[:send "k" 5]]
-            1 invoke send [[:send "k" 6]]
-            0 ok send [[:send "k" [0 5]]]
-            1 ok send [[:send "k" [0 6]]]"#;
-        let log = [
-            r#"[100,1,"c0","n0",0,{"type":"send","key":"k","msg":5,"msg_id":1}]"#,
-            "[100,1]",
-            r#"[10100,2,"c1","n1",1,{"type":"send","key":"k","msg":6,"msg_id":1}]"#,
-            "[10100,2]",
-            r#"[19000,3,"n0","c0",null,{"type":"send_ok","offset":0,"in_reply_to":1}]"#,
-            "[19000,3]",
-            r#"[29000,4,"n1","c1",null,{"type":"send_ok","offset":0,"in_reply_to":1}]"#,
-            "[29000,4]",
-        ];
-        assert_eq!(
-            explain_run(&Kafka, history, &log).headline(),
-            "n0 and n1 assigned offset 0 of key k twice: the nodes sent each other no messages."
-        );
-    }
 
     #[test]
     fn headline_mentions_unpolled_last_messages() {

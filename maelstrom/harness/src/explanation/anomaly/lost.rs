@@ -72,7 +72,7 @@ fn build_example<'a>(
     let add = adds.find(|add| add.f != "read" && add.value == *element)?;
     let mut draft = Draft::new(records);
     // The explanation describes each read only by whether it returned this element.
-    draft.subject.member = Some(element);
+    draft.subject.member = Some(element.clone());
     let add_event = draft.add_operation(add, Tone::Plain);
     let read_with_element = read_with_element.or_else(|| records.history.get(lost.last_present?));
     // The explanation shows two events that contradict each other. One is `read`. The other is a read that did contain

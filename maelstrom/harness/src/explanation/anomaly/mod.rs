@@ -52,13 +52,6 @@ pub(super) enum Symptom<'a> {
         key: &'a Value,
         value: &'a Value,
     },
-    /// A compare-and-set succeeded on a key whose history is not linearizable.
-    CompareAndSet {
-        operation: &'a Operation,
-        key: &'a Value,
-        from: &'a Value,
-        to: &'a Value,
-    },
     /// Two reads of a list show the same two elements in opposite orders. `reads[i]` shows `elements[i]` first.
     ConflictingOrder {
         key: &'a Value,
@@ -68,6 +61,7 @@ pub(super) enum Symptom<'a> {
     /// An operation failed with a definite error, but the value that it wrote was read anyway.
     FailedWriteWasRead {
         operation: &'a Operation,
+        key: &'a Value,
         value: &'a Value,
     },
     /// Two operations returned the same ID.
@@ -98,8 +92,6 @@ pub(super) struct MissedWrite<'a> {
     pub write: &'a Operation,
     pub missed_by: &'a Operation,
     pub key: &'a Value,
-    /// The stale value that `missed_by` saw, if any.
-    pub seen_value: Option<&'a Value>,
     /// The value that `missed_by` should have seen.
     pub expected_value: &'a Value,
 }

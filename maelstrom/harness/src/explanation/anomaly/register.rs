@@ -129,7 +129,7 @@ impl<'a> Register<'a> {
             .find_map(|matcher| matcher(self))
             .unwrap_or_else(|| self.fallback_pattern());
         let mut draft = Draft::new(records);
-        draft.subject.key = Some(self.key);
+        draft.subject.key = Some(self.key.clone());
         for call in &pattern.earlier_writes {
             draft.add_operation(call.invocation, Tone::Past);
         }
@@ -138,20 +138,8 @@ impl<'a> Register<'a> {
                 write: missed_call.invocation,
                 missed_by: invalid_call.invocation,
                 key: self.key,
-                seen_value: invalid_call.access.observed,
                 expected_value: missed_call.value_after()?,
             }))
-        });
-        let calls = self.other_calls.iter().chain([invalid_call]).rev();
-        let successful_writes =
-            calls.filter(|call| call.ok_completion.and(call.access.written).is_some());
-        let cas_symptoms = successful_writes.take(MAX_WRITES).filter_map(|call| {
-            Some(Symptom::CompareAndSet {
-                operation: call.invocation,
-                key: self.key,
-                from: call.access.observed?,
-                to: call.access.written?,
-            })
         });
         let failed_write = pattern
             .witness
@@ -159,6 +147,7 @@ impl<'a> Register<'a> {
             .and_then(|call| {
                 Some(Symptom::FailedWriteWasRead {
                     operation: call.invocation,
+                    key: self.key,
                     value: call.access.written?,
                 })
             });
@@ -177,11 +166,7 @@ impl<'a> Register<'a> {
         }
         Anomaly {
             detail: pattern.detail.map(str::to_owned),
-            symptoms: missed_write
-                .into_iter()
-                .chain(failed_write)
-                .chain(cas_symptoms)
-                .collect(),
+            symptoms: missed_write.into_iter().chain(failed_write).collect(),
             ..Anomaly::new("not-linearizable", pattern.claim, draft)
         }
     }
@@ -208,20 +193,28 @@ impl<'a> Register<'a> {
 
     /// Matches a double overwrite: a value was written only once, but two operations each observed it and replaced it.
     fn match_double_overwrite(&self) -> Option<Pattern<'_, 'a>> {
-        let value = self.invalid_call.access.observed;
-        let value = value.filter(|_| self.invalid_call.access.written.is_some())?;
-        let first_overwrite = self.other_calls.iter().find(|call| {
-            let replaces = call.access.written.is_some_and(|written| written != value);
-            replaces && call.access.observed == Some(value) && call.ok_completion.is_some()
-        });
+        let value = self.invalid_call.access.observed?;
+        let replaces = |call: &Call<'_>| {
+            call.access.observed == Some(value)
+                && call.access.written.is_some_and(|written| written != value)
+                && call.ok_completion.is_some()
+        };
+        let first_overwrite = self.other_calls.iter().find(|call| replaces(call));
         let earlier_writes: Vec<&Call<'_>> = self.writers(value).collect();
         let overwriters = [first_overwrite?.invocation, self.invalid_call.invocation];
-        (earlier_writes.len() == 1).then(|| Pattern {
-            claim: double_overwrite_claim(self.records, self.key, value, &overwriters),
+        let claim = format!(
+            "{} two compare-and-sets from value {} for key {}",
+            self.records
+                .subject_and_verb(&overwriters, ["accepted", "completed"]),
+            value.to_prose(),
+            self.key.to_prose()
+        );
+        (replaces(&self.invalid_call) && earlier_writes.len() == 1).then_some(Pattern {
+            claim,
             earlier_writes,
             witness: first_overwrite,
             missed_call: first_overwrite,
-            detail: None,
+            detail: Some("that value had been written only once"),
         })
     }
 
@@ -263,10 +256,10 @@ impl<'a> Register<'a> {
         let verb = missed_call.access.written.map_or("read", |_| "written");
         let (observation, new_value) = (
             self.describe_observation("still "),
-            missed_call.value_after()?.to_prose(),
+            describe_value(missed_call.value_after()?),
         );
         Some(Pattern {
-            claim: format!("{observation}, {delay} after value {new_value} had been {verb}"),
+            claim: format!("{observation}, {delay} after {new_value} had been {verb}"),
             earlier_writes: Vec::from_iter(
                 self.writers(value)
                     .max_by_key(|call| call.completion_index()),
@@ -291,30 +284,16 @@ impl<'a> Register<'a> {
             .written
             .or(other_read.access.written)
             .is_none();
-        // Find the last write of the value that `other_read` returned. Prefer a write that ran on the same node as the
-        // invalid read. Such a write shows that the node once had the newer value, so a message must have restored the
-        // old one.
-        let node = |call: &Call<'_>| self.records.node(call.invocation);
-        let other_value = other_read.access.observed?;
-        let writers = self
-            .writers(other_value)
-            .filter(|call| call.ok_completion.is_some());
-        let writer = writers.max_by_key(|call| {
-            (
-                node(call) == node(&self.invalid_call),
-                call.completion_index(),
-            )
-        });
         let (observation, other_node, other_value) = (
             self.describe_observation(""),
-            node(other_read),
-            other_value.to_prose(),
+            self.records.node(other_read.invocation),
+            describe_value(other_read.access.observed?),
         );
         (both_are_reads && self.proof.len() == 2).then(|| Pattern {
-            claim: format!("{observation}, while {other_node} returned value {other_value}"),
-            earlier_writes: Vec::from_iter(writer),
+            claim: format!("{observation}, while {other_node} returned {other_value}"),
+            earlier_writes: Vec::new(),
             witness: Some(other_read),
-            missed_call: writer,
+            missed_call: Some(other_read),
             detail: Some("no operation at that time explains both"),
         })
     }
@@ -342,19 +321,11 @@ impl<'a> Register<'a> {
             None => "returned",
         };
         let (node_verb, client_verb) = (format!("{adverb}{verb}"), format!("{adverb}found"));
-        let value_phrase = excerpt(
-            self.invalid_call.access.observed.unwrap_or(&Value::Nil),
-            None,
-        );
+        let value_phrase = describe_value(self.invalid_call.access.observed.unwrap_or(&Value::Nil));
         let invocation = self.invalid_call.invocation;
         let subject_phrase = self
             .records
             .subject_and_verb(&[invocation], [&node_verb, &client_verb]);
-        let value_phrase = if value_phrase == "nothing" {
-            "no value".to_owned()
-        } else {
-            format!("value {value_phrase}")
-        };
         format!(
             "{subject_phrase} {value_phrase} for key {}",
             self.key.to_prose()
@@ -362,28 +333,10 @@ impl<'a> Register<'a> {
     }
 }
 
-/// Returns a sentence stating that the `overwriters` all replaced the same value.
-pub(super) fn double_overwrite_claim(
-    records: &Records<'_>,
-    key: &Value,
-    value: &Value,
-    overwriters: &[&Operation],
-) -> String {
-    let (key, old_value) = (key.to_prose(), excerpt(value, None));
-    let is_same_node = overwriters
-        .iter()
-        .all(|op| records.node(op) == records.node(overwriters[0]));
-    let phrase = |verb: &str| records.subject_and_verb(overwriters, [verb; 2]);
-    let empty_clause = "which was empty for each of them";
-    match (old_value == "nothing", is_same_node) {
-        (true, _) => format!("{} key {key}, {empty_clause}", phrase("both set")),
-        (false, true) => format!(
-            "{} value {old_value} of key {key} twice",
-            phrase("overwrote")
-        ),
-        (false, false) => format!(
-            "{} value {old_value} of key {key}",
-            phrase("both overwrote")
-        ),
+/// Returns a phrase such as `value 4`. The initial value of a register is `null` in a reply.
+fn describe_value(value: &Value) -> String {
+    match value {
+        Value::Nil => "null".to_owned(),
+        value => format!("value {}", excerpt(value, None)),
     }
 }

@@ -16,10 +16,9 @@ use crate::check::counter::CounterAnalysis;
 use crate::explanation::Tone;
 use crate::explanation::access::Access;
 use crate::explanation::records::{Records, amount, to_history_time};
-use crate::explanation::story::{Story, add_access};
+use crate::explanation::story::Story;
 use crate::history::{Kind, Operation};
-use crate::trace::{EndpointRole, MessageRow, role, scalars};
-use crate::values::is_reply;
+use crate::trace::{EndpointRole, role, scalars};
 
 /// A wrong read, and the additions of the run.
 struct WrongRead<'a> {
@@ -67,10 +66,9 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Find
             .filter(loss_matches_error_sign)
             .find_map(|add| service::detect_ignored_refusal(draft, add)),
         any_loss_matches_error_sign
-            .then(|| service::detect_stale_read(draft, read))
+            .then(|| service::detect_stale_read(draft, read, &analysis.final_reads))
             .flatten(),
         wrong_read.detect_lowered_count(),
-        wrong_read.detect_double_write(),
         wrong_read.deltas_by_field().values().find_map(|deltas| {
             wrong_read
                 .detect_double_count(deltas)
@@ -125,7 +123,9 @@ impl<'a> WrongRead<'a> {
         };
         let is_single_add = |read: Option<&Access>, write: &Access| {
             self.adds.iter().any(|add| {
-                change(read, write) == Some(amount(add)) && write.belongs_to(self.records, add)
+                change(read, write) == Some(amount(add))
+                    && (self.records.request_row(add))
+                        .is_some_and(|request| self.records.is_open(request, write.request))
             })
         };
         let matches_error_sign = match change(base(story.stored), story.stored) {
@@ -198,30 +198,8 @@ impl<'a> WrongRead<'a> {
             })
     }
 
-    /// Selects the last acknowledged addition on another node, and that node's next message with data to the reading node.
-    fn last_update(&self) -> Option<Draft<'a>> {
-        let (records, table) = (self.records, self.records.table);
-        let add = self
-            .adds
-            .iter()
-            .rfind(|add| records.node(add) != self.node && records.ok_completion(add).is_some())?;
-        let request = records.request_row(add)?;
-        let writer = &table.rows[request];
-        let update = table.rows[request..].iter().find(|row| {
-            row.src == writer.dest
-                && table.ends(row)[1] == self.node
-                && Some(row.sent_us) >= writer.received_us
-                && !is_reply(table, row)
-                && !table.data(row).is_empty()
-        })?;
-        let mut draft = self.draft.clone();
-        draft.add_operation(add, Tone::Plain);
-        draft.add_quoted_message(update, Tone::Plain);
-        Some(draft)
-    }
-
     /// Selects the events for a wrong sum without a cause: the last kill, and the last write of a count that the reading
-    /// node read, with that node's last read of it. Without a service, selects the last update from another node.
+    /// node read, with that node's last read of it.
     fn last_events(&self) -> Finding<'a> {
         let story = self
             .records
@@ -245,10 +223,7 @@ impl<'a> WrongRead<'a> {
                     story.stored.reply,
                 )
             });
-        let mut draft = story.map_or_else(
-            || self.last_update().unwrap_or_else(|| self.draft.clone()),
-            |story| story.events(&self.draft),
-        );
+        let mut draft = story.map_or_else(|| self.draft.clone(), |story| story.events(&self.draft));
         if let Some(kill) = self
             .records
             .faults
@@ -258,69 +233,6 @@ impl<'a> WrongRead<'a> {
             draft.add_fault(kill, None);
         }
         draft.without_cause()
-    }
-
-    /// Detects that a node wrote one addition to a service twice. For example, the node increased a key by 3 twice, but
-    /// its clients added 3 only once. Assumes that each write to a key applies one addition.
-    fn detect_double_write(&self) -> Option<Finding<'a>> {
-        let (records, table) = (self.records, self.records.table);
-        records.accesses().iter().find_map(|accesses| {
-            let mut writes_by_node_and_amount: BTreeMap<(usize, i128), Vec<&Access>> =
-                BTreeMap::new();
-            let (mut stored_value, mut cause) = (0, None);
-            for write in accesses.iter().filter(|access| !access.is_read) {
-                let change = numeric_value(write)? - stored_value;
-                stored_value += change;
-                if change == 0 {
-                    continue;
-                }
-                let matching_adds =
-                    self.adds_received_by_sender(&table.rows[write.request], change);
-                let add = matching_adds.clone().last()?.index;
-                let earlier_writes = writes_by_node_and_amount
-                    .entry((write.node, change))
-                    .or_default();
-                if let Some(&first) = earlier_writes.last().filter(|_| {
-                    earlier_writes.len() >= matching_adds.count()
-                        && self.loss_matches_error_sign(-change)
-                }) {
-                    cause.get_or_insert_with(|| {
-                        let mut draft = self.draft.clone();
-                        draft.add_operation_by_index(add, Tone::Plain);
-                        add_access(&mut draft, first, None, Tone::Established);
-                        add_access(&mut draft, write, None, Tone::Wrong);
-                        let [node, service] = table.ends(&table.rows[write.request]);
-                        let clause = format!(
-                            "{node} added {change} to {service} again, \
-                             although its first write had succeeded"
-                        );
-                        draft.blame(Cause::StoredTwice, clause)
-                    });
-                }
-                earlier_writes.push(write);
-            }
-            cause
-        })
-    }
-
-    /// Returns the additions that a node had received from clients by the time it sent `message`. Includes only the
-    /// additions whose amount equals `value`.
-    fn adds_received_by_sender(
-        &self,
-        message: &MessageRow,
-        value: i128,
-    ) -> impl Iterator<Item = &Operation> + Clone {
-        let ([sender, _], sent_at) = (
-            self.records.table.ends(message),
-            to_history_time(message.sent_us),
-        );
-        // Message times are recorded in whole microseconds, so compare at that precision. Accept equal times, because a
-        // node may send a message in the same microsecond as the client's request.
-        self.adds.iter().copied().filter(move |add| {
-            amount(add) == value
-                && add.time.as_micros() <= sent_at.as_micros()
-                && self.records.node(add) == sender
-        })
     }
 
     /// Returns the deltas that other nodes sent to the reading node, grouped by message type and field.
@@ -355,108 +267,74 @@ impl<'a> WrongRead<'a> {
     }
 
     /// Returns whether the wrong read equals the reading node's own additions plus all deltas that had arrived by then.
-    /// A delta that the network duplicated counts twice.
     fn read_equals_own_sum_plus_deltas(&self, deltas: &[Delta]) -> bool {
-        let received_amounts = deltas.iter().map(|delta| {
-            let message = &self.records.table.rows[delta.row];
-            let copies =
-                i128::from(self.has_arrived(delta)) * (1 + i128::from(message.is_duplicated));
-            copies * delta.amount
-        });
+        let received_amounts = deltas
+            .iter()
+            .map(|it| self.arrivals(it) as i128 * it.amount);
         self.own_sum() + received_amounts.sum::<i128>() == amount(self.read)
     }
 
-    /// Returns whether the delta arrived no later than the wrong read.
-    fn has_arrived(&self, delta: &Delta) -> bool {
-        self.records.table.rows[delta.row]
-            .received_us
-            .is_some_and(|at_us| to_history_time(at_us) <= self.read.time)
-    }
-
-    /// Detects that the reading node received an addition twice and counted both copies.
-    fn detect_double_count(&self, deltas: &[Delta]) -> Option<Finding<'a>> {
-        let table = self.records.table;
-        let arrived_deltas: Vec<&Delta> = deltas
-            .iter()
-            .filter(|delta| self.has_arrived(delta))
-            .collect();
-        if !self.read_equals_own_sum_plus_deltas(deltas) {
-            return None;
-        }
-        let mut candidates = arrived_deltas
-            .iter()
-            .enumerate()
-            .filter(|(_, delta)| self.loss_matches_error_sign(-delta.amount));
-        candidates.find_map(|(position, delta)| {
-            let message = &table.rows[delta.row];
-            let amount = delta.amount;
-            if message.is_duplicated {
-                return Some(self.blame_double_count(amount, [message; 2]));
+    /// Returns how often the delta arrived before the wrong read. That is twice if the network duplicated it.
+    fn arrivals(&self, delta: &Delta) -> usize {
+        let message = &self.records.table.rows[delta.row];
+        match message.received_us {
+            Some(at_us) if to_history_time(at_us) <= self.read.time => {
+                1 + usize::from(message.is_duplicated)
             }
-            // The delta is a retransmission if this amount arrived from the sender more often than the sender's clients
-            // added it.
-            //
-            // If no client added this amount, the message may carry the sum of a batch of additions. It then counts as
-            // a retransmission only if the network dropped the acknowledgement of an identical earlier message.
-            let add_count = self.adds_received_by_sender(message, amount).count();
-            let earlier_rows = arrived_deltas[..position]
-                .iter()
-                .filter(|other_delta| other_delta.amount == amount)
-                .map(|other_delta| other_delta.row);
-            let copies: Vec<Row> = earlier_rows
-                .filter(|&row| table.rows[row].src == message.src)
-                .collect();
-            let unacknowledged_copy = copies.iter().rfind(|&&row| {
-                let first = &table.rows[row];
-                let is_ack_dropped = first
-                    .answer
-                    .is_some_and(|answer| table.rows[answer].received_us.is_none());
-                is_ack_dropped && table.data(first) == table.data(message)
-            });
-            let first = *unacknowledged_copy.or(copies.last().filter(|_| add_count > 0))?;
-            (copies.len() >= add_count)
-                .then(|| self.blame_double_count(amount, [&table.rows[first], message]))
-        })
+            _ => 0,
+        }
     }
 
-    /// Shows the two copies of an addition. They are one message if the network duplicated it.
-    fn blame_double_count(&self, amount: i128, [first, second]: [&MessageRow; 2]) -> Finding<'a> {
-        let mut draft = self.draft.clone();
-        let ([from, to], label) = (self.records.table.ends(first), amount.to_string());
-        let blame = |draft: Draft<'a>, reason: String| {
-            draft.blame(
-                Cause::CountedTwice,
-                format!("{reason}, and {to} counted both copies"),
-            )
-        };
-        if first.id == second.id {
-            let event = draft.add_message_with_default_text(
-                first,
-                Tone::Wrong,
-                &format!("{label} twice"),
-                &label,
-            );
-            draft.append_to_event(event, ", and the network duplicated the message");
-            return blame(
-                draft,
-                format!("the network duplicated an addition of {amount} from {from}"),
-            );
+    /// Detects that the reading node counted an amount more often than clients added it. Nothing identifies the message
+    /// that is a retry of another, so the cause only counts them.
+    fn detect_double_count(&self, deltas: &[Delta]) -> Option<Finding<'a>> {
+        let (records, rows) = (self.records, &self.records.table.rows);
+        // For each amount, the number of additions on other nodes, and the number of arrivals.
+        let mut counts: BTreeMap<i128, [usize; 2]> = BTreeMap::new();
+        for add in self
+            .adds
+            .iter()
+            .filter(|add| records.node(add) != self.node)
+        {
+            counts.entry(amount(add)).or_default()[0] += 1;
         }
-        let again = format!("{label} again");
-        draft.add_message_with_default_text(first, Tone::Established, &label, &label);
-        draft.add_message_with_default_text(second, Tone::Wrong, &again, &again);
-        let Some(reply) = self
-            .records
-            .answer(first)
-            .filter(|it| it.received_us.is_none())
-        else {
-            return blame(draft, format!("{from} sent an addition of {amount} twice"));
-        };
-        draft.add_message_with_default_text(reply, Tone::Wrong, "ack", "its acknowledgement");
-        draft.add_fault_that_dropped(reply);
-        let reason =
-            format!("the acknowledgement of an addition of {amount} was dropped, {from} retried");
-        blame(draft, reason).due_to_drop(reply)
+        for delta in deltas {
+            // Any other amount is the sum of a batch, which makes the counts meaningless.
+            counts.get_mut(&delta.amount)?[1] += self.arrivals(delta);
+        }
+        let example = deltas.iter().find(|delta| {
+            let (message, [added, arrived]) = (&rows[delta.row], counts[&delta.amount]);
+            let is_ack_dropped = records
+                .answer(message)
+                .is_some_and(|ack| ack.received_us.is_none());
+            arrived > added
+                && self.loss_matches_error_sign(-delta.amount)
+                && (message.is_duplicated || is_ack_dropped)
+        });
+        let (amount, [added, arrived]) = example
+            .map(|delta| (delta.amount, counts[&delta.amount]))
+            .or_else(|| {
+                counts.into_iter().find(|(amount, [added, arrived])| {
+                    arrived > added && self.loss_matches_error_sign(-amount)
+                })
+            })
+            .filter(|_| self.read_equals_own_sum_plus_deltas(deltas))?;
+        let mut draft = self.draft.clone();
+        if let Some(message) = example.map(|delta| &rows[delta.row]) {
+            let (label, quote) = (amount.to_string(), draft.quote(message));
+            let event = draft.add_message_with_default_text(message, Tone::Wrong, &label, &quote);
+            if message.is_duplicated {
+                draft.append_to_event(event, ", and the network duplicated the message");
+            } else if let Some(ack) = records.answer(message) {
+                draft.add_quoted_message(ack, Tone::Wrong);
+            }
+        }
+        let clause = format!(
+            "{} received and counted {arrived} additions of {amount} from other nodes, \
+             whose clients had made only {added}",
+            self.node
+        );
+        Some(draft.blame(Cause::CountedTwice, clause))
     }
 
     /// Detects that the wrong read lacks additions because the network dropped the messages that carried them.
@@ -466,9 +344,10 @@ impl<'a> WrongRead<'a> {
             .filter(|delta| self.records.table.rows[delta.row].received_us.is_none());
         let total: i128 = self.adds.iter().map(|add| amount(add)).sum();
         let dropped_sum: i128 = dropped_deltas.clone().map(|delta| delta.amount).sum();
+        // A replay can confirm the example only if its delivery does not overshoot the right sum.
         let example = dropped_deltas
-            .clone()
-            .find(|delta| self.loss_matches_error_sign(delta.amount))?;
+            .filter(|delta| self.loss_matches_error_sign(delta.amount))
+            .min_by_key(|delta| delta.amount.abs() > self.error.abs())?;
         let deficit = total - amount(self.read);
         // With retries, the same addition can be dropped several times, so `dropped_sum` may exceed `deficit`.
         let explains_deficit = dropped_sum == deficit
@@ -476,7 +355,11 @@ impl<'a> WrongRead<'a> {
         (self.read_equals_own_sum_plus_deltas(deltas) && explains_deficit).then(|| {
             let (mut draft, table) = (self.draft.clone(), self.records.table);
             let (message, amount) = (&table.rows[example.row], example.amount.to_string());
-            if let Some(add) = self.adds_received_by_sender(message, example.amount).last() {
+            let source = self.adds.iter().find(|add| {
+                (self.records.request_row(add))
+                    .is_some_and(|request| self.records.is_sent_for(example.row, &[request]))
+            });
+            if let Some(add) = source {
                 draft.add_operation(add, Tone::Plain);
             }
             draft.add_message_with_default_text(message, Tone::Wrong, &amount, &amount);

@@ -10,29 +10,29 @@ use serde_json::Value as Json;
 use super::{Cause, Draft, Finding, Row};
 use crate::edn::Value;
 use crate::explanation::Tone;
+use crate::explanation::phrases::Subject;
 use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// Detects a premature error: a node forwarded a write of `value` to another server, but then told the client that the
-/// write had definitely failed. The error counts as premature only if that server received the write and did not reject
-/// it.
+/// Detects a premature error: a node forwarded a write of `value` for `key` to another server, but then told the client
+/// that the write had definitely failed. The error counts as premature only if that server received the write and did
+/// not reject it.
 pub(super) fn detect_premature_error<'a>(
     draft: &Draft<'a>,
     operation: &Operation,
-    value: &Value,
+    [key, value]: [&Value; 2],
 ) -> Option<Finding<'a>> {
     let records = draft.records;
     let table = records.table;
     let request = records.request_row(operation)?;
     let error = table.rows[request].answer?;
-    let value = value.to_plain_json();
     let message = rows_sent_while_handling(table, request, error)
-        .filter(|&row| table.kinds[table.rows[row].kind] != "read")
         .filter(|&row| {
             table.rows[row].received_us.is_some() && !records.is_refused(&table.rows[row])
         })
-        .find(|&row| scalars(table, row).contains(&value))?;
+        .filter(|&row| records.copies(&records.payload(&table.rows[row]), [key, value]) > 0)
+        .find(|&row| records.is_linked(row, request, [key, value]))?;
     let code = table.body(&table.rows[error]).parse::<Json>().ok()?["code"].take();
     // The server's refusal may come in an envelope of the program's own.
     let is_relayed = (message + 1..error).any(|row| {
@@ -45,7 +45,11 @@ pub(super) fn detect_premature_error<'a>(
     }
     let (mut draft, message) = (draft.clone(), &table.rows[message]);
     let ([from, to], f) = (table.ends(message), &operation.f);
-    draft.add_message_with_default_text(message, Tone::Established, f, &records.quote(message));
+    draft.subject = Subject {
+        key: Some(key.clone()),
+        member: Some(value.clone()),
+    };
+    draft.add_quoted_message(message, Tone::Established);
     let clause = format!(
         "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
     );
@@ -56,12 +60,7 @@ pub(super) fn detect_premature_error<'a>(
 /// alone. Returns `None` if that node exchanged messages with another server before it replied.
 pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
     let execution = execution_on_last_node(records, operation)?;
-    let request = execution
-        .hops
-        .last()
-        .copied()
-        .or(records.request_row(operation))?;
-    let table = records.table;
+    let (table, request) = (records.table, execution.request);
     let reply_row = table.rows[request].answer?;
     let has_consulted_server = rows_sent_while_handling(table, request, reply_row).any(|row| {
         let outgoing = &table.rows[row];
@@ -84,7 +83,7 @@ pub(super) fn execution_on_last_node(
     let table = records.table;
     let mut request = records.request_row(operation)?;
     let mut hops = Vec::new();
-    while let Some(next) = find_forwarded_request(table, request) {
+    while let Some(next) = find_forwarded_request(records, operation, request) {
         hops.push(next);
         request = next;
     }
@@ -93,6 +92,7 @@ pub(super) fn execution_on_last_node(
     Some(Execution {
         operation: operation.index,
         node: receiver.to_owned(),
+        request,
         hops,
         arrived_at: to_history_time(message.received_us?),
         replied_at: to_history_time(table.rows[message.answer?].sent_us),
@@ -101,46 +101,48 @@ pub(super) fn execution_on_last_node(
 
 /// Returns the forwarded copy of `request`, if there is one. A request counts as forwarded if its receiver sent a copy
 /// to exactly one other node, and then relayed that node's reply.
-fn find_forwarded_request(table: &MessageTable, request: Row) -> Option<Row> {
-    let reply_row = table.rows[request].answer?;
-    let (request_values, reply_values) = (scalars(table, request), scalars(table, reply_row));
-    let kind = table.rows[request].kind;
-    let copies = rows_sent_while_handling(table, request, reply_row).filter(|&row| {
-        let (message, values) = (&table.rows[row], scalars(table, row));
-        let [_, receiver] = table.ends(message);
+fn find_forwarded_request(
+    records: &Records<'_>,
+    operation: &Operation,
+    request: Row,
+) -> Option<Row> {
+    let (table, rows) = (records.table, &records.table.rows);
+    let reply = rows[request].answer?;
+    let copies = rows_sent_while_handling(table, request, reply).filter(|&row| {
         // A copy either has the same message type as the request, or contains that type as a string in its body.
-        let has_request_type =
-            message.kind == kind || values.contains(&table.kinds[kind].as_str().into());
-        has_request_type
-            && role(receiver) == EndpointRole::Node
-            && request_values.iter().all(|value| values.contains(value))
+        let kind = rows[request].kind;
+        role(table.ends(&rows[row])[1]) == EndpointRole::Node
+            && (rows[row].kind == kind
+                || scalars(table, row).contains(&(*table.kinds[kind]).into()))
+            && repeats(table, row, request)
     });
     let copies: Vec<Row> = copies.collect();
     // Sending the request to several nodes is replication, not forwarding.
-    let receiver = table.rows[*copies.first()?].dest;
-    if copies.iter().any(|&row| table.rows[row].dest != receiver) {
+    let receiver = rows[*copies.first()?].dest;
+    if copies.iter().any(|&row| rows[row].dest != receiver) {
         return None;
     }
-    // A program may wrap the reply in a message of its own, without `in_reply_to`.
-    let reply_type = Json::from(table.kinds[table.rows[reply_row].kind].as_str());
-    let wrapped_reply = |copy: Row| {
-        (copy + 1..reply_row).rfind(|&row| {
-            [table.rows[row].src, table.rows[row].dest] == [receiver, table.rows[copy].src]
-                && scalars(table, row).contains(&reply_type)
-        })
-    };
-    copies.into_iter().find(|&row| {
-        table.rows[row]
-            .answer
-            .or_else(|| wrapped_reply(row))
-            .is_some_and(|reply| {
-                let values = scalars(table, reply);
-                let arrived_before_reply = table.rows[reply]
-                    .received_us
-                    .is_some_and(|at_us| at_us <= table.rows[reply_row].sent_us);
-                arrived_before_reply && reply_values.iter().all(|value| values.contains(value))
-            })
+    let has_unique_write = (records.workload)
+        .writes(records.invocation_and_completion(operation).0)
+        .any(|write| records.is_unique(write.key, write.value));
+    copies.into_iter().find(|&copy| {
+        let is_relayed = rows[copy].answer.is_some_and(|answer| {
+            rows[answer]
+                .received_us
+                .is_some_and(|at_us| at_us <= rows[reply].sent_us)
+                && repeats(table, answer, reply)
+        });
+        is_relayed && (has_unique_write || records.is_sent_for(copy, &[request]))
     })
+}
+
+/// Returns whether `message` has all fields of `original`, either in its body or in an object within it.
+fn repeats(table: &MessageTable, message: Row, original: Row) -> bool {
+    let [body, fields] = [message, original].map(|row| table.data(&table.rows[row]));
+    let nested = body.values().filter_map(Json::as_object);
+    nested
+        .chain([&body])
+        .any(|object| (fields.iter()).all(|(name, value)| object.get(name) == Some(value)))
 }
 
 /// Returns the rows of the messages that a node sent to other servers while it handled `request`. Handling lasts from
@@ -171,6 +173,8 @@ fn scalars(table: &MessageTable, row: Row) -> Vec<Json> {
 pub(super) struct Execution {
     pub operation: usize,
     pub node: String,
+    /// The request that `node` received.
+    pub request: Row,
     /// The messages by which other nodes forwarded the request to `node`.
     pub hops: Vec<Row>,
     /// When the request arrived at `node`.

@@ -6,6 +6,7 @@
 //!
 //! Eddy states a cause only if the recorded messages show it and it can produce the anomaly:
 //!
+//! - A message belongs to a request only if module `link` says so.
 //! - A cause of a wrong sum must move the sum in the right direction. A dropped addition cannot raise it.
 //! - A stale read is traced through forwarded requests to the node that served it. If that node consulted others first,
 //!   Eddy does not blame its state.
@@ -25,6 +26,7 @@ use super::anomaly::{Anomaly, Symptom};
 use super::draft::Draft;
 use super::finding::{Cause, Finding};
 use super::loss::{Loss, Lost};
+use super::phrases::Subject;
 use super::records::{Records, Row};
 use crate::values::{ValueFields, ValueKind, element};
 
@@ -111,9 +113,14 @@ fn run_detectors<'a>(
         Symptom::WrongSum { read } => counter::causes(draft, read),
         Symptom::MissedWrite(miss) => {
             let mut findings = replication::causes(draft, miss);
+            let mut draft = draft.clone();
+            draft.subject = Subject {
+                key: Some(miss.key.clone()),
+                member: Some(miss.expected_value.clone()),
+            };
             findings.extend([
-                service::detect_stale_read(draft, miss.missed_by),
-                service::detect_conflict(draft, [miss.write, miss.missed_by]),
+                service::detect_stale_read(&draft, miss.missed_by, &[]),
+                service::detect_conflict(&draft, [miss.write, miss.missed_by]),
             ]);
             findings
         }
@@ -123,16 +130,6 @@ fn run_detectors<'a>(
             key,
             value,
         } => vec![follow(write, read, Some(key), value)],
-        Symptom::CompareAndSet {
-            operation,
-            key,
-            from,
-            to,
-        } => vec![service::detect_unchecked_write(
-            draft,
-            operation,
-            [key, from, to],
-        )],
         Symptom::ConflictingOrder {
             key,
             reads,
@@ -140,8 +137,16 @@ fn run_detectors<'a>(
         } => vec![replication::detect_crossed_updates(
             draft, key, reads, elements,
         )],
-        Symptom::FailedWriteWasRead { operation, value } => {
-            vec![handling::detect_premature_error(draft, operation, value)]
+        Symptom::FailedWriteWasRead {
+            operation,
+            key,
+            value,
+        } => {
+            vec![handling::detect_premature_error(
+                draft,
+                operation,
+                [key, value],
+            )]
         }
         Symptom::DuplicateId(operations) => vec![
             service::detect_conflict(draft, operations),

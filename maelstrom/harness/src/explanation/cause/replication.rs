@@ -8,8 +8,10 @@
 //! `Records` holds the data of a run, including a table of all messages. A *row* is the index of a message in that
 //! table.
 
+use std::slice;
+
 use super::handling::{Execution, execution_on_last_node, local_execution};
-use super::{Cause, Finding, Row};
+use super::{Cause, Finding};
 use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::anomaly::MissedWrite;
@@ -18,6 +20,7 @@ use crate::explanation::records::{format_duration, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, role};
 use crate::values::{ValueKind, entry};
+use crate::workload::DataModel;
 
 /// Runs the detectors for a missed write, and returns the result of each detector.
 pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option<Finding<'a>>> {
@@ -64,7 +67,8 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option
         causes.push(Some(draft.blame(Cause::LocalAnswer, clause)));
     } else if write_execution.arrived_at < execution.replied_at
         && execution.arrived_at < write_execution.replied_at
-        && miss.seen_value.is_none()
+        && !matches!(records.workload.data_model(), Some(DataModel::Registers))
+        && local_execution(records, miss.write).is_some()
     {
         let clause = format!("{} handled both requests at the same time", execution.node);
         causes.push(Some(draft.clone().blame(Cause::Interleaved, clause)));
@@ -179,8 +183,7 @@ fn detect_no_messages<'a>(
     })
 }
 
-/// Detects one of two causes: the message that carried the new value was late or dropped, or a later message restored
-/// the old value.
+/// Detects that the message that carried the new value was late or dropped.
 ///
 /// `write_execution` says where and when the write was executed. `execution` says where and when the operation that
 /// missed the write was executed.
@@ -190,81 +193,54 @@ fn detect_update_in_transit<'a>(
     write_execution: &Execution,
     execution: &Execution,
 ) -> Option<Finding<'a>> {
-    let records = draft.records;
-    let MissedWrite {
-        key,
-        seen_value: old,
-        expected_value: new,
-        ..
-    } = miss;
-    let table = records.table;
-    let entries = [entry(key, old.unwrap_or(new))?, entry(key, new)?];
-    let fields = records.trace(ValueKind::Entries, &entries)?;
-    let [rows_with_old_value, rows_with_new_value] = entries.map(|entry| {
-        let mut rows = fields.rows_with(&entry);
-        rows.retain(|&row| {
-            let [from, to] = table.ends(&table.rows[row]);
-            to == execution.node
-                && role(from) == EndpointRole::Node
-                && !records.is_refused(&table.rows[row])
-                && !execution.hops.contains(&row)
-        });
-        rows
+    let (records, table) = (draft.records, draft.records.table);
+    let (key, new) = (miss.key, miss.expected_value);
+    let entry = entry(key, new).filter(|_| write_execution.node != execution.node)?;
+    let mut updates = records
+        .trace(ValueKind::Entries, slice::from_ref(&entry))?
+        .rows_with(&entry);
+    updates.retain(|row| {
+        let (message, [from, to]) = (&table.rows[*row], table.ends(&table.rows[*row]));
+        to == execution.node
+            && role(from) == EndpointRole::Node
+            && to_history_time(message.sent_us) >= write_execution.arrived_at
+            && !records.is_refused(message)
+            && !execution.hops.contains(row)
     });
-    let arrival_time = |row: &Row| table.rows[*row].received_us.map(to_history_time);
-    let updates = rows_with_new_value
+    // Even a message with another client's equal value may have updated the node.
+    let has_arrived = updates
         .iter()
-        .filter(|&&row| to_history_time(table.rows[row].sent_us) >= write_execution.arrived_at);
-    let new_value_arrived_at = if write_execution.node == execution.node {
-        Some(write_execution.replied_at)
-    } else {
-        updates
-            .clone()
-            .filter_map(arrival_time)
-            .min()
-            .filter(|at| *at < execution.replied_at)
+        .filter_map(|&row| table.rows[row].received_us)
+        .any(|at_us| to_history_time(at_us) < execution.replied_at);
+    let update = *updates.first()?;
+    if has_arrived || !records.is_linked(update, write_execution.request, [key, new]) {
+        return None;
+    }
+    let (mut draft, message) = (draft.clone(), &table.rows[update]);
+    let tone = message
+        .received_us
+        .map_or(Tone::Wrong, |_| Tone::Established);
+    add_update(&mut draft, message, tone, [key, new]);
+    draft.add_fault_that_dropped(message);
+    let (reply, [from, _]) = (
+        render_local_reply(&mut draft, execution),
+        table.ends(message),
+    );
+    let clause = match message.received_us.map(to_history_time) {
+        Some(at) => {
+            let delay = format_duration(at.saturating_sub(execution.replied_at));
+            format!("{reply}, and the message with value {new} from {from} arrived {delay} later")
+        }
+        None => format!(
+            "{reply}; {from} had sent it value {new}, but {}",
+            table.fate(message)
+        ),
     };
-    let mut draft = draft.clone();
-    let Some(updated_at) = new_value_arrived_at else {
-        let message = &table.rows[*updates.into_iter().next()?];
-        let tone = message
-            .received_us
-            .map_or(Tone::Wrong, |_| Tone::Established);
-        add_update(&mut draft, message, tone, [key, new]);
-        draft.add_fault_that_dropped(message);
-        let (reply, [from, _]) = (
-            render_local_reply(&mut draft, execution),
-            table.ends(message),
-        );
-        let clause = match message.received_us.map(to_history_time) {
-            Some(at) => {
-                let delay = format_duration(at.saturating_sub(execution.replied_at));
-                format!(
-                    "{reply}, and the message with value {new} from {from} arrived {delay} later"
-                )
-            }
-            None => format!(
-                "{reply}; {from} had sent it value {new}, but {}",
-                table.fate(message)
-            ),
-        };
-        return Some(
-            draft
-                .blame(Cause::MissedUpdate, clause)
-                .due_to_drop(message),
-        );
-    };
-    // Look for a later message that restored the old value. Ignore messages that contain both values. Such a message
-    // may be a log or a batch in which the new value overwrites the old value.
-    let message = *rows_with_old_value.iter().rfind(|row| {
-        arrival_time(row).is_some_and(|at| updated_at < at && at < execution.replied_at)
-            && !rows_with_new_value.contains(row)
-    })?;
-    let (message, old) = (&table.rows[message], old?);
-    add_update(&mut draft, message, Tone::Past, [key, old]);
-    let [from, to] = table.ends(message);
-    let clause = format!("a message from {from} had restored value {old} on {to}");
-    Some(draft.blame(Cause::OldValueReturned, clause))
+    Some(
+        draft
+            .blame(Cause::MissedUpdate, clause)
+            .due_to_drop(message),
+    )
 }
 
 /// Detects that two nodes received the elements `x` and `y` in opposite orders, which explains why their `reads`
@@ -276,6 +252,9 @@ pub(super) fn detect_crossed_updates<'a>(
     [x, y]: [&Value; 2],
 ) -> Option<Finding<'a>> {
     let records = draft.records;
+    if !records.is_unique(key, x) || !records.is_unique(key, y) {
+        return None;
+    }
     let entries = [entry(key, x)?, entry(key, y)?];
     let fields = records.trace(ValueKind::Entries, &entries)?;
     // A value's *spread* records when the value first reached each node.

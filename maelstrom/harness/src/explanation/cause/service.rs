@@ -1,10 +1,9 @@
 //! Detects mistakes in how nodes use a key-value service, if the anomaly names operations but no lost value.
 
-use super::{Cause, Draft, Finding};
-use crate::edn::Value;
+use super::{Draft, Finding, Row};
 use crate::explanation::Tone;
-use crate::explanation::access::{Access, key_text};
-use crate::explanation::story::{Story, add_access, tell_refusal, value_or};
+use crate::explanation::access::Access;
+use crate::explanation::story::{Story, add_refusal, blame_refusal};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
 
@@ -14,10 +13,15 @@ pub(super) fn detect_conflict<'a>(
     [a, b]: [&Operation; 2],
 ) -> Option<Finding<'a>> {
     let records = draft.records;
+    let requests = [records.request_row(a)?, records.request_row(b)?];
     detect_lost_update(draft, |story, overwrite| {
-        let belong_to =
-            |a, b| story.stored.belongs_to(records, a) && overwrite.belongs_to(records, b);
-        belong_to(a, b) || belong_to(b, a)
+        let writes = [story.stored.request, overwrite.request];
+        let is_one_each =
+            |[a, b]: [Row; 2]| records.is_open(a, writes[0]) && records.is_open(b, writes[1]);
+        (is_one_each(requests) || is_one_each([requests[1], requests[0]]))
+            && writes
+                .iter()
+                .all(|&write| records.is_sent_for(write, &requests))
     })
     .or_else(|| detect_ignored_refusal(draft, a))
     .or_else(|| detect_ignored_refusal(draft, b))
@@ -46,34 +50,6 @@ pub(super) fn detect_lost_update<'a>(
     Some(story.tell(draft))
 }
 
-/// Detects that a node executed a client's compare-and-set as an unconditional write, although the stored value was not
-/// `from`. `arguments` is `[key, from, to]`.
-pub(super) fn detect_unchecked_write<'a>(
-    draft: &Draft<'a>,
-    cas: &Operation,
-    arguments: [&Value; 3],
-) -> Option<Finding<'a>> {
-    let (records, table) = (draft.records, draft.records.table);
-    let [key, from, to] = arguments.map(Value::to_plain_json);
-    let mut candidates = Story::of_overwrites(records).filter(|(_, write)| {
-        write.value == to && write.key == key_text(&key) && write.belongs_to(records, cas)
-    });
-    let (Story { stored, .. }, write) = candidates.next()?;
-    let request = &table.rows[write.request];
-    if stored.value == from || candidates.next().is_some() || records.kind(request) != "write" {
-        return None;
-    }
-    let mut draft = draft.clone();
-    add_access(&mut draft, stored, None, Tone::Established);
-    add_access(&mut draft, write, None, Tone::Wrong);
-    let ([node, service], held) = (table.ends(request), value_or(stored, "another value"));
-    let clause = format!(
-        "{node} changed {from} to {to} with a plain write, when {service} already held {held} from {}",
-        table.endpoints[stored.node]
-    );
-    Some(draft.blame(Cause::UncheckedWrite, clause))
-}
-
 /// Detects that a node acknowledged a write that a service had refused. Returns `None` if the node did anything else
 /// that could have stored the write.
 pub(super) fn detect_ignored_refusal<'a>(
@@ -87,47 +63,50 @@ pub(super) fn detect_ignored_refusal<'a>(
         .filter(|_| operation.f != "read")?;
     let request = &table.rows[start];
     let mut attempt = None;
-    for row in table.rows[start..request.answer?]
-        .iter()
-        .filter(|row| row.src == request.dest)
-    {
+    for index in (start..request.answer?).filter(|&index| records.is_open(start, index)) {
+        let row = &table.rows[index];
         match role(table.ends(row)[1]) {
             EndpointRole::Service if ["cas", "write"].contains(&records.kind(row)) => {
-                attempt =
-                    Some((records.is_refused(row) && row.answer < request.answer).then_some(row)?);
+                attempt = Some(
+                    (records.is_refused(row) && row.answer < request.answer).then_some(index)?,
+                );
             }
             EndpointRole::Node if attempt.is_some() => return None,
             _ => {}
         }
     }
-    let (attempt, mut draft) = (attempt?, draft.clone());
+    let attempt = attempt.filter(|&attempt| records.is_sent_for(attempt, &[start]))?;
+    let mut draft = draft.clone();
     draft.add_operation(operation, Tone::Plain);
-    tell_refusal(draft, request, attempt)
+    add_refusal(&mut draft, attempt);
+    Some(blame_refusal(draft, start, attempt))
 }
 
-/// Detects that a node's last access to some key during `operation` was a stale read.
+/// Detects that a node's last access to some key for `operation` was a stale read. `equivalents` ask for the same
+/// result, so they may be open at the same time.
 pub(super) fn detect_stale_read<'a>(
     draft: &Draft<'a>,
     operation: &Operation,
+    equivalents: &[Operation],
 ) -> Option<Finding<'a>> {
-    let result = draft
-        .records
-        .ok_completion(operation)?
-        .value
-        .to_plain_json();
-    draft.records.accesses().iter().find_map(|accesses| {
-        // The node may handle several requests at once. Prefer the access whose value it returned.
+    let records = draft.records;
+    let result = records.ok_completion(operation)?.value.to_plain_json();
+    let request = records.request_row(operation)?;
+    let mut requests = Vec::from_iter(equivalents.iter().filter_map(|it| records.request_row(it)));
+    requests.push(request);
+    records.accesses().iter().find_map(|accesses| {
         let last = (0..accesses.len())
-            .filter(|&it| accesses[it].belongs_to(draft.records, operation))
+            .filter(|&it| records.is_open(request, accesses[it].request))
             .max_by_key(|&it| !accesses[it].is_read || accesses[it].value == result)?;
         let stored = accesses[..last].iter().rfind(|access| !access.is_read)?;
-        let read = Some(&accesses[last]).filter(|it| it.is_read && it.value != stored.value);
-        read.map(|_| {
-            Story {
-                read,
-                ..Story::new(accesses, stored)
-            }
-            .tell(draft)
-        })
+        let read = &accesses[last];
+        (read.is_read && read.value != stored.value && records.is_sent_for(read.request, &requests))
+            .then(|| {
+                Story {
+                    read: Some(read),
+                    ..Story::new(accesses, stored)
+                }
+                .tell(draft)
+            })
     })
 }

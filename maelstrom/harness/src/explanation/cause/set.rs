@@ -10,7 +10,7 @@ use crate::edn::Value;
 use crate::explanation::anomaly::MissingElement;
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, SetRead, format_duration, to_history_time};
-use crate::explanation::spread::{Spread, describe_undelivered};
+use crate::explanation::spread::{Receipt, Spread, describe_undelivered};
 use crate::explanation::{Record, Shape, Tone};
 use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
@@ -75,6 +75,15 @@ pub(super) fn find_cause<'a>(
     };
     if let Some(receipt) = spread.received.get(&node) {
         return Some(absence.after_arrival(&spread.path_to(node)?, to_history_time(receipt.at_us)));
+    }
+    // If a node lost the element after it had received it, that loss is the anomaly. The node had nothing left to send.
+    let has_lost_it = |(&holder, receipt): (&usize, &Receipt)| {
+        let mut reads = absence.reads.iter();
+        let last_read = reads.find(|it| it.node == records.table.endpoints[holder]);
+        last_read.is_some_and(|it| !it.has_element && it.read.time > to_history_time(receipt.at_us))
+    };
+    if spread.received.iter().any(has_lost_it) {
+        return None;
     }
     let claim = absence.claim("never got");
     let finding = absence
@@ -158,7 +167,7 @@ impl<'a> Absence<'a, '_> {
                 .due_to_fault(kill)
                 .with_claim(self.claim("lost"));
         }
-        if let Some(row) = find_replacing_message(records, self.missing.element, node, &reads) {
+        if let Some(row) = find_replacing_message(records, node, &reads) {
             let (message, payload) = (&table.rows[row], format!("a set without {value}"));
             draft.close_spans(
                 node,
@@ -258,36 +267,17 @@ impl<'a> Absence<'a, '_> {
 /// Finds a message that made `node` overwrite its own set with the set in the message. A correct node would have
 /// computed the union of the two sets. `reads` holds the node's reads, latest first.
 ///
-/// Two observations identify such a message. First, the node had `element` before the message arrived: the node
-/// returned the element in a read, or sent it in a message. Second, the node's next read contains only the elements
-/// from the message, plus any that clients added later. The set must be an array in a top-level field of the body.
+/// Two observations identify such a message. First, the node returned the missing element in a read before the message
+/// arrived. Second, the node's next read contains only the elements from the message, plus any that clients added later.
+/// The set must be an array in a top-level field of the body.
 fn find_replacing_message(
     records: &Records<'_>,
-    element: &Value,
     node: &str,
     reads: &[&SetRead<'_>],
 ) -> Option<Row> {
     let table = records.table;
     let to_text = |value: &Value| value.to_plain_json().to_string();
-    let element = to_text(element);
-    let last_sent_at = || {
-        let mut sent_rows = table
-            .rows
-            .iter()
-            .rev()
-            .filter(|row| table.ends(row)[0] == node);
-        let last_row = sent_rows.find(|row| {
-            array_fields_as_sets(table, row)
-                .iter()
-                .any(|set| set.contains(&element))
-        });
-        last_row.map(|row| to_history_time(row.sent_us))
-    };
-    let last_held_at = reads
-        .iter()
-        .find(|set_read| set_read.has_element)
-        .map(|set_read| set_read.read.time)
-        .or_else(last_sent_at)?;
+    let last_held_at = reads.iter().find(|it| it.has_element)?.read.time;
     let next_read = reads
         .iter()
         .rfind(|set_read| set_read.read.time > last_held_at)?

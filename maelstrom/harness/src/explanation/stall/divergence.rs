@@ -86,6 +86,7 @@ fn compare_arrivals<'a>(
     nodes: [usize; 2],
 ) -> Option<Finding<'a>> {
     let (mut draft, records, table) = (draft.clone(), draft.records, draft.records.table);
+    draft.subject.key = Some(name.clone());
     let values = nodes.map(|node| &key.reads[&node].0);
     let entries = Vec::from_iter(values.iter().filter_map(|value| entry(name, value)));
     let fields = records.trace(ValueKind::Entries, &entries)?;

@@ -92,7 +92,7 @@ fn explain_kills(period: u64, budget: u64) -> (Explanation, Vec<Extent>) {
 fn failing_replay_stops_early_and_passing_replay_runs_to_its_end() {
     let (explanation, replays) = explain_kills(u64::MAX, u64::MAX);
     assert!(
-        matches!(explanation.evidence, Some(Evidence::ReplayCures(_))),
+        matches!(explanation.evidence, Some(Evidence::ReplayDiffers(_))),
         "{explanation:?}"
     );
     let anomaly_at = explanation.events.last().unwrap().at;

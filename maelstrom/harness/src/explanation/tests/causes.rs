@@ -134,24 +134,15 @@ fn lost_element_is_blamed_on_an_overwrite() {
 }
 
 #[test]
-fn explanation_of_a_duplicate_offset_shows_the_writes_to_lin_kv() {
-    let history = r#"
-        0 invoke send [[:send "k" 5]]
-        1 invoke send [[:send "k" 6]]
-        0 ok send [[:send "k" [0 5]]]
-        1 ok send [[:send "k" [0 6]]]"#;
-    let explanation =
-        explain_with_messages(&Kafka, history, &race_messages("n1", ["[]", "[5]", "[6]"]));
-    assert_eq!(
-        explanation.claim,
-        "n0 and n1 assigned offset 0 of key k twice"
-    );
-    assert!(
-        explanation
-            .lines()
-            .concat()
-            .contains("n1 wrote [6] to key 0 of lin-kv.")
-    );
+fn quote_keeps_the_part_about_the_key() {
+    let subject = phrases::Subject {
+        key: Some(27.into()),
+        member: Some(3.into()),
+    };
+    let mut lists = Json::from_iter((10..40).map(|key| (key.to_string(), Vec::from_iter(1..=30))));
+    assert!(subject.quote(&lists).starts_with(r#"{…,"27":[1,2,3,4,"#));
+    lists.as_object_mut().unwrap().remove("27");
+    assert!(subject.quote(&lists).starts_with(r#"{…,"28":["#));
 }
 
 #[test]
@@ -180,7 +171,7 @@ fn duplicate_addition_is_blamed_only_if_it_accounts_for_the_wrong_sum() {
         |sum| explain_with_messages(&GCounter, &two_adds_history([3, 4], sum), messages).cause;
     assert_eq!(
         cause("10").unwrap(),
-        "n0 sent an addition of 3 twice, and n2 counted both copies"
+        "n2 received and counted 2 additions of 3 from other nodes, whose clients had made only 1"
     );
     assert_eq!(cause("9"), None);
 }
@@ -207,100 +198,43 @@ fn blame_follows_actual_traffic_instead_of_the_topology() {
 }
 
 #[test]
-fn conflicting_list_orders_are_blamed_on_arrival_order() {
-    let history = "
-        0 invoke txn [[:append 9 1]]
-        1 invoke txn [[:append 9 2]]
-        0 ok txn [[:append 9 1]]
-        1 ok txn [[:append 9 2]]
-        0 invoke txn [[:r 9 nil]]
-        0 ok txn [[:r 9 [1 2]]]
-        1 invoke txn [[:r 9 nil]]
-        1 ok txn [[:r 9 [2 1]]]";
-    let messages = r#"
-        0 c0 n0 txn
-        1 n0 c0 txn_ok
-        10 c1 n1 txn
-        11 n1 c1 txn_ok
-        31 n0 n1 copy "key": 9, "new": [1]
-        32 n1 n0 copy "key": 9, "new": [2]
-        40 c0 n0 txn
-        41 n0 c0 txn_ok
-        60 c1 n1 txn
-        61 n1 c1 txn_ok"#;
-    assert_eq!(
-        explain_with_messages(&TxnListAppend, history, messages)
-            .cause
-            .unwrap(),
-        "n0 received element 1 first, n1 received element 2 first, and each kept its order"
-    );
-}
-
-#[test]
-fn explanation_of_a_non_atomic_cas_quotes_the_overwritten_value() {
-    let history = "
-        0 invoke write [0 1]
-        0 ok write [0 1]
-        0 invoke cas [0 [1 2]]
-        1 invoke cas [0 [1 3]]
-        0 ok cas [0 [1 2]]
-        1 ok cas [0 [1 3]]";
-    let messages = r#"
-        31 n0 lin-kv write "key": 0, "value": 2
-        32 lin-kv n0 write_ok
-        33 n1 lin-kv write "key": 0, "value": 3
-        34 lin-kv n1 write_ok"#;
-    assert_eq!(
-        explain_with_messages(&LinKv, history, messages)
-            .cause
-            .unwrap(),
-        "n1 changed 1 to 3 with a plain write, when lin-kv already held 2 from n0"
-    );
-}
-
-#[test]
-fn explanation_of_a_non_atomic_cas_omits_a_long_overwritten_value() {
-    // The overwritten value has 17 characters, and an explanation quotes only values of up to 16 characters.
-    let history = "
-        0 invoke write [0 1]
-        0 ok write [0 1]
-        0 invoke cas [0 [1 20000000000000000]]
-        1 invoke cas [0 [1 3]]
-        0 ok cas [0 [1 20000000000000000]]
-        1 ok cas [0 [1 3]]";
-    let messages = r#"
-        31 n0 lin-kv write "key": 0, "value": 20000000000000000
-        32 lin-kv n0 write_ok
-        33 n1 lin-kv write "key": 0, "value": 3
-        34 lin-kv n1 write_ok"#;
-    assert_eq!(
-        explain_with_messages(&LinKv, history, messages)
-            .cause
-            .unwrap(),
-        "n1 changed 1 to 3 with a plain write, when lin-kv already held another value from n0"
-    );
+fn dropped_update_is_blamed_only_if_it_is_linked_to_the_write() {
+    let cause = |other_value: i64, other_request: &str| {
+        let history = format!(
+            "2 invoke write [3 7]\n2 ok write [3 7]\n0 invoke write [3 0]\n0 ok write [3 0]\n\
+             2 invoke read [3 nil]\n2 ok read [3 7]\n1 invoke write [3 {other_value}]"
+        );
+        let messages = format!(
+            r#"20 c0 n0 write "key": 3, "value": 0{other_request}
+            x 22 n0 n2 copy "key": 3, "value": 0
+            23 n0 c0 write_ok
+            40 c2 n2 read "key": 3
+            41 n2 c2 read_ok "value": 7"#
+        );
+        explain_with_messages(&LinKv, &history, &messages).cause_name
+    };
+    assert_eq!(cause(0, ""), Some("missed-update"));
+    assert_eq!(cause(1, "\n21 c3 n0 read"), Some("missed-update"));
+    assert_eq!(cause(0, "\n21 c3 n0 read"), Some("local-answer"));
 }
 
 #[test]
 fn lost_value_is_blamed_on_a_node_that_replaced_its_set() {
-    let headline = |first_read_completion: &str, sent_set: &str| {
+    let headline = |first_read_completion: &str| {
         let history = format!(
             "0 invoke add 7\n0 ok add 7\n1 invoke add 8\n1 ok add 8\n0 invoke read nil\n0 {first_read_completion}\n\
              0 invoke read nil :final? true\n0 ok read [8] :final? true"
         );
-        let messages = format!(
-            r#"0 c0 n0 add "element": 7
+        let messages = r#"
+            0 c0 n0 add "element": 7
             20 c1 n1 add "element": 8
-            30 n0 n1 state "set": {sent_set}
-            55 n1 n0 state "set": [8]"#
-        );
-        explain_with_messages(&GSet, &history, &messages).headline()
+            55 n1 n0 state "set": [8]"#;
+        explain_with_messages(&GSet, &history, messages).headline()
     };
     let expected = "n0 lost the value 7: it received a set without 7 from n1, and replaced its own set with it.";
-    assert_eq!(headline("ok read [7]", "[]"), expected);
-    assert_eq!(headline("fail read nil", "[7]"), expected);
-    // If no read or message from n0 contains 7, there is no evidence that n0 ever stored 7.
-    assert!(!headline("fail read nil", "[]").contains("a set without"));
+    assert_eq!(headline("ok read [7]"), expected);
+    // Without that read, there is no evidence that n0 ever stored 7.
+    assert!(!headline("fail read nil").contains("a set without"));
 }
 
 #[test]
@@ -312,7 +246,7 @@ fn lost_update_on_a_missing_key_is_detected() {
         explain_with_messages(&GCounter, &two_adds_history([3, 4], "4"), &messages)
             .cause
             .unwrap(),
-        "n0 and n1 both read nothing from lin-kv, n0 wrote 3, and n1 overwrote that with 4"
+        "n0 and n1 both read an empty key from lin-kv, n0 wrote 3, and n1 overwrote that with 4"
     );
 }
 
@@ -330,7 +264,7 @@ fn stale_service_read_explains_a_low_sum_but_not_a_high_sum() {
             .unwrap_or_default()
     };
     assert!(
-        cause("0").ends_with("with nothing, although n1 had written 7"),
+        cause("0").ends_with("with an empty key, although n1 had written 7"),
         "{}",
         cause("0")
     );
@@ -372,23 +306,6 @@ fn dropped_addition_explains_a_low_sum_but_not_a_high_sum() {
         |sum| explain_with_messages(&GCounter, &two_adds_history([3, 4], sum), messages).cause_name;
     assert_eq!(cause("4"), Some("additions-dropped"));
     assert_eq!(cause("10"), None);
-}
-
-#[test]
-fn retry_after_lost_ack_explains_a_high_sum() {
-    let messages = r#"
-        1 n0 n2 plus "by": 3
-        x 2 n2 n0 plus_ok
-        x 11 n1 n2 plus "by": 4
-        21 n0 n2 plus "by": 3
-        31 n1 n2 plus "by": 4
-        40 c2 n2 read"#;
-    assert_eq!(
-        explain_with_messages(&GCounter, &two_adds_history([3, 4], "10"), messages)
-            .cause
-            .unwrap(),
-        "the acknowledgement of an addition of 3 was dropped, n0 retried, and n2 counted both copies"
-    );
 }
 
 #[test]

@@ -1,0 +1,70 @@
+//! Decides whether a message belongs to a request. Keys and values are often small numbers, so equal values alone link
+//! nothing. Two events are linked only by one of three kinds of identity:
+//!
+//! - a `msg_id`, which links a request to its reply ([`MessageRow::answer`](crate::trace::MessageRow::answer)),
+//! - a value that only one operation of the run sent, or
+//! - a message that a node sent while it had no other request open, or none for the message's key.
+//!
+//! Without a link, an explanation may list the events, but it claims no connection between them.
+
+use super::records::{Records, Row, to_history_time};
+use crate::edn::Value;
+use crate::history::Kind;
+use crate::trace::{EndpointRole, role};
+
+impl Records<'_> {
+    /// Returns whether `message`, which holds `value` for `key`, got that value from `request`.
+    pub fn is_linked(&self, message: Row, request: Row, [key, value]: [&Value; 2]) -> bool {
+        self.is_unique(key, value) || self.is_sent_for(message, &[request])
+    }
+
+    /// Returns whether at most one operation sent `value` for `key`.
+    pub fn is_unique(&self, key: &Value, value: &Value) -> bool {
+        self.history
+            .clients()
+            .filter(|op| op.kind == Kind::Invoke)
+            .flat_map(|op| self.workload.effects(op))
+            .filter(|effect| effect.key == key && effect.value == value)
+            .nth(1)
+            .is_none()
+    }
+
+    /// Returns whether a node sent `message` while some of `requests` were open, and no other request was.
+    pub fn is_sent_for(&self, message: Row, requests: &[Row]) -> bool {
+        let is_open = |request: &Row| self.is_open(*request, message);
+        requests.iter().any(is_open)
+            && (0..message)
+                .rev()
+                .filter(is_open)
+                .all(|request| requests.contains(&request))
+    }
+
+    /// Returns whether a node sent `message`, which is about `key`, while `request` was its only open one with that key.
+    pub fn is_sent_for_key(&self, message: Row, request: Row, key: &Value) -> bool {
+        let key = key.to_plain_json().to_string();
+        (0..message)
+            .rev()
+            .filter(|&row| self.is_open(row, message))
+            .filter(|&row| self.table.body(&self.table.rows[row]).contains(&key))
+            .eq([request])
+    }
+
+    /// Returns whether the sender of `message` had received `request`, and had not answered it yet. A client's request
+    /// without an answer is open until the client gives up. A node's message without an answer is not a request.
+    pub fn is_open(&self, request: Row, message: Row) -> bool {
+        let (asked, sent) = (&self.table.rows[request], &self.table.rows[message]);
+        let is_awaited = || {
+            let completion = asked
+                .operation
+                .and_then(|index| self.history.completion(self.history.get(index)?));
+            role(self.table.ends(asked)[0]) == EndpointRole::Client
+                && completion.is_none_or(|it| to_history_time(sent.sent_us) <= it.time)
+        };
+        asked.dest == sent.src
+            && request < message
+            && asked.received_us.is_some_and(|at_us| at_us <= sent.sent_us)
+            && asked
+                .answer
+                .map_or_else(is_awaited, |reply| message < reply)
+    }
+}

@@ -1,0 +1,122 @@
+//! Quotes JSON in a sentence. Of a long list or map, a quote keeps the items that the explanation is about.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::access::key_text;
+use super::layout::entries;
+use super::phrases::Subject;
+use crate::edn::Value;
+use crate::trace::{MessageRow, MessageTable, scalars};
+
+/// The length in bytes above which a value is abridged. A message with two such values still fits on two lines.
+const VALUE_LEN_MAX: usize = 60;
+
+/// A string may be the text of an error, so it gets more room.
+const STRING_CHARS_MAX: usize = 120;
+
+impl Subject {
+    /// Returns a message's body with its type first, and without its IDs.
+    pub fn quote_message(&self, table: &MessageTable, row: &MessageRow) -> String {
+        let body = table.body(row);
+        let Ok(Json::Object(fields)) = body.parse() else {
+            return format!("a message of {} KiB or more", body.len() / 1024);
+        };
+        let mut fields = Vec::from_iter(fields);
+        fields.retain(|(name, _)| name != "msg_id" && name != "in_reply_to");
+        fields.sort_by_key(|(name, _)| name != "type");
+        let fields = fields
+            .iter()
+            .map(|(name, value)| format!("{name:?}:{}", self.quote(value)));
+        format!("{{{}}}", Vec::from_iter(fields).join(","))
+    }
+
+    /// Returns a value as JSON, with `…` in place of the parts that do not fit.
+    pub fn quote(&self, value: &Json) -> String {
+        let text = value.to_string();
+        match value {
+            _ if text.len() <= VALUE_LEN_MAX => text,
+            Json::Array(items) => {
+                let items = items.iter().map(|item| (None, item));
+                format!("[{}]", self.quote_items(&Vec::from_iter(items)))
+            }
+            Json::Object(fields) => {
+                let items = fields.iter().map(|(name, item)| (Some(&**name), item));
+                format!("{{{}}}", self.quote_items(&Vec::from_iter(items)))
+            }
+            _ => self.quote_string(&text),
+        }
+    }
+
+    /// Quotes the most relevant items and their neighbors. If no item is relevant, quotes those around the place where
+    /// the key would be in a map, or the end of a list.
+    fn quote_items(&self, items: &[(Option<&str>, &Json)]) -> String {
+        let relevance = Vec::from_iter(items.iter().map(|&(name, it)| self.relevance(name, it)));
+        let mut order = Vec::from_iter(0..items.len());
+        let key = self.key_text();
+        let gap = items.partition_point(|(name, _)| key.is_none() || *name < key.as_deref());
+        let center = (0..items.len())
+            .filter(|&index| relevance[index] != [false; 2])
+            .max_by_key(|&index| relevance[index])
+            .unwrap_or(gap);
+        order.sort_by_key(|&index| (Reverse(relevance[index]), center.abs_diff(index)));
+        let (mut shown, mut len) = (BTreeMap::new(), 0);
+        for index in order {
+            let text = match items[index] {
+                (Some(name), item) => format!("{name:?}:{}", self.quote(item)),
+                (None, item) => self.quote(item),
+            };
+            len += text.len() + 1;
+            if len > VALUE_LEN_MAX && !shown.is_empty() {
+                break;
+            }
+            shown.insert(index, text);
+        }
+        let mut texts =
+            Vec::from_iter((0..items.len()).map(|it| shown.get(&it).map_or("…", String::as_str)));
+        texts.dedup_by(|a, b| [*a, *b] == ["…"; 2]);
+        texts.join(",")
+    }
+
+    /// Returns whether an item concerns the subject's key, and whether it holds the subject's member.
+    fn relevance(&self, name: Option<&str>, item: &Json) -> [bool; 2] {
+        let has_key = self.key_text().is_some_and(|key| {
+            let is_step = item[0].is_string() && key_text(&item[1]) == key;
+            name == Some(&key) || *item == *key || is_step || !entries(item, &key).is_empty()
+        });
+        // Another key's entry may hold an equal value.
+        let is_entry = self.key.is_some() && name.is_some_and(|name| name.parse::<i64>().is_ok());
+        let member = self
+            .member
+            .as_ref()
+            .filter(|_| !is_entry)
+            .map(Value::to_plain_json);
+        [has_key, scalars(item).any(|it| Some(it) == member.as_ref())]
+    }
+
+    /// Quotes both ends of a string. If the string is a map in JSON, the second part begins at the subject's key.
+    fn quote_string(&self, text: &str) -> String {
+        let chars = Vec::from_iter(text.chars());
+        if chars.len() <= STRING_CHARS_MAX {
+            return text.to_owned();
+        }
+        let half = STRING_CHARS_MAX / 2;
+        let entry = (self.key_text()).and_then(|key| text.find(&format!("\\\"{key}\\\":")));
+        let start = entry
+            .map_or(chars.len(), |at| text[..at].chars().count())
+            .clamp(half, chars.len() - half);
+        let [head, tail] = [0, start].map(|at| String::from_iter(&chars[at..at + half]));
+        let end = if start + half < chars.len() {
+            "…\""
+        } else {
+            ""
+        };
+        format!("{head}…{tail}{end}")
+    }
+
+    fn key_text(&self) -> Option<String> {
+        Some(key_text(&self.key.as_ref()?.to_plain_json()))
+    }
+}
