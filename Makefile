@@ -141,7 +141,7 @@ sim-%: ## Runs the simulated scenarios of one challenge, such as sim-broadcast
 .PHONY: mutants
 mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs are rejected
 	EDDY_SEEDS=$(SEEDS) EDDY_WORKLOADS=$(WORKLOADS) $(TESTS) mutants -- --ignored --nocapture mutant_is_accepted sentences_about
-	$(if $(WORKLOADS),,$(TESTS) maelstrom_options -- --ignored sentences_about)
+	$(if $(WORKLOADS),,$(TESTS) maelstrom_options --test bench -- --ignored sentences_about)
 
 .PHONY: bench
 bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one part

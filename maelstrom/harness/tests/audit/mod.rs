@@ -2,18 +2,18 @@
 //! no code with the explainer.
 //!
 //! Every event must cite a record that exists at the stated time. A sentence must also satisfy each rule whose pattern
-//! it contains. A sentence of the story that counts or generalizes, but has no rule, fails the audit.
+//! it contains. A sentence of the story that counts or generalizes, but has no rule, fails the audit. So does a
+//! sentence about a replay. `integration/rule_coverage.rs` checks that each rule accepts a sentence and rejects one.
 
+mod link_rules;
 mod record;
 mod rules;
-
-use std::path::Path;
 
 use eddy_harness::simulation::Run;
 use serde_json::Value as Json;
 
-use record::Record;
-use rules::{RULES, Sentence};
+pub use record::Record;
+pub use rules::{Rule, Sentence};
 
 const GENERALIZATIONS: [&str; 12] = [
     "never",
@@ -30,11 +30,14 @@ const GENERALIZATIONS: [&str; 12] = [
     " only ",
 ];
 
+/// Returns the rules of all files, each with its pattern.
+pub fn rules() -> impl Iterator<Item = &'static (&'static str, Rule)> {
+    [rules::RULES, link_rules::RULES].into_iter().flatten()
+}
+
 /// Stores a run, and asserts that its sentences are true. The run must have recorded all its messages.
 pub fn assert_truthful(run: &Run) {
-    let root = tempfile::tempdir().unwrap();
-    let results = run.write_report(root.path()).unwrap();
-    let objections = objections(results.parent().unwrap());
+    let objections = objections_to(&Record::of(run));
     assert!(
         objections.is_empty(),
         "{}\n{objections:#?}",
@@ -42,53 +45,71 @@ pub fn assert_truthful(run: &Run) {
     );
 }
 
-/// Returns a line for each sentence that the run in `directory` does not support.
-pub fn objections(directory: &Path) -> Vec<String> {
-    let record = Record::read(directory);
+/// Something that Eddy says about a run.
+pub struct Statement<'a> {
+    pub text: String,
+    pub sentence: Sentence<'a>,
+    /// Whether the audit fails if no rule matches.
+    needs_rule: bool,
+}
+
+pub fn statements(record: &Record) -> Vec<Statement<'_>> {
     let story = &record.results["story"];
-    let mut objections = Vec::new();
-    let mut check = |text: &str, source: &Json, needs_rule: bool| {
-        let verdicts: Vec<bool> = RULES
-            .iter()
-            .filter_map(|(pattern, rule)| {
-                let words = search(pattern, text)?;
-                Some(rule(
-                    &Sentence {
-                        record: &record,
-                        source,
-                    },
-                    &words,
-                ))
-            })
-            .collect();
-        let generalizes = GENERALIZATIONS
-            .iter()
-            .any(|word| text.to_lowercase().contains(word));
-        if verdicts.contains(&false) {
-            objections.push(format!("false: {text}"));
-        } else if needs_rule && generalizes && verdicts.is_empty() {
-            objections.push(format!("no rule checks: {text}"));
-        }
+    let generalizes =
+        |text: &str| (GENERALIZATIONS.iter()).any(|word| text.to_lowercase().contains(word));
+    let mut statements = Vec::new();
+    let mut add = |text: &str, source, needs_rule| {
+        statements.push(Statement {
+            text: text.to_owned(),
+            sentence: Sentence { record, source },
+            needs_rule,
+        });
     };
     if let Some(headline) = story["headline"].as_str() {
         // Without a cause, a headline may quote a checker, which has its own oracles.
-        check(headline, story, story["cause"].is_string());
-    }
-    for event in items(&story["events"]) {
-        check(event["text"].as_str().unwrap(), event, true);
-    }
-    for warning in items(&record.results["warnings"]) {
-        check(
-            &format!(
-                "{}: {}",
-                warning["kind"].as_str().unwrap(),
-                warning["first"].as_str().unwrap()
-            ),
-            warning,
-            false,
+        add(
+            headline,
+            story,
+            story["cause"].is_string() && generalizes(headline),
         );
     }
-    let invented = items(&story["events"])
+    if let Some(cause) = story["cause"].as_str() {
+        add(&format!("cause: {cause}"), story, false);
+    }
+    if let Some(replay) = story["replay"].as_str() {
+        let is_claim = !replay.starts_with("No cause") && !replay.starts_with("Not tested");
+        add(replay, story, is_claim);
+    }
+    for event in items(&story["events"]) {
+        let text = event["text"].as_str().unwrap();
+        add(text, event, generalizes(text));
+    }
+    for warning in items(&record.results["warnings"]) {
+        let [kind, first] = ["kind", "first"].map(|field| warning[field].as_str().unwrap());
+        add(&format!("{kind}: {first}"), warning, false);
+    }
+    statements
+}
+
+/// Returns a line for each sentence that the record does not support.
+pub fn objections_to(record: &Record) -> Vec<String> {
+    let mut objections = Vec::new();
+    for Statement {
+        text,
+        sentence,
+        needs_rule,
+    } in statements(record)
+    {
+        let verdicts: Vec<bool> = rules()
+            .filter_map(|(pattern, rule)| Some(rule(&sentence, &search(pattern, &text)?)))
+            .collect();
+        if verdicts.contains(&false) {
+            objections.push(format!("false: {text}"));
+        } else if needs_rule && verdicts.is_empty() {
+            objections.push(format!("no rule checks: {text}"));
+        }
+    }
+    let invented = items(&record.results["story"]["events"])
         .iter()
         .filter(|event| !record.has_event(event));
     objections.extend(invented.map(|event| format!("not recorded: {event}")));
@@ -101,7 +122,7 @@ fn items(list: &Json) -> &[Json] {
 
 /// Finds a pattern at the start of any word, and returns what its wildcards matched. `%` is a name or a number, and `*`
 /// is any text.
-fn search<'t>(pattern: &str, text: &'t str) -> Option<Vec<&'t str>> {
+pub fn search<'t>(pattern: &str, text: &'t str) -> Option<Vec<&'t str>> {
     let later_words = text.match_indices(' ').map(|(at, _)| at + 1);
     [0].into_iter()
         .chain(later_words)

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::read_to_string;
 use std::path::Path;
 
+use eddy_harness::simulation::Run;
 use flate2::read::GzDecoder;
 use serde_json::Value as Json;
 
@@ -18,6 +19,10 @@ pub struct Message {
     pub body: Json,
     pub sent: i64,
     pub received: Option<i64>,
+    /// The network may deliver a message twice.
+    pub arrivals: usize,
+    /// The history index of the invocation, if this is a client's request.
+    pub operation: Option<u64>,
     reply: Option<u64>,
 }
 
@@ -33,6 +38,12 @@ pub struct Record {
 }
 
 impl Record {
+    /// Stores a run, and reads its files.
+    pub fn of(run: &Run) -> Record {
+        let root = tempfile::tempdir().unwrap();
+        Record::read(run.write_report(root.path()).unwrap().parent().unwrap())
+    }
+
     pub fn read(directory: &Path) -> Record {
         let read = |name| fs::read_to_string(directory.join(name)).expect(name);
         let parse = |text: &str| text.parse::<Json>().unwrap();
@@ -56,6 +67,15 @@ impl Record {
 
     pub fn reply(&self, request: &Message) -> Option<&Message> {
         self.messages.get(&request.reply?)
+    }
+
+    /// Returns the history index of the invocation of the operation that an event cites.
+    pub fn invocation(&self, event: &Json) -> Option<u64> {
+        let entries = self.history.get(..=event["operation"].as_u64()? as usize)?;
+        let process = &entries.last()?["process"];
+        let index =
+            (entries.iter()).rposition(|it| it["process"] == *process && it["type"] == "invoke");
+        Some(index? as u64)
     }
 
     /// Returns whether an event cites a record that exists, and gives one of that record's times.
@@ -101,7 +121,9 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
             line[1].as_u64().unwrap(),
         );
         if items(&line).len() == 2 {
-            messages.get_mut(&id).unwrap().received.get_or_insert(at);
+            let message = messages.get_mut(&id).unwrap();
+            message.received.get_or_insert(at);
+            message.arrivals += 1;
         } else if items(&line).len() == 6 {
             let [src, dest] = [2, 3].map(|at| line[at].as_str().unwrap().to_owned());
             let body = line[5].take();
@@ -125,6 +147,8 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
                     body,
                     sent: at,
                     received: None,
+                    arrivals: 0,
+                    operation: line[4].as_u64(),
                     reply: None,
                 },
             );
@@ -140,6 +164,10 @@ impl Message {
 
     pub fn is_from_client(&self) -> bool {
         self.src.starts_with('c')
+    }
+
+    pub fn is_to_service(&self) -> bool {
+        self.dest.ends_with("-kv")
     }
 
     pub fn is_request(&self) -> bool {

@@ -8,7 +8,7 @@ use super::items;
 use super::record::{Message, Record};
 
 /// Decides whether a sentence is true, given the words that the pattern's wildcards matched.
-type Rule = fn(&Sentence<'_>, &[&str]) -> bool;
+pub type Rule = fn(&Sentence<'_>, &[&str]) -> bool;
 
 pub const RULES: &[(&str, Rule)] = &[
     // Events that cite a message.
@@ -53,6 +53,15 @@ pub const RULES: &[(&str, Rule)] = &[
                     && shows(w[1], &reply.body["value"])
             })
     }),
+    ("% found key * of % empty.", |s, w| {
+        s.request_of_cited()
+            .zip(s.cited())
+            .is_some_and(|(request, reply)| {
+                request.goes(w[0], w[2])
+                    && is(&request.body["key"], w[1])
+                    && reply.body["value"].is_null()
+            })
+    }),
     // Events that cite an operation.
     ("and it was acknowledged", |s, _| {
         s.operation()["type"] == "ok"
@@ -92,17 +101,19 @@ pub const RULES: &[(&str, Rule)] = &[
             .all(|it| it.sent as f64 <= s.source["time-ms"].as_f64().unwrap() * 1e3)
     }),
     ("but % never sent it to %", |s, w| {
-        let value = super::search(
-            "the value %",
-            s.record.results["story"]["headline"].as_str().unwrap(),
-        )
-        .unwrap();
-        s.carriers(w[1], value[0]).all(|it| it.src != w[0])
+        let headline = s.record.results["story"]["headline"].as_str().unwrap();
+        super::search("the value %", headline).is_some_and(|value| {
+            s.carriers(w[0], value[0]).any(|it| it.received.is_some())
+                && s.carriers(w[1], value[0]).all(|it| it.src != w[0])
+        })
     }),
     ("% never got value % for key %", |s, w| {
         let step = format!(",{},{}]", w[2], w[1]);
-        !s.answers(w[0], "txn")
-            .any(|it| it.body.to_string().contains(&step))
+        s.all_cited()
+            .any(|it| it.dest == w[0] && it.received.is_none() && holds(&it.content(), w[1]))
+            && !s
+                .answers(w[0], "txn")
+                .any(|it| it.body.to_string().contains(&step))
     }),
     ("sent each other no messages", |s, _| {
         s.messages()
@@ -124,10 +135,37 @@ pub const RULES: &[(&str, Rule)] = &[
             .all(|it| it.dest != w[0] || it.is_from_client())
     }),
     ("% sent % an addition of %, and", |s, w| {
-        s.messages()
+        s.all_cited()
             .any(|it| it.goes(w[0], w[1]) && it.received.is_none() && holds(&it.content(), w[2]))
     }),
-    ("overwrote", |s, _| s.cited_writes_are_consecutive()),
+    (
+        "% received and counted % additions of % from other nodes, whose clients had made only %",
+        |s, w| {
+            let adds = (s.messages())
+                .filter(|it| it.is_from_client() && it.dest != w[0] && is(&it.body["delta"], w[2]));
+            let arrivals = (s.messages())
+                .filter(|it| it.dest == w[0] && !it.is_from_client() && holds(&it.content(), w[2]))
+                .flat_map(|it| 0..it.arrivals);
+            counts(w[1], arrivals) && counts(w[3], adds)
+        },
+    ),
+    ("% overwrote", |s, w| s.cited_writes_are_consecutive(w[0])),
+    // Transactions.
+    ("both read [*] from key % and then", |s, w| {
+        s.cited_operations().all(|txn| {
+            let is_listed = |read: &Json| w[0].split(' ').all(|it| it == "…" || holds(read, it));
+            reads(txn, w[1]).any(is_listed)
+        })
+    }),
+    (
+        "two versions of key % in one transaction: one read of % saw value %",
+        |s, w| {
+            s.cited_operations().any(|txn| {
+                reads(txn, w[0]).any(|it| holds(it, w[2]))
+                    && reads(txn, w[0]).any(|it| !holds(it, w[2]))
+            })
+        },
+    ),
     // Logs.
     ("No poll returned message % of key %", |s, w| {
         !s.record.history.iter().any(|it| {
@@ -137,8 +175,11 @@ pub const RULES: &[(&str, Rule)] = &[
                     .any(|pair| is(&pair[1], w[0]))
         })
     }),
-    ("no poll on % returned message % of key %", was_never_polled),
-    ("% never returned message % of key %", was_never_polled),
+    ("% never returned message % of key %", |s, w| {
+        !s.answers(w[0], "poll")
+            .flat_map(|it| items(&it.body["msgs"][w[2]]))
+            .any(|pair| is(&pair[1], w[1]))
+    }),
     (
         "final polls on % did not return message % of key % at its acknowledged offset %",
         |s, w| {
@@ -168,7 +209,6 @@ pub const RULES: &[(&str, Rule)] = &[
                 })
         },
     ),
-    ("polled messages % and % in this order", |_, w| w[0] != w[1]),
     ("% acknowledged the commit of offset % for key %", |s, w| {
         s.requests(w[0], "commit_offsets")
             .any(|it| is(&it.body["offsets"][w[2]], w[1]) && s.is_served(it))
@@ -209,14 +249,6 @@ pub const RULES: &[(&str, Rule)] = &[
     ("%'s last request, % to %, never", |s, w| {
         s.failed_last(|it| it.src == w[0])
     }),
-    ("the reply has no in_reply_to", |s, _| {
-        s.all_cited()
-            .any(|it| it.dest.starts_with('c') && it.is_request())
-    }),
-    (
-        "% sent % to % * times, and % kept answering",
-        was_retried_in_vain,
-    ),
     (
         "% sent the same % to % * times from * s on, and % kept answering",
         was_retried_in_vain,
@@ -232,10 +264,12 @@ fn was_dropped(s: &Sentence<'_>, w: &[&str]) -> bool {
         .is_some_and(|it| it.goes(w[0], w[2]) && it.received.is_none())
 }
 
-fn was_never_polled(s: &Sentence<'_>, w: &[&str]) -> bool {
-    !s.answers(w[0], "poll")
-        .flat_map(|it| items(&it.body["msgs"][w[2]]))
-        .any(|pair| is(&pair[1], w[1]))
+/// Returns the results of a transaction's reads of one key.
+fn reads<'a>(txn: &'a Json, key: &str) -> impl Iterator<Item = &'a Json> {
+    let steps = items(&txn["value"]).iter();
+    steps
+        .filter(move |step| step[0] == "r" && is(&step[1], key))
+        .map(|step| &step[2])
 }
 
 /// The last copies must all have got one kind of answer, and clients must not have asked for each of them.
@@ -270,18 +304,28 @@ pub struct Sentence<'a> {
 }
 
 impl<'a> Sentence<'a> {
-    fn messages(&self) -> impl DoubleEndedIterator<Item = &'a Message> {
+    pub fn messages(&self) -> impl DoubleEndedIterator<Item = &'a Message> {
         self.record.messages.values()
     }
 
-    fn cited(&self) -> Option<&'a Message> {
+    pub fn cited(&self) -> Option<&'a Message> {
         self.record.messages.get(&self.source["message"].as_u64()?)
     }
 
-    fn all_cited(&self) -> impl Iterator<Item = &'a Message> {
+    pub fn all_cited(&self) -> impl Iterator<Item = &'a Message> {
         items(&self.record.results["story"]["events"])
             .iter()
             .filter_map(|event| self.record.messages.get(&event["message"].as_u64()?))
+    }
+
+    fn cited_operations(&self) -> impl Iterator<Item = &'a Json> {
+        items(&self.record.results["story"]["events"])
+            .iter()
+            .filter_map(|event| {
+                self.record
+                    .history
+                    .get(event["operation"].as_u64()? as usize)
+            })
     }
 
     fn request_of_cited(&self) -> Option<&'a Message> {
@@ -301,7 +345,7 @@ impl<'a> Sentence<'a> {
         })
     }
 
-    fn answers(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
+    pub fn answers(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
         self.requests(node, kind)
             .filter_map(|it| self.record.reply(it))
     }
@@ -321,7 +365,7 @@ impl<'a> Sentence<'a> {
             .filter(move |it| it.dest == node && holds(&it.content(), value))
     }
 
-    fn is_served(&self, request: &Message) -> bool {
+    pub fn is_served(&self, request: &Message) -> bool {
         self.record.reply(request).is_some_and(|it| !it.is("error"))
     }
 
@@ -348,10 +392,11 @@ impl<'a> Sentence<'a> {
             })
     }
 
-    /// Returns whether no other write to a service's key succeeded between two cited writes to it.
-    fn cited_writes_are_consecutive(&self) -> bool {
+    /// Returns whether no other write to a service's key succeeded between two cited writes to it. `subject` must be
+    /// the node of the second one, unless the sentence is about a node's own "second write".
+    fn cited_writes_are_consecutive(&self, subject: &str) -> bool {
         let is_write = |it: &&Message| {
-            it.dest.ends_with("-kv")
+            it.is_to_service()
                 && (it.is("write") || it.body["from"] != it.body["to"])
                 && self.is_served(it)
         };
@@ -361,6 +406,7 @@ impl<'a> Sentence<'a> {
                 .any(|cause| self.source["cause"] == *cause);
         };
         first.body["key"] == second.body["key"]
+            && (second.src == subject || subject == "write" && first.src == second.src)
             && !self.messages().filter(is_write).any(|it| {
                 it.body["key"] == first.body["key"]
                     && first.received < it.received
@@ -372,7 +418,7 @@ impl<'a> Sentence<'a> {
         self.record.recovery["stall"]["since-us"].as_i64().unwrap()
     }
 
-    fn acknowledged_sum(&self) -> String {
+    pub fn acknowledged_sum(&self) -> String {
         let adds = self
             .record
             .history
@@ -383,8 +429,8 @@ impl<'a> Sentence<'a> {
             .to_string()
     }
 
-    /// Returns the number of replies to clients that had closed, which the messages lack. A warning counts those during the
-    /// history. A node can attest to all of them by logging `answers the poll of c1` for each reply of a type.
+    /// Returns the number of replies to clients that had closed, which the messages lack. A node can attest to them
+    /// by logging `answers the poll of c1` for each reply of a type.
     fn unrecorded_replies(&self) -> u64 {
         let mut logged: BTreeMap<&str, usize> = BTreeMap::new();
         for words in self
@@ -400,16 +446,10 @@ impl<'a> Sentence<'a> {
                 .filter(|it| it.is_from_client() && it.is(kind) && self.record.reply(it).is_some())
                 .count()
         };
-        let attested: usize = logged
+        logged
             .into_iter()
-            .map(|(kind, count)| count.saturating_sub(recorded(kind)))
-            .sum();
-        let warned: u64 = items(&self.record.results["warnings"])
-            .iter()
-            .filter(|it| it["kind"] == "reply-to-gone-client")
-            .filter_map(|it| it["count"].as_u64())
-            .sum();
-        warned.max(attested as u64)
+            .map(|(kind, count)| count.saturating_sub(recorded(kind)) as u64)
+            .sum()
     }
 }
 
@@ -422,7 +462,7 @@ fn is(value: &Json, text: &str) -> bool {
 }
 
 /// Returns whether a value occurs at any depth. The result of a transaction's read does not count.
-fn holds(data: &Json, value: &str) -> bool {
+pub fn holds(data: &Json, value: &str) -> bool {
     match data {
         Json::Array(items) => data[0] != "r" && items.iter().any(|it| holds(it, value)),
         Json::Object(fields) => fields
@@ -434,16 +474,13 @@ fn holds(data: &Json, value: &str) -> bool {
 
 /// Returns whether a text is a value, with any parts left out.
 fn shows(text: &str, value: &Json) -> bool {
-    is(value, text)
-        || text == "nothing" && value.is_null()
-        || text.contains('…') && text.split('…').all(|part| value.to_string().contains(part))
+    let (whole, mut parts) = (
+        value.to_string(),
+        text.split(['…', ',', '{', '}', '[', ']']),
+    );
+    is(value, text) || text.contains('…') && parts.all(|part| whole.contains(part))
 }
 
 fn quotes(text: &str, message: &Message) -> bool {
-    let body = message.body.to_string();
-    let has_parts = || {
-        text.split(['…', ',', '{', '}'])
-            .all(|part| body.contains(part.trim()))
-    };
-    is(&message.content(), text) || is(&message.body, text) || text.contains('…') && has_parts()
+    shows(text, &message.content()) || shows(text, &message.body)
 }

@@ -1,14 +1,13 @@
 //! Tests the stories of lost values and of requests without a reply, and audits their sentences.
 
 use std::collections::BTreeMap;
-use std::fs;
 
 use eddy_harness::explanation::Explanation;
 use eddy_harness::simulation::{Load, Run, Simulation, secs};
 use eddy_harness::workload::{GCounter, Kafka, LinKv, TxnListAppend};
 use glomers::prelude::*;
 
-use crate::audit::{assert_truthful, objections};
+use crate::audit::{Record, assert_truthful, objections_to};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
@@ -177,6 +176,18 @@ fn simulate(flaw: Flaw, load: Load) -> Run {
         .run(load)
 }
 
+/// Returns runs that print this module's kinds of sentences.
+pub fn audited_runs() -> Vec<Run> {
+    let load = || Load::of(Kafka).rate(200.0).time_limit(secs(1));
+    [
+        Flaw::ReplacesCommits,
+        Flaw::RepeatsMessage,
+        Flaw::ErasesElement,
+    ]
+    .map(|flaw| simulate(flaw, load()))
+    .into()
+}
+
 fn explain(flaw: Flaw, load: Load) -> Explanation {
     let run = simulate(flaw, load.rate(200.0).time_limit(secs(3)));
     assert_truthful(&run);
@@ -265,21 +276,19 @@ fn forwards_of_different_clients_are_not_retries() {
 
 #[test]
 fn audit_rejects_altered_sentences() {
-    let root = tempfile::tempdir().unwrap();
-    let run = simulate(
+    let mut record = Record::of(&simulate(
         Flaw::WritesOwnSum,
         Load::of(GCounter).rate(20.0).time_limit(secs(2)),
-    );
-    let path = run.write_report(root.path()).unwrap();
-    let results = fs::read_to_string(&path).unwrap();
+    ));
+    let results = format!("{:#}", record.results);
     for (truth, lie) in [
         ("instead of ", "instead of 1"),
         (" wrote ", " wrote 1"),
         ("\"message\": ", "\"message\": 9"),
         (" read ", " never saw "),
     ] {
-        fs::write(&path, results.replace(truth, lie)).unwrap();
-        assert!(!objections(path.parent().unwrap()).is_empty(), "{lie}");
+        record.results = results.replace(truth, lie).parse().unwrap();
+        assert!(!objections_to(&record).is_empty(), "{lie}");
     }
 }
 
@@ -287,5 +296,5 @@ fn audit_rejects_altered_sentences() {
 #[ignore = "audits the stored run in the directory EDDY_AUDIT"]
 fn stored_run_is_truthful() {
     let directory = std::env::var("EDDY_AUDIT").expect("EDDY_AUDIT names a stored run");
-    assert_eq!(objections(directory.as_ref()), [""; 0]);
+    assert_eq!(objections_to(&Record::read(directory.as_ref())), [""; 0]);
 }

@@ -126,6 +126,13 @@ fn simulate(flaw: Flaw) -> Run {
         .run(Load::of(GSet).rate(20.0).time_limit(secs(2)))
 }
 
+/// Returns runs that print this module's kinds of sentences.
+pub fn audited_runs() -> Vec<Run> {
+    [Flaw::Rejects, Flaw::WaitsForever, Flaw::GivesUp]
+        .map(simulate)
+        .into()
+}
+
 fn explain(run: &Run) -> Explanation {
     crate::audit::assert_truthful(run);
     let results = run.explained_results();

@@ -181,6 +181,12 @@ fn run_transactions(simulation: Simulation) -> Run {
         .run(load.rate(100.0).time_limit(secs(3)))
 }
 
+/// Returns runs that print this module's kinds of sentences.
+pub fn audited_runs() -> Vec<Run> {
+    let simulation = cluster(Flaw::NeverRetries).check_convergence();
+    vec![run_transactions(simulation.record_all_messages())]
+}
+
 fn bug_warnings(run: &Run) -> Vec<WarningKind> {
     let kinds = run.warnings().iter().map(|warning| warning.kind);
     // `SideChannel` warns that nodes share data without sending messages. Ignore it, because these nodes share their

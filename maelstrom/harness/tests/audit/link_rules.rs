@@ -1,0 +1,172 @@
+//! What must be in a run's record for a link between two events, or for a sentence about a replay, to be true.
+//!
+//! The rules for links match the name of the cause, so they do not depend on its wording.
+
+use serde_json::Value as Json;
+
+use super::record::Message;
+use super::rules::{Rule, Sentence, holds};
+use super::{items, search};
+
+pub const RULES: &[(&str, Rule)] = &[
+    ("cause: missed-update", cites_linked_write),
+    ("cause: premature-error", cites_linked_write),
+    ("cause: ignored-refusal", |s, _| {
+        (s.cited_requests()).any(|it| it.is("cas") && !s.is_served(it) && s.is_linked(it))
+    }),
+    ("cause: overwritten", overwrites_linked_write),
+    ("cause: lost-update", overwrites_linked_write),
+    ("cause: stale-service-read", |s, _| {
+        // The final reads of a counter are interchangeable, so only one of them is cited.
+        let is_final_read = |it: &Message| s.story()["anomaly"] == "wrong-sum" && it.is("read");
+        s.cited_requests().any(|read| {
+            let is_for_reads = s.open_at(read).all(is_final_read) && s.open_at(read).count() > 0;
+            read.is_to_service() && (is_for_reads || s.is_sent_for_cited(read))
+        })
+    }),
+    ("cause: never-resent", |s, _| {
+        // A sender that has lost the element had nothing to send again.
+        let headline = s.story()["headline"].as_str().unwrap();
+        search("never got the value %", headline).is_none_or(|value| {
+            s.dropped().any(|message| {
+                let last_read = s.answers(&message.src, "read").last();
+                last_read.is_none_or(|it| holds(&it.content(), value[0]))
+            })
+        })
+    }),
+    ("% forwarded the % to %.", |s, w| {
+        s.cited()
+            .is_some_and(|it| it.goes(w[0], w[2]) && s.is_linked(it))
+    }),
+    // Replays.
+    ("with the dropped message delivered", |s, _| {
+        s.dropped().count() > 0
+    }),
+    ("without that fault", |s, _| {
+        (items(&s.story()["events"]).iter()).any(|it| it["fault"].is_u64())
+    }),
+    ("this anomaly disappears", |s, _| match s.sum_error() {
+        Some(error) => s.may_restore(error),
+        None => s.story()["anomaly"] == "lost",
+    }),
+    ("the sum is off by % instead of %", |s, w| {
+        let [after, before] = [0, 1].map(|at| w[at].parse::<i64>().unwrap());
+        s.sum_error().is_some_and(|error| {
+            let step = error.signum() * (before - after);
+            error.abs() == before && after < before && s.may_restore(step)
+        })
+    }),
+];
+
+fn cites_linked_write(s: &Sentence<'_>, _: &[&str]) -> bool {
+    s.cited_requests()
+        .any(|it| !it.is_from_client() && !it.is("read") && s.is_linked(it))
+}
+
+/// A cited write, or an earlier one to the same key, must be linked. A wrong sum is not blamed on one addition.
+fn overwrites_linked_write(s: &Sentence<'_>, _: &[&str]) -> bool {
+    let is_write = |it: &&Message| it.is_to_service() && !it.is("read") && s.is_served(it);
+    s.cited_requests().filter(is_write).any(|cited| {
+        s.story()["anomaly"] == "wrong-sum"
+            || s.messages()
+                .filter(is_write)
+                .filter(|it| it.body["key"] == cited.body["key"] && it.id <= cited.id)
+                .any(|it| s.is_linked(it))
+    })
+}
+
+impl<'a> Sentence<'a> {
+    fn story(&self) -> &'a Json {
+        &self.record.results["story"]
+    }
+
+    /// Returns the requests that the story cites, directly or through a reply or an operation.
+    fn cited_requests(&self) -> impl Iterator<Item = &'a Message> {
+        let events = items(&self.story()["events"]);
+        let invocations = events.iter().filter_map(|it| self.record.invocation(it));
+        let invocations = Vec::from_iter(invocations);
+        self.messages().filter(move |it| {
+            let ids = [Some(*it), self.record.reply(it)].map(|it| Some(it?.id));
+            let is_cited = |event: &Json| {
+                event["message"].is_u64() && ids.contains(&event["message"].as_u64())
+            };
+            it.is_request()
+                && (events.iter().any(is_cited)
+                    || it.operation.is_some_and(|it| invocations.contains(&it)))
+        })
+    }
+
+    fn dropped(&self) -> impl Iterator<Item = &'a Message> {
+        self.all_cited().filter(|it| it.received.is_none())
+    }
+
+    /// Returns the requests that the sender of `message` had received, and answered only later.
+    fn open_at(&self, message: &Message) -> impl Iterator<Item = &'a Message> {
+        self.messages().filter(|it| {
+            it.dest == message.src
+                && it.id < message.id
+                && it.received.is_some_and(|at| at <= message.sent)
+                && self
+                    .record
+                    .reply(it)
+                    .is_some_and(|reply| reply.id > message.id)
+        })
+    }
+
+    /// Returns whether a node sent `message` while only cited requests were open. For a commit, only the requests that
+    /// name its key count.
+    fn is_sent_for_cited(&self, message: &Message) -> bool {
+        let cited = Vec::from_iter(self.cited_requests());
+        let headline = self.story()["headline"].as_str().unwrap_or_default();
+        let key = search("offset % for key %", headline).map(|words| words[1]);
+        let open = || {
+            (self.open_at(message)).filter(|it| {
+                key.is_none_or(|key| it.body.to_string().contains(&format!("{key:?}")))
+            })
+        };
+        let is_cited = |open: &Message| {
+            cited.iter().any(|it| it.id == open.id)
+                || !open.is_from_client() && self.is_sent_for_cited(open)
+        };
+        open().count() > 0 && open().all(is_cited)
+    }
+
+    /// Returns whether `message` was sent for a cited request, or holds a value that only such a request wrote.
+    fn is_linked(&self, message: &Message) -> bool {
+        let requests = || self.messages().filter(|it| it.operation.is_some());
+        self.is_sent_for_cited(message)
+            || (self.cited_requests().filter(|it| it.is_from_client()))
+                .flat_map(writes)
+                .filter(|[_, value]| holds(&message.content(), &value.to_string()))
+                .any(|write| {
+                    requests()
+                        .flat_map(writes)
+                        .filter(|it| *it == write)
+                        .count()
+                        <= 1
+                })
+    }
+
+    /// Returns the wrong final value minus the sum of the acknowledged additions.
+    fn sum_error(&self) -> Option<i64> {
+        let words = search("a final value of %", self.story()["headline"].as_str()?)?;
+        Some(words[0].parse::<i64>().ok()? - self.acknowledged_sum().parse::<i64>().ok()?)
+    }
+
+    /// Returns whether the intervention can remove this much of an error. A message restores only its own amount.
+    fn may_restore(&self, error: i64) -> bool {
+        self.story()["cause"] != "additions-dropped"
+            || (self.dropped()).any(|it| holds(&it.content(), &(-error).to_string()))
+    }
+}
+
+/// Returns the key and the value of each write that a client requests.
+fn writes(request: &Message) -> Vec<[&Json; 2]> {
+    let body = &request.body;
+    let steps = items(&body["txn"]).iter().filter(|step| step[0] != "r");
+    ["value", "to", "msg", "element", "message"]
+        .into_iter()
+        .filter_map(|field| Some([&body["key"], body.get(field)?]))
+        .chain(steps.map(|step| [&step[1], &step[2]]))
+        .collect()
+}
