@@ -67,7 +67,7 @@ pub struct Storm {
 
 impl fmt::Display for Storm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\nThe messages that repeat:", self.statement)?;
+        write!(f, "{}\nThe most frequent messages:", self.statement)?;
         self.flows
             .iter()
             .try_for_each(|flow| write!(f, "\n  {flow}"))
@@ -202,10 +202,9 @@ impl StormWatch {
         }
         let [sender, receiver] = self.parties(busiest.link);
         Some(format!(
-            "Within {} ms, {sender} sent {receiver} {} messages like this: {}",
+            "Within {} ms, {sender} sent {receiver} {}",
             span.as_millis() + 1,
-            Limit::Count(busiest.count),
-            shortened(busiest.latest, BODY_CHARS_MAX)
+            busiest.describe()
         ))
     }
 
@@ -241,16 +240,7 @@ impl StormWatch {
         );
         let describe = |flow: &Flow<'_>| {
             let [from, to] = flow.link.map(|id| self.name(id));
-            let unit = if flow.copies.len() == 1 {
-                "times"
-            } else {
-                "like this"
-            };
-            let (count, body) = (
-                Limit::Count(flow.count),
-                shortened(flow.latest, BODY_CHARS_MAX),
-            );
-            format!("{from} → {to}, {count} {unit}: {body}")
+            format!("{from} → {to}, {}", flow.describe())
         };
         let flows = flows.iter().map(describe).collect();
         Some(Storm { statement, flows })
@@ -293,6 +283,21 @@ impl<'a> Flow<'a> {
         flows
     }
 
+    /// Counts the messages and quotes one. Messages of one type may have nothing else in common.
+    fn describe(&self) -> String {
+        let (count, body) = (
+            Limit::Count(self.count),
+            shortened(self.latest, BODY_CHARS_MAX),
+        );
+        match self.copies.len() as u64 {
+            1 => format!("this message {count} times: {body}"),
+            bodies => format!(
+                "{count} messages with {} different bodies, the last of them {body}",
+                Limit::Count(bodies)
+            ),
+        }
+    }
+
     fn most_copies(&self) -> u64 {
         self.copies.values().copied().max().unwrap_or_default()
     }
@@ -320,6 +325,21 @@ mod tests {
             send([node, (Role::Service, 201)]);
         }
         watch.repeating_message(gap * 2_000 + silence).is_some()
+    }
+
+    #[test]
+    fn reads_of_different_keys_are_not_called_one_message() {
+        let mut watch = StormWatch::new(StormPolicy::Abort, 1, AlarmSlot::default());
+        for index in 0..100 {
+            let body = format!(r#"{{"type":"read","key":{},"msg_id":{index}}}"#, index / 2);
+            let (ends, body) = ([(Role::Node, 0), (Role::Service, 1)], Body::from(&*body));
+            watch.observe(Event::Sent(Transit::between(ends, Duration::ZERO, &body)));
+        }
+        let note = watch.repeating_message(Duration::ZERO).unwrap();
+        assert!(
+            note.contains("100 messages with 50 different bodies"),
+            "{note}"
+        );
     }
 
     #[test]
