@@ -43,6 +43,19 @@ const FILLER_PREFIXES: &[&str] = &[
     "Node.js v",                    // Node.js
 ];
 
+/// The words by which the parsers of command lines report a mistake.
+const COMPLAINTS: [&str; 9] = [
+    "error",
+    "illegal",
+    "invalid",
+    "missing",
+    "needs",
+    "not defined",
+    "require",
+    "unknown",
+    "unrecognized",
+];
+
 /// Counts and summarizes the stack traces in a log.
 #[derive(Debug, Default)]
 pub(super) struct TraceDetector {
@@ -63,6 +76,8 @@ pub(super) struct TraceDetector {
     is_in_exception_group: bool,
     /// Whether the next traceback continues the latest trace, because Python has chained the two.
     is_chained: bool,
+    /// Whether the program is printing its usage after a complaint about its command line.
+    is_in_usage: bool,
 }
 
 impl TraceDetector {
@@ -114,6 +129,10 @@ impl TraceDetector {
         }
         let is_state_report = line.starts_with("state {") || line.starts_with("state += {");
         if !is_indented && !line.is_empty() && !is_state_report && !is_echo {
+            self.is_in_usage |= starts_usage(line) && is_complaint(&self.last_unindented_line);
+            if self.is_in_usage && (starts_usage(line) || !is_complaint(line)) {
+                return;
+            }
             self.last_unindented_line = truncate_line(line);
         }
     }
@@ -203,6 +222,17 @@ fn is_ruby_exception(line: &str) -> bool {
     line.split_once(' ').is_some_and(|(location, rest)| {
         location.ends_with(":in") && rest.starts_with(['`', '\'']) && rest.contains("': ")
     })
+}
+
+fn starts_usage(line: &str) -> bool {
+    ["Usage", "usage", "USAGE", "Try '", "For more information"]
+        .iter()
+        .any(|prefix| line.starts_with(prefix))
+}
+
+fn is_complaint(line: &str) -> bool {
+    let line = line.to_lowercase();
+    COMPLAINTS.iter().any(|word| line.contains(word))
 }
 
 fn is_filler(line: &str) -> bool {
@@ -327,6 +357,43 @@ mod tests {
         let log =
             "ready\nat 3 s: read\n  at peace\nreceived {\"type\":\"read\"}\n  +--+\n  | a table\n";
         assert_eq!(detect_traces(log), None);
+    }
+
+    #[test]
+    fn bad_flag_is_quoted_instead_of_the_usage() {
+        for [before, error, after] in [
+            [
+                "",
+                "error: unexpected argument '-x' found",
+                "\nUsage: node\n\nFor more information, try '--help'.",
+            ],
+            [
+                "",
+                "flag provided but not defined: -x",
+                "Usage of ./node:\n  -v\tverbose",
+            ],
+            [
+                "",
+                "Error: unknown flag: -x",
+                "Usage:\n  node [flags]\n\nFlags:\n  -h, --help",
+            ],
+            [
+                "",
+                "node: invalid option -- 'x'",
+                "Try 'node --help' for more information.",
+            ],
+            [
+                "usage: node [-h]\n",
+                "node: error: unrecognized arguments: -x",
+                "",
+            ],
+            ["starting\n", "usage: node FILE", ""],
+        ] {
+            let mut detector = TraceDetector::default();
+            let log = format!("{before}{error}\n{after}");
+            log.lines().for_each(|line| detector.scan_line(line));
+            assert_eq!(detector.last_unindented(), Some(error));
+        }
     }
 
     #[test]
