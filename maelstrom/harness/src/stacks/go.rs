@@ -17,6 +17,13 @@ pub(super) const FORMAT: Format = Format {
     start: "SIGQUIT: quit",
     end: None,
     parse,
+    // A goroutine can read only in a system call or in the poller.
+    may_read_input: |dump, _| {
+        let text = dump.text();
+        ["\nos.(*File).", "\nsyscall.", "\ninternal/poll.", "/unix."]
+            .iter()
+            .any(|call| text.contains(call))
+    },
 };
 
 /// The top-level packages of the standard library. A path does not identify them, because `-trimpath` removes it.
@@ -75,7 +82,11 @@ fn parse_goroutine(text: &str, sources: &mut Sources) -> Option<Stack> {
         .iter()
         .filter(|call| call.is_users())
         .map(|call| sources.frame(call.file, call.line, call.function));
+    let is_handler = calls.iter().any(|call| {
+        call.function.starts_with(MAELSTROM_PACKAGE) && call.function.ends_with(".handleMessage")
+    });
     Some(Stack {
+        role: is_handler.then(|| "handler".to_owned()),
         state,
         call,
         frames: frames.collect(),

@@ -17,6 +17,12 @@ pub(super) const FORMAT: Format = Format {
     start: "Full thread dump",
     end: Some(END),
     parse,
+    may_read_input: |dump, _| {
+        let text = dump.text();
+        ["java.io.FileInputStream.", "sun.nio.ch.", "VirtualThread"]
+            .iter()
+            .any(|call| text.contains(call))
+    },
 };
 
 /// The packages of the JVM's languages. A dump does not tell other libraries from the user's code.

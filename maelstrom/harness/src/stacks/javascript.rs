@@ -23,6 +23,8 @@ pub(super) const FORMAT: Format = Format {
     start: "Pending promises:",
     end: Some("End of the pending promises."),
     parse,
+    // The runtime does the reading.
+    may_read_input: |_, _| true,
 };
 
 struct Call<'a> {

@@ -60,6 +60,8 @@ struct Format {
     /// The text that follows the last stack, or `None` if the program exits after its dump.
     end: Option<&'static str>,
     parse: fn(&Dump, &mut Sources) -> Vec<Stack>,
+    /// Returns `false` only if a complete dump shows that every thread does something other than read standard input.
+    may_read_input: fn(&Dump, &mut Sources) -> bool,
 }
 
 impl Runtime {

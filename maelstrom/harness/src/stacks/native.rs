@@ -17,9 +17,15 @@ pub(super) const FORMAT: Format = Format {
     start: "\nThread ",
     end: None,
     parse,
+    may_read_input,
 };
 
 const BLOCK_ON: &str = "block_on";
+
+/// The system calls in which a thread can wait for input.
+const INPUT_CALLS: [&str; 7] = [
+    "read", "readv", "poll", "ppoll", "epoll", "select", "pselect",
+];
 
 /// The name of each wait, and the words by which its functions or files are known. The first match counts, because a
 /// primitive may be built from the later ones.
@@ -65,6 +71,24 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
             program.parse_thread(thread, is_running, sources)
         })
         .collect()
+}
+
+fn may_read_input(dump: &Dump, _: &mut Sources) -> bool {
+    let text = dump.text();
+    let may_read = |thread: &str| {
+        let symbols: Vec<Symbol<'_>> = thread.lines().filter_map(parse_symbol).collect();
+        // A reader holds the lock of standard input, so its frames can look like a wait for a lock.
+        let is_in_read = symbols.iter().any(|symbol| {
+            let function = symbol.function();
+            function
+                .split([':', '_'])
+                .any(|word| INPUT_CALLS.contains(&word))
+        });
+        is_in_read || recognize_wait(&symbols).is_none_or(|(wait, _)| wait == BLOCK_ON)
+    };
+    text.split(FORMAT.start)
+        .filter(|thread| thread.contains("\n#"))
+        .any(may_read)
 }
 
 /// Returns whether the user's code has debug information.

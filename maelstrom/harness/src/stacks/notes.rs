@@ -37,7 +37,7 @@ impl Dump {
             }
             None if !self.has_begun => self.why_no_answer(),
             None => self.omission(&[]).unwrap_or(
-                "nothing waits in your code. Look for a handler or a loop that ended early.",
+                "at most idle loops wait in your code. Look for a handler or a loop that ended early.",
             ),
         };
         format!("No stacks for {node}: {reason}")

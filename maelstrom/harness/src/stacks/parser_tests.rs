@@ -116,8 +116,40 @@ fn cpp_thread_is_shown_without_the_frames_of_its_headers() {
 #3  operator() (__closure=...) at /nowhere/copy (2)/kafka.cpp:8"#;
     expect![[r#"
         Where n0 waits:
+          No thread is reading standard input.
           1 thread  condvar  kafka.cpp:7  called from kafka.cpp:8"#]]
     .assert_eq(&console(Runtime::Native, dump));
+}
+
+#[test]
+fn thread_that_may_be_reading_is_not_said_to_ignore_the_input() {
+    let native = |call: &str| {
+        format!(
+            "Thread 1 (LWP 8):\n#0  __syscall_cancel_arch () from /lib/libc.so.6\n#1  {call} () from /lib/libc.so.6\n\
+             #2  std::sync::mutex::MutexGuard::get () at /rustc/5/library/std/src/sync/mutex.rs:1\n\
+             #3  kafka::run () at /nowhere/kafka.rs:3"
+        )
+    };
+    let python = |file: &str| {
+        format!(
+            "Thread 0x1000 (most recent call first):\n  File \"/lib/python3/{file}\", line 1 in wait\n  \
+             File \"kafka.py\", line 2 in main"
+        )
+    };
+    for (runtime, dump, ignores_input) in [
+        (Runtime::Native, native("pthread_cond_wait"), true),
+        (Runtime::Native, native("__libc_read"), false),
+        (Runtime::Native, native("epoll_wait"), false),
+        (Runtime::Python, python("threading.py"), true),
+        (Runtime::Python, python("fileinput.py"), false),
+    ] {
+        let lines = console(runtime, &dump);
+        assert_eq!(
+            lines.contains("No thread is reading"),
+            ignores_input,
+            "{lines}"
+        );
+    }
 }
 
 #[test]

@@ -19,6 +19,7 @@ pub(super) const FORMAT: Format = Format {
     start: "Fatal Python error: Aborted",
     end: Some("End of the tasks."),
     parse,
+    may_read_input,
 };
 
 const COMPLETE_LIST: &str = "All threads and tasks:";
@@ -43,11 +44,7 @@ struct Call<'a> {
 
 fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
     let text = dump.text();
-    let list = text.rsplit(COMPLETE_LIST).next().unwrap_or_default();
-    let entries: Vec<(&str, &str)> = list
-        .split("\n\n")
-        .filter_map(|entry| entry.trim_start().split_once(" (most recent call first):"))
-        .collect();
+    let entries = entries(&text);
     let headings = Vec::from_iter(entries.iter().map(|(heading, _)| *heading));
     let running: Vec<&str> = dump
         .running_threads
@@ -60,6 +57,28 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
             parse_entry(heading, text, running.contains(heading), sources)
         })
         .collect()
+}
+
+/// Returns the heading and the frames of each thread and task.
+fn entries(dump: &str) -> Vec<(&str, &str)> {
+    let list = dump.rsplit(COMPLETE_LIST).next().unwrap_or_default();
+    list.split("\n\n")
+        .filter_map(|entry| entry.trim_start().split_once(" (most recent call first):"))
+        .collect()
+}
+
+/// A call of a function in C has no frame, so a thread may be reading unless it is known to wait for something else.
+fn may_read_input(dump: &Dump, sources: &mut Sources) -> bool {
+    entries(&dump.text()).into_iter().any(|(heading, text)| {
+        let innermost = text.lines().find_map(parse_call);
+        let waits_for_thread = innermost.is_some_and(|call| {
+            call.file.ends_with("/threading.py") && call.function != "run"
+                || call.function == "_worker"
+        });
+        let waits_in_c = parse_entry(heading, text, false, sources)
+            .is_some_and(|stack| stack.state == State::WaitsForLock || stack.call == "time.sleep");
+        !waits_for_thread && !waits_in_c
+    })
 }
 
 /// Returns whether only `faulthandler` answered, and has left out threads or tasks.

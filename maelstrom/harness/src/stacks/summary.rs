@@ -14,6 +14,12 @@ const GROUPS_MAX: usize = 6;
 /// A group is a pile if it has more stacks than this, and more than one per node of the cluster.
 const NORMAL_GROUP_MAX: usize = 4;
 
+/// Parts of the names of the calls in which a background loop waits for a timer or for work.
+const IDLE_CALLS: [&str; 12] = [
+    "sleep", "tick", "select", "receive", "recv", ".get", ".take", ".poll", ".wait", "condvar",
+    "notify", "mpsc",
+];
+
 /// Which nodes a summary shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Focus {
@@ -30,7 +36,7 @@ pub(crate) enum Focus {
 pub struct Stacks {
     pub(super) nodes: Vec<NodeStacks>,
     /// Whether the nodes answer their clients, and all have the same waiting threads.
-    #[serde(skip)]
+    #[serde(default, rename = "looks-idle")]
     pub(crate) looks_idle: bool,
     /// The name and the whole dump of each node that answered.
     #[serde(skip)]
@@ -51,6 +57,9 @@ pub(super) struct NodeStacks {
     pub unit: String,
     /// Whether the dump was cut off, so that the counts may be too low.
     pub is_truncated: bool,
+    /// Whether every thread is known to do something other than read standard input.
+    #[serde(default)]
+    pub ignores_input: bool,
     /// The groups, the most unusual first.
     pub groups: Vec<Group>,
     /// What the dump is known to lack, with advice.
@@ -74,7 +83,11 @@ enum Rank {
     Running,
     WaitsForLock,
     Pile,
+    /// The rank of a node that reads no input, unless one of its groups has a better one.
+    IgnoresInput,
     DiffersFromPeers,
+    /// A loop that waits for a timer or for work, at a line where some peer does not.
+    IdlesElsewhere,
     Ordinary,
 }
 
@@ -85,30 +98,28 @@ impl Stacks {
         let mut nodes = Vec::new();
         for (name, dump) in &dumps {
             if dump.has_begun {
-                nodes.push(NodeStacks::parse(name, dump));
+                nodes.push(NodeStacks::parse(name, dump, focus));
                 stacks.dumps.push((name.clone(), dump.text().into_owned()));
             }
         }
-        let is_everywhere = |group: &Group| {
-            nodes.iter().all(|node| {
-                node.groups
-                    .iter()
-                    .any(|it| (it.count, &it.stack) == (group.count, &group.stack))
-            })
-        };
+        let is_everywhere = |group: &Group| nodes.iter().all(|node| node.has_twin(group));
         stacks.looks_idle = focus != Focus::AnyWait
             && nodes
                 .iter()
                 .flat_map(|node| &node.groups)
-                .all(|group| group.stack.state == State::Waits && is_everywhere(group));
+                .all(|group| group.rank(&nodes) == Rank::Ordinary && is_everywhere(group));
         let mut ranked: Vec<(Rank, NodeStacks)> = nodes
             .iter()
             .filter_map(|node| node.ranked_among(&nodes))
             .filter(|(rank, _)| focus != Focus::Blockage || *rank <= Rank::Pile)
             .collect();
         ranked.sort_by_key(|(rank, _)| *rank);
+        // Idle rows are not worth a second table, unless the first has nothing better.
+        let best_rank = ranked.first().map(|(rank, _)| *rank);
         for (rank, node) in ranked {
-            stacks.add(rank, node);
+            let is_unusual = rank <= Rank::DiffersFromPeers
+                || rank == Rank::IdlesElsewhere && Some(rank) == best_rank;
+            stacks.add(node, is_unusual);
         }
         for node in &mut stacks.nodes {
             node.groups.truncate(GROUPS_MAX);
@@ -127,14 +138,17 @@ impl Stacks {
     }
 
     /// Adds a node, unless it would repeat the more unusual nodes.
-    fn add(&mut self, rank: Rank, node: NodeStacks) {
+    fn add(&mut self, node: NodeStacks, is_unusual: bool) {
         let kinds = node.kinds();
-        if let Some(twin) = self.nodes.iter_mut().find(|other| other.kinds() == kinds) {
+        let is_twin = |other: &&mut NodeStacks| {
+            other.kinds() == kinds && other.ignores_input == node.ignores_input
+        };
+        if let Some(twin) = self.nodes.iter_mut().find(is_twin) {
             twin.similar_nodes.push(node.node);
             return;
         }
         let shown: BTreeSet<_> = self.nodes.iter().flat_map(NodeStacks::kinds).collect();
-        let adds_something = rank < Rank::Ordinary && !kinds.is_subset(&shown);
+        let adds_something = is_unusual && !kinds.is_subset(&shown);
         if self.nodes.is_empty() || adds_something && self.nodes.len() < NODES_MAX {
             self.nodes.push(node);
         }
@@ -147,45 +161,72 @@ impl Stacks {
 }
 
 impl NodeStacks {
-    fn parse(name: &str, dump: &Dump) -> NodeStacks {
+    fn parse(name: &str, dump: &Dump, focus: Focus) -> NodeStacks {
         let format = dump.runtime.format();
+        let mut sources = Sources::of(dump.runtime, &dump.program);
         let mut counts: BTreeMap<Stack, usize> = BTreeMap::new();
-        for stack in (format.parse)(dump, &mut Sources::of(dump.runtime, &dump.program)) {
+        for stack in (format.parse)(dump, &mut sources) {
             *counts.entry(stack).or_default() += 1;
         }
         let groups: Vec<Group> = counts
             .into_iter()
             .map(|(stack, count)| Group { count, stack })
             .collect();
+        let is_truncated = !dump.has_ended || python::lacks_threads(&dump.text());
+        // A running thread may be about to read again, and a node that answers its clients does read.
+        let ignores_input = focus == Focus::AnyWait
+            && !is_truncated
+            && !groups.is_empty()
+            && groups.iter().all(|it| it.stack.state != State::Running)
+            && !(format.may_read_input)(dump, &mut sources);
         NodeStacks {
             node: name.to_owned(),
             similar_nodes: Vec::new(),
             unit: format.unit.to_owned(),
-            is_truncated: !dump.has_ended || python::lacks_threads(&dump.text()),
+            is_truncated,
+            ignores_input,
             omission: dump.omission(&groups).map(str::to_owned),
             groups,
         }
     }
 
-    /// Returns a copy whose groups are sorted, and the rank of the first. Returns `None` if there is no group.
+    /// Returns a copy whose groups are sorted, without the idle ones, and the node's rank. Returns `None` if no group is left.
     fn ranked_among(&self, cluster: &[NodeStacks]) -> Option<(Rank, NodeStacks)> {
         let peers: Vec<&NodeStacks> = cluster
             .iter()
             .filter(|peer| peer.node != self.node && peer.unit == self.unit)
             .collect();
-        let rank = |group: &Group| match group.stack.state {
-            State::Crashed => Rank::Crashed,
-            State::Running => Rank::Running,
-            State::WaitsForLock => Rank::WaitsForLock,
-            State::Waits if group.count > NORMAL_GROUP_MAX.max(cluster.len()) => Rank::Pile,
-            State::Waits if cluster.iter().all(|node| node.has(&group.stack)) => Rank::Ordinary,
-            State::Waits => Rank::DiffersFromPeers,
+        // On a blocked node, any thread may hold what the others wait for. Only the other nodes show what is idle.
+        let unblocked: Vec<&NodeStacks> = cluster
+            .iter()
+            .filter(|node| !node.is_blocked(cluster))
+            .collect();
+        let is_idle = |group: &Group| {
+            let nodes = Vec::from_iter(unblocked.iter().filter(|node| node.has_twin(group)));
+            group.stack.waits_for_work()
+                && !group.is_large(cluster)
+                && 2 * nodes.len() > unblocked.len()
+                && nodes.iter().any(|node| node.node != self.node)
         };
         let mut node = self.clone();
+        node.groups.retain(|group| !is_idle(group));
         node.groups.extend(self.missing_loops(&peers));
-        node.groups
-            .sort_by_key(|group| (rank(group), Reverse(group.count)));
-        Some((rank(node.groups.first()?), node))
+        node.groups.sort_by_key(|it| {
+            (
+                it.rank(cluster),
+                it.stack.waits_for_work(),
+                Reverse(it.count),
+            )
+        });
+        let ranks = node.groups.iter().map(|group| group.rank(cluster));
+        let rank = ranks
+            .chain(self.ignores_input.then_some(Rank::IgnoresInput))
+            .min()?;
+        Some((rank, node))
+    }
+
+    fn is_blocked(&self, cluster: &[NodeStacks]) -> bool {
+        self.ignores_input || self.groups.iter().any(|it| it.rank(cluster) <= Rank::Pile)
     }
 
     /// Returns the background loops that most peers have, and that have ended or never begun on this node. A stack on a
@@ -218,6 +259,12 @@ impl NodeStacks {
         self.groups.iter().any(|group| group.stack == *stack)
     }
 
+    fn has_twin(&self, group: &Group) -> bool {
+        self.groups
+            .iter()
+            .any(|it| it.count == group.count && it.stack == group.stack)
+    }
+
     /// Returns the number of stacks that began where `stack` did.
     fn count_like(&self, stack: &Stack) -> usize {
         self.groups
@@ -236,7 +283,43 @@ impl NodeStacks {
     }
 }
 
+impl Group {
+    fn is_large(&self, cluster: &[NodeStacks]) -> bool {
+        self.count > NORMAL_GROUP_MAX.max(cluster.len())
+    }
+
+    fn rank(&self, cluster: &[NodeStacks]) -> Rank {
+        let stack = &self.stack;
+        let is_worker_pool = stack.waits_for_work()
+            && cluster.len() > 1
+            && cluster.iter().all(|node| node.has_twin(self));
+        match stack.state {
+            State::Crashed => Rank::Crashed,
+            State::Running => Rank::Running,
+            State::WaitsForLock => Rank::WaitsForLock,
+            State::Waits if self.is_large(cluster) && !is_worker_pool => Rank::Pile,
+            State::Waits if cluster.iter().all(|node| node.has(stack)) => Rank::Ordinary,
+            State::Waits if self.count > 0 && stack.waits_for_work() => Rank::IdlesElsewhere,
+            State::Waits => Rank::DiffersFromPeers,
+        }
+    }
+}
+
 impl Stack {
+    /// Returns whether the thread looks like a background loop that waits for a timer or for work. A request's handler
+    /// waits in a function that it has called, such as `rpc`.
+    fn waits_for_work(&self) -> bool {
+        let call = self.call.to_lowercase();
+        self.state == State::Waits
+            && self.frames.len() <= 1
+            && !self
+                .role
+                .as_ref()
+                .is_some_and(|it| it.starts_with("handler"))
+            && !call.ends_with("wait_for")
+            && IDLE_CALLS.iter().any(|part| call.contains(part))
+    }
+
     /// Returns the thread's purpose, or else the function in which it began.
     fn origin(&self) -> Option<&String> {
         let first_function = self.frames.last().map(|frame| &frame.function);

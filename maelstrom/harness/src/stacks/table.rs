@@ -42,9 +42,13 @@ impl NodeStacks {
             }
             format!("{line}  {}", row[3]).trim_end().to_owned()
         });
+        let input = self
+            .ignores_input
+            .then(|| "  No thread is reading standard input.".to_owned());
         let omission = self.omission.iter().map(|text| format!("  note: {text}"));
         [self.heading()]
             .into_iter()
+            .chain(input)
             .chain(lines)
             .chain(omission)
             .collect()

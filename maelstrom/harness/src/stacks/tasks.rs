@@ -23,6 +23,8 @@ pub(super) const FORMAT: Format = Format {
     start: glomers::LIST_TASKS,
     end: Some("End of the pending tasks."),
     parse,
+    // The runtime does the reading.
+    may_read_input: |_, _| true,
 };
 
 /// The function in the runtime's `src/pending/trace.rs` that separates a task's frames from those of the scheduler.

@@ -57,7 +57,6 @@ fn locks_come_before_piles_and_before_what_every_node_does() {
             "   2 goroutines  Mutex.Lock    main.go:200",
             "  30 goroutines  Node.SyncRPC  main.go:300",
             "   1 goroutine   Node.SyncRPC  main.go:400",
-            "   1 goroutine   time.Sleep    main.go:100",
         ]
     );
 }
@@ -71,17 +70,63 @@ fn nodes_that_wait_at_the_same_lines_share_one_table() {
 
 #[test]
 fn loop_that_has_ended_on_one_node_is_shown() {
-    let stacks = summarize(&[&[READER], &[TIMER], &[TIMER]], Focus::AnyWait);
+    let healthy = [READER, TIMER];
+    let stacks = summarize(&[&[READER], &healthy, &healthy], Focus::AnyWait);
     assert_eq!(shown(&stacks)[0], ("n0", vec![(0, 100)]));
 }
 
 #[test]
 fn ordinary_waits_are_shown_only_if_something_never_happened() {
-    let idle: [&[_]; 2] = [&[TIMER], &[TIMER, (1, RPC, 300)]];
+    let idle: [&[_]; 2] = [&[READER, TIMER], &[READER, TIMER, (1, RPC, 300)]];
     assert_eq!(shown(&summarize(&idle, Focus::Blockage)), []);
     assert_eq!(shown(&summarize(&idle, Focus::AnyWait)).len(), 1);
     let blocked = summarize(&[&[TIMER], &[(1, LOCK, 200)]], Focus::Blockage);
     assert_eq!(shown(&blocked)[0].0, "n1");
+}
+
+#[test]
+fn loop_that_idles_on_most_nodes_is_left_out() {
+    let worker = (1, "time.Sleep", 300);
+    let [idle, retrying] = [worker, (1, "time.Sleep", 310)].map(|row| [READER, TIMER, row]);
+    let stacks = summarize(&[&idle, &retrying, &idle], Focus::MissingValues);
+    assert_eq!(shown(&stacks), [("n1", vec![(1, 310)])]);
+    assert_eq!(shown(&summarize(&[&idle, &idle], Focus::AnyWait)), []);
+}
+
+#[test]
+fn call_that_hangs_on_most_nodes_is_not_idle() {
+    let hanging = [READER, (1, RPC, 110)];
+    let stacks = summarize(
+        &[&[READER, TIMER], &hanging, &hanging],
+        Focus::MissingValues,
+    );
+    assert_eq!(shown(&stacks), [("n1", vec![(1, 110)])]);
+}
+
+#[test]
+fn timer_is_kept_if_it_may_hold_the_lock_on_every_node() {
+    let blocked = [READER, TIMER, (2, LOCK, 200)];
+    let stacks = summarize(&[&blocked, &blocked], Focus::AnyWait);
+    assert_eq!(shown(&stacks), [("n0", vec![(2, 200), (1, 100)])]);
+}
+
+#[test]
+fn equal_piles_look_idle_only_if_they_wait_for_work() {
+    let looks_idle = |call| {
+        let node = [READER, (60, call, 300)];
+        summarize(&[&node, &node], Focus::MissingValues).looks_idle
+    };
+    assert!(looks_idle("sync.(*Cond).Wait"));
+    assert!(!looks_idle(RPC));
+}
+
+#[test]
+fn node_without_a_reader_is_not_taken_for_its_healthy_peer() {
+    let stacks = summarize(&[&[READER, TIMER], &[TIMER]], Focus::AnyWait);
+    assert_eq!(
+        stacks.lines(),
+        ["Where n1 waits:", "  No thread is reading standard input."]
+    );
 }
 
 #[test]
