@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, thread};
 
 use anyhow::Result;
+use serde_json::Value as Json;
 
 use crate::check::{self, Results, Verdict};
 use crate::edn::Value;
@@ -20,7 +21,7 @@ use crate::net::Journal;
 use crate::phases::Outcome;
 use crate::store::{MESSAGES_FILE, RunDirectory, RunRecord, RunSummary};
 use crate::trace::{Log, MessageTable, RecoveryRecord, StateLog};
-use crate::warning::WarningKind;
+use crate::warning::{RecoveryObservation, Warning, WarningKind};
 use crate::workload::{Settings, Workload};
 
 /// Checks the history of a run, and attaches the network's statistics to the results. If the run found nothing but
@@ -32,11 +33,28 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
         settings,
         Some(outcome.net_stats()),
     );
-    results.set_recovery_observation(outcome.recovery_observation());
-    let mut warnings = outcome.warnings.iter();
-    if let Some(mismatch) = warnings.find(|warning| warning.kind == WarningKind::ScheduleMismatch)
+    add_observations(
+        &mut results,
+        &outcome.warnings,
+        outcome.recovery_observation(),
+    );
+    results
+}
+
+/// Adds to the results of the checkers what the harness observed beyond the history, in a run that has just ended or in a
+/// stored one.
+#[doc(hidden)]
+pub fn add_observations(
+    results: &mut Results,
+    warnings: &[Warning],
+    recovery: RecoveryObservation,
+) {
+    results.set_recovery_observation(recovery);
+    if let Some(mismatch) = warnings
+        .iter()
+        .find(|warning| warning.kind == WarningKind::ScheduleMismatch)
         && results.verdict() == Verdict::Valid
-        && Ending::of(&results, &outcome.warnings) == Ending::ScheduleMismatch
+        && Ending::of(results, warnings) == Ending::ScheduleMismatch
     {
         let text = format!("the schedule no longer matches the run: {}", mismatch.first);
         let entries = [
@@ -46,7 +64,6 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
         results.attach("schedule", Value::map(entries));
         results.explain_further(Some(text));
     }
-    results
 }
 
 /// Returns whether [`RunTrace::explain`] may have something to say about a run.
@@ -134,6 +151,23 @@ impl RunTrace {
         }
     }
 
+    /// Explains a stored run, which cannot be replayed, without going beyond what the replays showed at the time. `story`
+    /// is the entry of that name in its `results.json`.
+    #[doc(hidden)]
+    pub fn explain_again(&self, run: &RunSummary<'_>, results: &mut Results, story: &Json) {
+        let replay = story["replay"].as_str();
+        if replay.is_some() && story["cause"].is_null() {
+            // The replays confirmed no cause.
+            self.test_causes(run, results, &|_| None);
+        }
+        self.explain(run, results);
+        let is_same_cause = results
+            .diagnosis()
+            .is_some_and(|it| it.replay_summary().is_none() && story["headline"] == it.headline());
+        results.explain_further(replay.filter(|_| is_same_cause).map(str::to_owned));
+        self.explain_with_paths(run, results);
+    }
+
     fn diagnose(&self, run: &RunSummary<'_>, results: &mut Results, replay: Option<Replayer<'_>>) {
         results.explain_anomaly(run.workload, run.history, self.complete_messages(), replay);
         let stall = self.recovery.stall.as_ref();
@@ -143,7 +177,9 @@ impl RunTrace {
                 .warnings
                 .iter()
                 .any(|it| EXPLAINED_WARNINGS.contains(&it.kind));
-        if has_problem && results.has_only_missing_values() && !results.is_interrupted() {
+        let lacks_progress = results.has_only_missing_values();
+        let is_open = lacks_progress || results.cause_name().is_none();
+        if has_problem && is_open && !results.is_interrupted() {
             // A reply or a retry may come after the history.
             let history =
                 (!self.recovery.is_empty()).then(|| self.recovery.continue_history(run.history));
@@ -158,7 +194,10 @@ impl RunTrace {
                 states: &self.states,
                 stall,
             };
-            results.explain_other_failure(run, &whole);
+            if lacks_progress {
+                results.explain_other_failure(run, &whole);
+            }
+            results.find_facts(run, &whole);
         }
         results.quote_log(run.history, &self.log_without_startup());
         results.show_states(&self.states);

@@ -118,10 +118,10 @@ impl Outcome {
 
 impl Results {
     /// Returns the stacks for the console. If the nodes answer their clients and all wait at the same lines, they look like
-    /// a healthy cluster. Those lines matter only if the messages show that a node has stopped sending.
+    /// a healthy cluster. Those lines matter only if the messages show that something has stopped.
     #[doc(hidden)]
     pub fn stack_lines(&self, stacks: &Stacks) -> Vec<String> {
-        if stacks.looks_idle && !self.has_silent_sender {
+        if stacks.looks_idle && self.facts.is_empty() && self.cause_name() != Some("silent-link") {
             Vec::new()
         } else {
             stacks.lines()

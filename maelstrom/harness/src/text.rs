@@ -10,6 +10,17 @@ pub fn list(items: impl IntoIterator<Item = String>) -> String {
     }
 }
 
+/// Joins the names of nodes like [`list`], but only counts those that would make the list long.
+pub(crate) fn list_nodes<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
+    const NAMES_MAX: usize = 5;
+    let mut names = Vec::from_iter(names.into_iter().cloned());
+    if names.len() > NAMES_MAX {
+        let others = names.split_off(NAMES_MAX - 2);
+        names.push(counted(others.len(), "other node"));
+    }
+    list(names)
+}
+
 /// Formats a count and a noun, adding a plural `s` if needed. Examples are `1 node` and `2 nodes`.
 pub fn counted(count: usize, noun: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };

@@ -118,7 +118,7 @@ pub(super) fn render_page(
         (warnings::render_bug_warnings(summary.warnings, has_stall))
         @if main_explanation.is_none() { (render_stacks(directory)) }
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
-        @if let Some(results) = results { (render_log_excerpt(results, &inputs.links)) }
+        @if let Some(results) = results { (render_facts_and_log(results, &inputs.links)) }
         (render_failure_reason(summary, results, &inputs.links))
         @if let Some(results) = results {
             (render_other_anomalies(results, summary))
@@ -187,9 +187,10 @@ fn render_stacks(directory: &RunDirectory) -> Markup {
     }
 }
 
-/// Renders the last log lines of the nodes that were involved in the failure.
-fn render_log_excerpt(results: &Results, links: &Links<'_>) -> Markup {
+/// Renders the facts, and the last log lines of the nodes that were involved in the failure.
+fn render_facts_and_log(results: &Results, links: &Links<'_>) -> Markup {
     html! {
+        @if !results.facts().is_empty() { pre.why { (results.facts().join("\n")) } }
         @if !results.log_excerpt().is_empty() {
             h2 { "Log lines near the failure" }
             pre.why {

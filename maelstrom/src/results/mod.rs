@@ -31,8 +31,8 @@ pub use run::{
     Outcome, RunResult, RunTermination, count_mismatches, first_statement, is_valid_in_eddy,
 };
 pub use stored::{
-    INTERRUPTED_REASON, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status,
-    read_record,
+    INTERRUPTED_REASON, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, all_warnings,
+    exported_status, read_record,
 };
 pub use stored_text::description_without_seed;
 pub use suite::{SuiteResult, low_rate};

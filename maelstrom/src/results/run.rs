@@ -270,6 +270,16 @@ impl RunResult {
         }
     }
 
+    /// Says in one line what went wrong, if anything did: the reason for the verdict, a bug in a valid run, or a doubt.
+    pub fn cause(&self) -> Option<String> {
+        match self.outcome() {
+            Outcome::Passed => None,
+            Outcome::Inconclusive(reason) => Some(format!("Inconclusive. {reason}")),
+            Outcome::Bug(reason) if self.verdict() == Some(Verdict::Valid) => Some(reason),
+            Outcome::Bug(_) | Outcome::HarnessError(_) => self.problem(),
+        }
+    }
+
     /// Returns a one-line description of the bug that this run revealed, if any.
     pub fn bug_reason(&self) -> Option<String> {
         match self.outcome() {

@@ -8,14 +8,13 @@ use eddy_harness::audits::audit_history;
 use eddy_harness::store::{
     MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
 };
-use eddy_harness::warning::{RecoveryObservation, Warning};
+use eddy_harness::warning::Warning;
 
-use super::{Metric, Metrics, Outcome, RunResult, count_mismatches, is_valid_in_eddy, stored_text};
-use crate::check::Verdict;
+use super::{Metric, Metrics, RunResult, count_mismatches, is_valid_in_eddy, stored_text};
 use crate::edn::Value;
 use crate::history::History;
 use crate::spec::SuiteTag;
-use crate::workload::{Settings, Workloads};
+use crate::workload::{Settings, Workload, Workloads};
 
 /// The file in a Maelstrom run's directory that holds the command with which Eddy started Maelstrom.
 pub const MAELSTROM_COMMAND_FILE: &str = "command.txt";
@@ -68,7 +67,7 @@ impl StoredRun {
                 explanation: read_explanation(directory, results),
                 warnings: read_warnings(directory, &workload, record.as_ref(), history),
                 is_valid_in_eddy: is_valid_in_eddy(results),
-                recovery_observation: read_recovery_observation(directory).unwrap_or_default(),
+                recovery_observation: directory.recovery_observation(),
                 mismatches: count_mismatches(history),
                 ..RunResult::from_metrics(read_metrics(directory, results, history))
             }),
@@ -125,17 +124,9 @@ impl StoredRun {
         self.result.as_ref()?.metrics()?.values.get(metric).copied()
     }
 
-    /// Returns a one-line description of what went wrong, if anything did. Usually this is the reason for the verdict.
-    /// However, a `valid` run can still reveal a bug, for example through a warning about two leaders, or be
-    /// inconclusive. The description then says so.
+    /// Returns the [cause](RunResult::cause) of the run's result.
     pub fn cause(&self) -> Option<String> {
-        let result = self.result.as_ref()?;
-        match result.outcome() {
-            Outcome::Passed => None,
-            Outcome::Inconclusive(reason) => Some(format!("Inconclusive. {reason}")),
-            Outcome::Bug(reason) if result.verdict() == Some(Verdict::Valid) => Some(reason),
-            Outcome::Bug(_) | Outcome::HarnessError(_) => result.problem(),
-        }
+        self.result.as_ref()?.cause()
     }
 }
 
@@ -180,10 +171,6 @@ fn read_metrics(directory: &RunDirectory, results: &Value, history: &History) ->
     metrics
 }
 
-fn read_recovery_observation(directory: &RunDirectory) -> Option<RecoveryObservation> {
-    serde_json::from_value(directory.results_json()?.get_mut("recovery-check")?.take()).ok()
-}
-
 fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String> {
     let json = directory.results_json().unwrap_or_default();
     let text = json["explanation"]["text"].as_str().map(str::to_owned);
@@ -199,20 +186,29 @@ fn read_warnings(
     record: Option<&RunRecord>,
     history: &History,
 ) -> Vec<Warning> {
-    let mut warnings = directory.warnings();
-    if !directory.is_maelstrom_run() {
-        return warnings;
-    }
     let name = record.map_or(workload, |record| &record.workload);
-    let Ok(workload) = Workloads::default().find(name) else {
-        return warnings;
+    let workload = Workloads::default().find(name).ok();
+    let Some(workload) = workload.filter(|_| directory.is_maelstrom_run()) else {
+        return directory.warnings();
     };
     let settings = record.map_or_else(
         || Settings::with_unknown_nodes(&*workload),
         |record| record.settings(&*workload),
     );
-    warnings.extend(audit_history(&*workload, history, &settings));
-    warnings
+    all_warnings(Some(directory), &*workload, history, &settings)
+}
+
+/// Returns the warnings that were stored with a run, followed by those of other kinds that its history shows.
+pub fn all_warnings(
+    run: Option<&RunDirectory>,
+    workload: &dyn Workload,
+    history: &History,
+    settings: &Settings,
+) -> Vec<Warning> {
+    let stored = run.map_or_else(Vec::new, RunDirectory::warnings);
+    let mut derived = audit_history(workload, history, settings);
+    derived.retain(|warning| stored.iter().all(|it| it.kind != warning.kind));
+    [stored, derived].concat()
 }
 
 /// Returns the name of a run's workload, which is the name of the run's parent directory.

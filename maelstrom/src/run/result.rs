@@ -227,6 +227,7 @@ fn result_from_checkers(
     });
     let (mut evidence, stack_lines) =
         (Vec::from_iter(diagnosis_lines), results.stack_lines(stacks));
+    evidence.extend_from_slice(results.facts());
     let log_lines = results.log_lines();
     if stack_lines.len() + evidence.len() + log_lines.len() <= DETAIL_LINES_MAX {
         evidence.extend(log_lines);

@@ -8,7 +8,7 @@ use super::warnings::summarize_by_kind;
 use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
-use crate::results::format_handler_problems;
+use crate::results::{RunResult, format_handler_problems};
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
 use eddy_harness::ending::{Conclusion, Ending, proofs};
@@ -153,6 +153,11 @@ impl ConsoleSummary<'_> {
             }
             _ => Line::colored(verdict_color(verdict), name),
         });
+        if Ending::of(self.results, self.run.warnings).conclusion() == Conclusion::Inconclusive {
+            let warnings = self.run.warnings.to_vec();
+            let doubt = RunResult::from_results(self.results, self.run.history, warnings).cause();
+            lines.extend(doubt.map(|text| Line::colored(Color::Yellow, text)));
+        }
         let tail = self.closing_lines(verdict);
         let used: usize = lines
             .iter()
@@ -239,6 +244,7 @@ impl ConsoleSummary<'_> {
                 .into_iter()
                 .flat_map(|it| evidence_lines(it, self.stacks)),
         );
+        lines.extend_from_slice(self.results.facts());
         let mut lines: Vec<String> = lines.iter().map(|line| truncate_line(line)).collect();
         lines.extend(self.results.log_lines());
         lines.extend(self.last_adversary_moves());

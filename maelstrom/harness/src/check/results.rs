@@ -27,6 +27,10 @@ use crate::workload::{Settings, Workload};
 /// map ends with `workload` and the verdict.
 const KEY_ORDER: &str = "perf timeline exceptions stats availability net evidence";
 
+/// Why the `stats` checker rejects a short run on registers, even if the nodes are correct.
+const NO_WRITES: &str = "the clients sent no write, so no read or cas could succeed on any program. \
+                         Raise --rate or --time-limit.";
+
 /// The results of a run.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -34,6 +38,8 @@ pub struct Results {
     workload: Rc<dyn Analysis>,
     stats: StatsAnalysis,
     availability: AvailabilityAnalysis,
+    /// Whether the workload has a `write`, but the clients happened to send none.
+    lacks_writes: bool,
     /// The errors that made the run miss its required availability, in words.
     availability_errors: Option<String>,
     exceptions: ExceptionsAnalysis,
@@ -46,8 +52,8 @@ pub struct Results {
     pub(crate) diagnosis: Option<Explanation>,
     /// Whether the run has been explained, which happens only once.
     pub(crate) is_explained: bool,
-    /// Whether the messages show that some node stopped sending while values were missing.
-    pub(crate) has_silent_sender: bool,
+    /// What the record of a failed run shows, and that of a healthy run would not.
+    pub(crate) facts: Vec<String>,
     /// Whether `diagnosis` explains why the cluster made no progress, rather than an anomaly.
     pub(crate) is_stall_diagnosis: bool,
     /// The last log lines of the nodes that were involved in the failure. Empty if the run did not fail.
@@ -82,6 +88,7 @@ pub fn check(
     if !adversary_moves(history).is_empty() {
         stats = stats.accepting_any_success();
     }
+    let lacks_writes = workload.functions().contains(&"write") && !stats.by_f.contains_key("write");
     let availability = availability::check(history, settings.availability);
     let availability_errors = (availability.verdict() == Verdict::Invalid)
         .then(|| availability::describe_errors(history))
@@ -93,6 +100,7 @@ pub fn check(
             Err(error) => Rc::new(error),
         },
         stats,
+        lacks_writes,
         availability,
         availability_errors,
         exceptions: exceptions::check(history),
@@ -100,7 +108,7 @@ pub fn check(
         extra_sentences: Vec::new(),
         diagnosis: None,
         is_explained: false,
-        has_silent_sender: false,
+        facts: Vec::new(),
         is_stall_diagnosis: false,
         log_excerpt: Vec::new(),
         clients: ClientNames::new(),
@@ -201,6 +209,21 @@ impl Results {
     #[doc(hidden)]
     pub fn diagnosis(&self) -> Option<&Explanation> {
         self.diagnosis.as_ref()
+    }
+
+    /// Returns the kind of cause that the diagnosis names.
+    pub(crate) fn cause_name(&self) -> Option<&'static str> {
+        self.diagnosis.as_ref()?.cause_name
+    }
+
+    /// Returns the lines that say what is unusual in the messages and states of a failed run, such as requests that were
+    /// never answered. There are none if the cause is known.
+    #[doc(hidden)]
+    pub fn facts(&self) -> &[String] {
+        match self.cause_name() {
+            Some(_) => &[],
+            None => &self.facts,
+        }
     }
 
     /// Returns the diagnosis, unless it explains a stall after a valid history.
@@ -401,6 +424,7 @@ impl Results {
             .filter_map(|(key, analysis)| Some((key, analysis.explanation()?)))
             .map(|(key, text)| match (key, &self.availability_errors) {
                 ("availability", Some(errors)) => (key, format!("{text}. Errors: {errors}")),
+                ("stats", _) if self.lacks_writes => (key, format!("{NO_WRITES}\n{text}")),
                 _ => (key, text),
             })
     }

@@ -17,6 +17,9 @@ const LINES_PER_EVENT: usize = 2;
 /// A line that is older than this when an event happens is unlikely to concern that event.
 const LINE_AGE_MAX: Duration = Duration::from_millis(500);
 
+/// A node may report a stall this long after its last message, when a timeout expires.
+const STALL_REPORT_DELAY_MAX: Duration = Duration::from_secs(2);
+
 /// The maximum number of characters per line that the console shows.
 const LINE_CHARS_MAX: usize = 160;
 
@@ -31,9 +34,8 @@ impl Results {
         };
         let mut positions = BTreeSet::new();
         for (node, [from, to]) in self.periods(history).into_iter().rev() {
-            // A node may report a stall long after its last message, for example when a timeout expires.
             let end = if self.is_stall_diagnosis {
-                log.lines.len()
+                end_of(to + STALL_REPORT_DELAY_MAX)
             } else {
                 end_of(to)
             };
@@ -44,7 +46,7 @@ impl Results {
             let start = from.checked_sub(LINE_AGE_MAX).map_or(0, end_of);
             let lines = (start..end).rev().filter(|&position| {
                 let line = &log.lines[position];
-                line.node == node && !line.text.trim().is_empty() && !is_message_echo(&line.text)
+                line.node == node && is_statement(&line.text) && !is_message_echo(&line.text)
             });
             positions.extend(lines.take(LINES_PER_EVENT.min(LINES_MAX - positions.len())));
         }
@@ -107,6 +109,11 @@ impl Results {
     }
 }
 
+/// Returns whether a line says something by itself, unlike the indented lines and brackets of a value that spans lines.
+fn is_statement(text: &str) -> bool {
+    !text.starts_with([' ', '\t']) && text.contains(char::is_alphanumeric)
+}
+
 #[cfg(test)]
 mod tests {
     use eddy_checkers::notation::history;
@@ -148,6 +155,8 @@ mod tests {
                 "n0",
                 r#"2026/01/02 15:04:05 Received {c1 n0 {"type":"add"}}"#,
             ),
+            (7, "n0", "    key: 7,"),
+            (7, "n0", "}"),
             (7, "n2", "not involved"),
             (15, "n0", "after its part"),
             (25, "n1", "nothing to show"),

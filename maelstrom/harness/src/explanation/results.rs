@@ -73,7 +73,6 @@ impl Results {
     /// request that hung. It replaces the explanation of missing values only if it alone has a cause.
     pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
         let records = Records::new(run.workload, self, whole.history, whole.messages);
-        let has_silent_sender = stall::has_silent_sender(&records);
         let has_cause = |explanation: &Explanation| explanation.cause_name.is_some();
         let is_refuted = self
             .diagnosis
@@ -99,11 +98,16 @@ impl Results {
                     .or_else(|| may_hang.then(|| stall::explain_hang(&records, run.warnings))?)
             }
         };
-        self.has_silent_sender = has_silent_sender;
         if explanation.is_some() {
             self.diagnosis = explanation;
             self.is_stall_diagnosis = whole.stall.is_some();
         }
+    }
+
+    /// Finds the [facts](Results::facts) of a failed run.
+    pub(crate) fn find_facts(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
+        let records = Records::new(run.workload, self, whole.history, whole.messages);
+        self.facts = stall::facts(&records, whole);
     }
 
     /// Returns the diagnosis if it explains why the cluster made no progress.

@@ -15,7 +15,7 @@ use crate::edn::{self, Value};
 use crate::history::{self, History};
 use crate::limits::STORED_FILE_BYTES;
 use crate::trace::{Log, RecoveryRecord, StateLog};
-use crate::warning::{Warning, WarningKind};
+use crate::warning::{RecoveryObservation, Warning, WarningKind};
 
 /// The possible names of the history file.
 const HISTORY_FILES: [&str; 3] = ["history.edn", "history.edn.gz", "history.jsonl"];
@@ -137,6 +137,16 @@ impl RunDirectory {
                 })
             })
             .collect()
+    }
+
+    /// Returns what the recovery check saw, according to `results.json`.
+    #[doc(hidden)]
+    pub fn recovery_observation(&self) -> RecoveryObservation {
+        let mut results = self.results_json().unwrap_or_default();
+        let observation = results
+            .get_mut("recovery-check")
+            .map(serde_json::Value::take);
+        serde_json::from_value(observation.unwrap_or_default()).unwrap_or_default()
     }
 
     /// Returns whether the run has a history file, even an empty one.

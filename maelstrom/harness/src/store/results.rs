@@ -31,6 +31,7 @@ impl RunSummary<'_> {
     /// | `interrupted` | whether the user ended the run early |
     /// | `explanation` | the reason for the verdict, or `null` if there is nothing to explain |
     /// | `story` | the diagnosis (how the anomaly came about), or `null` if there is no anomaly |
+    /// | `facts` | lines about what is unusual in the messages and states, if no cause is known |
     /// | `node-logs` | the last lines that the affected nodes logged before the failure |
     /// | `seed`, `options`, `command` | the parameters of the run, or `null` if they are unknown |
     /// | `figures` | the metrics, named as in the JSON output of a test suite |
@@ -69,6 +70,7 @@ impl RunSummary<'_> {
                 "story",
                 json!(results.diagnosis().map(Explanation::to_json)),
             ),
+            ("facts", json!(results.facts())),
             ("node-logs", node_logs_to_json(results)),
             ("seed", json!(record.map(|record| record.seed))),
             ("options", json!(record)),

@@ -53,6 +53,8 @@ pub struct MessageRow {
     pub operation: Option<usize>,
     /// The row index of the first reply, if the message is a request that was answered.
     pub answer: Option<usize>,
+    /// The body's `msg_id`, if that is a number.
+    pub(crate) msg_id: Option<u64>,
     /// The byte range of the body in the table's `bodies`.
     body: Range<usize>,
 }
@@ -207,7 +209,8 @@ impl MessageTable {
             request.answer.get_or_insert(row);
             request.operation
         });
-        if let Some(id) = parse_number(header.msg_id) {
+        let msg_id = parse_number(header.msg_id);
+        if let Some(id) = msg_id {
             self.requests.insert((src, dest, id), row);
         }
         if row == 0 {
@@ -231,6 +234,7 @@ impl MessageTable {
             kind: intern(&kind, &mut self.kinds, &mut self.kind_indices),
             operation: operation.or(inherited_operation),
             answer: None,
+            msg_id,
             body: start..self.bodies.len(),
         });
     }

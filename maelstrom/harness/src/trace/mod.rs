@@ -9,6 +9,7 @@ mod log;
 mod messages;
 mod moves;
 mod recovery;
+mod state_differences;
 mod states;
 mod versioned;
 

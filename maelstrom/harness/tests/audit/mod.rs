@@ -8,6 +8,7 @@
 mod link_rules;
 mod record;
 mod rules;
+mod stall_rules;
 
 use eddy_harness::simulation::Run;
 use serde_json::Value as Json;
@@ -93,7 +94,7 @@ pub fn statements(record: &Record) -> Vec<Statement<'_>> {
 
 /// Returns a line for each sentence that the record does not support.
 pub fn objections_to(record: &Record) -> Vec<String> {
-    let mut objections = Vec::new();
+    let mut objections = stall_rules::objections(record);
     for Statement {
         text,
         sentence,

@@ -10,6 +10,8 @@ use eddy_harness::simulation::{Load, Outage, Run, Simulation, ms, secs, shrink};
 use eddy_harness::workload::GSet;
 use glomers::prelude::*;
 
+use crate::audit::{Record, objections_to};
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Flaw {
     /// After 5 s, n0 rejects every fetch.
@@ -22,6 +24,12 @@ enum Flaw {
     Invisible,
     /// Like `Invisible`, and every successful fetch says `"reject":false` instead of `"ok":true`.
     InvisibleWithFalseFlag,
+    /// After 5 s, n0 answers no fetch.
+    Ignores,
+    /// A follower fetches once, and refuses its clients.
+    Quits,
+    /// A follower keeps trying a compare-and-set that cannot succeed, and refuses its clients.
+    Spins,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -64,7 +72,18 @@ async fn fetch_forever(state: Rc<State>, cx: Context) {
             Err(_) if state.flaw == Flaw::GivesUp => return,
             _ => {}
         }
+        if state.flaw == Flaw::Quits {
+            return;
+        }
         cx.sleep(ms(200)).await;
+    }
+}
+
+async fn spin_forever(cx: Context) {
+    for attempt in 0.. {
+        let cas = json!({ "type": "cas", "key": "lock", "from": 0, "to": attempt });
+        let _ = cx.call_within::<Value>(secs(1), "lin-kv", &cas).await;
+        cx.sleep(ms(100)).await;
     }
 }
 
@@ -77,9 +96,14 @@ impl Node for Replica {
         let is_old = state.started_at.elapsed() > secs(5);
         let is_behind = state.fetched_at.borrow().elapsed() > secs(2);
         let refusal = json!({ "type": "error", "code": ErrorCode::TemporarilyUnavailable });
+        cx.show(|| json!({ "size": state.elements.borrow().len() }));
         match state.flaw {
+            Flaw::Ignores if is_old && matches!(request, Request::Fetch { .. }) => {
+                std::future::pending().await
+            }
             _ if cx.id() == "n0" => {}
-            Flaw::Rejects if is_behind => return Ok(refusal),
+            Flaw::Rejects | Flaw::Ignores if is_behind => return Ok(refusal),
+            Flaw::Quits | Flaw::Spins => return Ok(refusal),
             Flaw::Invisible | Flaw::InvisibleWithFalseFlag if is_old => return Ok(refusal),
             Flaw::WaitsForever if is_behind => std::future::pending().await,
             _ => {}
@@ -114,8 +138,10 @@ fn simulate(flaw: Flaw) -> Run {
             elements: RefCell::default(),
             fetched_at: RefCell::new(Instant::now()),
         });
-        if cx.id() != "n0" {
-            cx.spawn(fetch_forever(state.clone(), cx.clone()));
+        match flaw {
+            _ if cx.id() == "n0" => {}
+            Flaw::Spins => cx.spawn(spin_forever(cx.clone())),
+            _ => cx.spawn(fetch_forever(state.clone(), cx.clone())),
         }
         Replica(state)
     };
@@ -123,6 +149,7 @@ fn simulate(flaw: Flaw) -> Run {
         .nodes(2, make_node)
         .outages([Outage::Partition(secs(3))])
         .record_all_messages()
+        .watch_states()
         .run(Load::of(GSet).rate(20.0).time_limit(secs(2)))
 }
 
@@ -160,10 +187,45 @@ fn each_flaw_gets_its_cause() {
         (Flaw::Invisible, None, "n1 refused every read"),
         (Flaw::InvisibleWithFalseFlag, None, "n1 refused every read"),
     ] {
-        let explanation = explain(&simulate(flaw));
+        let run = simulate(flaw);
+        // The messages of these nodes show either a cause or nothing unusual.
+        assert_eq!(run.explained_results().facts(), [""; 0]);
+        let explanation = explain(&run);
         assert_eq!(explanation.cause_name, cause, "{explanation:#?}");
         assert!(explanation.headline().contains(text), "{explanation:#?}");
     }
+}
+
+#[test]
+fn stall_without_a_cause_has_its_facts_and_the_audit_rejects_false_ones() {
+    for (flaw, fact, falsehood) in [
+        (Flaw::Ignores, "n0 never answered ", "n0 never answered 1"),
+        (
+            Flaw::Ignores,
+            "received the first from n1 at 5.",
+            "received the first from n1 at 6.",
+        ),
+        (
+            Flaw::Spins,
+            "lin-kv answered n1's last ",
+            "lin-kv answered n1's last 1",
+        ),
+        (Flaw::Spins, "n0 sent no message", "n1 sent no message"),
+        (Flaw::Quits, "a service after 0.", "a service after 1."),
+    ] {
+        let mut record = Record::of(&simulate(flaw));
+        let facts = record.results["facts"].to_string();
+        assert!(facts.contains(fact), "{fact}: {facts}");
+        assert_eq!(objections_to(&record), [""; 0]);
+        record.results["facts"] = facts.replace(fact, falsehood).parse().unwrap();
+        assert_ne!(objections_to(&record), [""; 0], "{falsehood}");
+    }
+}
+
+#[test]
+fn node_that_is_behind_is_shown_by_its_state() {
+    let facts = simulate(Flaw::Spins).explained_results().facts().join("\n");
+    assert!(facts.contains("0 on n1"), "{facts}");
 }
 
 #[test]

@@ -36,6 +36,15 @@ fn results_include_every_checker() {
 }
 
 #[test]
+fn run_without_a_write_is_not_blamed_on_the_nodes() {
+    let failed_cas = "0 invoke cas [0 [1 2]]\n0 fail cas [0 [1 2]]";
+    let reason = |text: &str| check_history(text, LinKv).main_reason().unwrap();
+    assert!(reason(failed_cas).starts_with("the clients sent no write"));
+    let after_write = format!("0 invoke write [0 3]\n0 ok write [0 3]\n{failed_cas}");
+    assert!(reason(&after_write).starts_with("no cas succeeded"));
+}
+
+#[test]
 fn overall_verdict_is_the_worst_of_all_checkers() {
     let unknown_results = check_history("0 invoke add 1\n0 ok add 1", GSet);
     assert_eq!(unknown_results.verdict(), Verdict::Unknown);

@@ -47,7 +47,7 @@ fn is_abandoned(wait: &Wait<'_>, row: &MessageRow) -> bool {
     let is_unanswered = wait.answerable.contains(&row.kind)
         && row.received_us.is_some()
         && row.answer.is_none()
-        && wait.table.body(row).contains("msg_id");
+        && row.msg_id.is_some();
     row.sent_us < wait.middle_us && (is_unanswered || dropped_part(wait, row).is_some())
 }
 

@@ -6,11 +6,10 @@
 
 mod abandoned;
 mod divergence;
+mod facts;
 mod repetition;
 mod silence;
 mod wait;
-
-use std::collections::BTreeMap;
 
 use super::draft::Draft;
 use super::finding::{Cause, Finding};
@@ -19,6 +18,7 @@ use super::{Evidence, Explanation, Tone, commit};
 use crate::history::Kind;
 use crate::trace::{Stall, Symptom};
 use crate::warning::Warning;
+pub(super) use facts::facts;
 use silence::Unanswered;
 use wait::Wait;
 
@@ -102,36 +102,18 @@ pub(super) fn detect_stopped_replication<'a>(
     draft: &Draft<'a>,
     node: String,
 ) -> Option<Finding<'a>> {
-    let wait = wait_after_last_write(draft.records, &[node]).filter(|_| draft.has_room_for(2))?;
+    let records = draft.records;
+    let write = records
+        .history
+        .clients()
+        .rfind(|op| op.kind == Kind::Invoke && records.workload.writes(op).next().is_some())
+        .filter(|_| records.has_linked_messages() && draft.has_room_for(2))?;
+    let wait = Wait::new(records, &[node], write.time.as_micros() as i64);
     best([
         repetition::detect(&wait, draft),
         abandoned::detect_silent_link(&wait, draft),
     ])
     .filter(|finding| finding.cause.is_some())
-}
-
-/// Returns whether some node has stopped sending: after a request that failed, or before its last write.
-pub(super) fn has_silent_sender(records: &Records<'_>) -> bool {
-    let Some(wait) = wait_after_last_write(records, &records.results.settings().nodes) else {
-        return false;
-    };
-    let last_sent = BTreeMap::from_iter(wait.server_requests().map(|row| (row.src, row.id)));
-    let has_unsent_write = wait
-        .client_requests()
-        .filter(|row| last_sent.get(&row.dest).is_some_and(|last| *last < row.id))
-        .filter_map(|row| records.history.get(row.operation?))
-        .any(|op| records.workload.writes(op).next().is_some());
-    has_unsent_write || abandoned::detect_silent_link(&wait, &Draft::new(records)).is_some()
-}
-
-fn wait_after_last_write<'a>(records: &'a Records<'a>, nodes: &[String]) -> Option<Wait<'a>> {
-    let write = records
-        .history
-        .clients()
-        .rfind(|op| op.kind == Kind::Invoke && records.workload.writes(op).next().is_some())?;
-    records
-        .has_linked_messages()
-        .then(|| Wait::new(records, nodes, write.time.as_micros() as i64))
 }
 
 /// Returns the first finding with a cause, or else the first finding.

@@ -17,37 +17,18 @@ const RETRIES_MIN: usize = 4;
 pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'a>> {
     let (records, table) = (wait.records, wait.table);
     let mut first_replies: BTreeMap<usize, &MessageRow> = BTreeMap::new();
-    // For each request, its last copies that had one outcome, each with its reply.
-    let mut series: BTreeMap<([usize; 3], String), Vec<[&MessageRow; 2]>> = BTreeMap::new();
-    for row in wait.server_requests() {
-        let Some(reply) = records.answer(row) else {
-            continue;
-        };
-        if !records.is_refused(row) {
+    for row in wait
+        .server_requests()
+        .filter(|row| !records.is_refused(row))
+    {
+        if let Some(reply) = records.answer(row) {
             first_replies.entry(row.kind).or_insert(reply);
         }
-        let is_involved = wait.stalled.contains(&row.src) || wait.stalled.contains(&row.dest);
-        // A service answers the read of a missing key with an error, which is not a refusal.
-        let is_service_read =
-            role(table.ends(row)[1]) == EndpointRole::Service && records.kind(row) == "read";
-        if row.sent_us >= wait.since_us
-            && is_involved
-            && !is_service_read
-            && !table.is_body_truncated(row)
-        {
-            let data = Json::Object(table.data(row)).to_string();
-            let copies = series
-                .entry(([row.src, row.dest, row.kind], data))
-                .or_default();
-            if copies
-                .last()
-                .is_some_and(|[_, last]| outcome(wait, last) != outcome(wait, reply))
-            {
-                copies.clear();
-            }
-            copies.push([row, reply]);
-        }
     }
+    let data = |row: &MessageRow| {
+        let is_involved = wait.stalled.contains(&row.src) || wait.stalled.contains(&row.dest);
+        (is_involved && !table.is_body_truncated(row)).then(|| table.data(row).into())
+    };
     let says_no = |reply: &MessageRow| {
         table.data(reply).values().filter_map(Json::as_bool).max() == Some(false)
     };
@@ -62,8 +43,7 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
             .keys()
             .any(|name| !first.contains_key(name))
     };
-    let copies = series
-        .into_values()
+    let copies = last_series(wait, data)
         .filter(|copies| {
             copies.len() > RETRIES_MIN
                 && copies[0][0].sent_us < wait.middle_us
@@ -94,15 +74,45 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
     Some(draft.blame(Cause::RepeatsWithoutProgress, clause))
 }
 
+/// Groups the answered requests of a wait by link, type and `subject`, and omits those without a subject. Returns the
+/// last requests of each group that had one outcome, each with its reply.
+pub(super) fn last_series<'a>(
+    wait: &Wait<'a>,
+    subject: impl Fn(&MessageRow) -> Option<Json>,
+) -> impl Iterator<Item = Vec<[&'a MessageRow; 2]>> {
+    let mut groups: BTreeMap<([usize; 3], String), Vec<[&MessageRow; 2]>> = BTreeMap::new();
+    for row in wait.server_requests() {
+        // A service answers the read of a missing key with an error, which is not a refusal.
+        let is_service_read = role(wait.table.ends(row)[1]) == EndpointRole::Service
+            && wait.records.kind(row) == "read";
+        if row.sent_us >= wait.since_us
+            && !is_service_read
+            && let Some(reply) = wait.records.answer(row)
+            && let Some(subject) = subject(row)
+        {
+            let group = ([row.src, row.dest, row.kind], subject.to_string());
+            let series = groups.entry(group).or_default();
+            if series
+                .last()
+                .is_some_and(|[_, last]| outcome(wait, last) != outcome(wait, reply))
+            {
+                series.clear();
+            }
+            series.push([row, reply]);
+        }
+    }
+    groups.into_values()
+}
+
 /// Returns what a reply says. The text of an error often varies, so only its code counts.
-fn outcome(wait: &Wait<'_>, reply: &MessageRow) -> String {
+pub(super) fn outcome(wait: &Wait<'_>, reply: &MessageRow) -> String {
     match wait.table.body(reply).parse::<Json>() {
         Ok(body) if body["type"] == "error" => format!("error {}", body["code"]),
         _ => wait.records.quote(reply),
     }
 }
 
-fn are_retries(wait: &Wait<'_>, copies: &[[&MessageRow; 2]]) -> bool {
+pub(super) fn are_retries(wait: &Wait<'_>, copies: &[[&MessageRow; 2]]) -> bool {
     // A client's request may also arrive through another node.
     let client_kinds = BTreeSet::from_iter(wait.client_requests().map(|row| row.kind));
     let arrivals: BTreeSet<i64> = wait

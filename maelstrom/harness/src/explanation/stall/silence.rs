@@ -28,7 +28,7 @@ impl<'a> Unanswered<'a> {
     pub fn find(records: &Records<'a>, warnings: &[Warning]) -> Unanswered<'a> {
         let table = records.table;
         let replies = BTreeSet::from_iter(table.rows.iter().filter_map(|row| row.answer));
-        let field = |row, name| table.body(row).parse::<Json>().ok()?.get(name)?.as_u64();
+        let in_reply_to = |row| table.body(row).parse::<Json>().ok()?["in_reply_to"].as_u64();
         let mut open: BTreeMap<(usize, Option<u64>), &MessageRow> = BTreeMap::new();
         let (mut latest, mut unmatched) = (BTreeMap::new(), Vec::new());
         for (index, row) in table.rows.iter().enumerate() {
@@ -37,15 +37,13 @@ impl<'a> Unanswered<'a> {
                 latest.insert(row.src, row);
                 if row.answer.is_some() {
                     // A node may have forwarded the request under the client's name.
-                    open.remove(&(row.src, field(row, "msg_id")));
+                    open.remove(&(row.src, row.msg_id));
                 } else if row.received_us.is_some() {
-                    open.insert((row.src, field(row, "msg_id")), row);
+                    open.insert((row.src, row.msg_id), row);
                 }
             } else if to == EndpointRole::Client
                 && !replies.contains(&index)
-                && open
-                    .remove(&(row.dest, field(row, "in_reply_to")))
-                    .is_none()
+                && open.remove(&(row.dest, in_reply_to(row))).is_none()
             {
                 unmatched.extend(latest.get(&row.dest).map(|request| [*request, row]));
             }

@@ -1,0 +1,147 @@
+//! States what the record shows about a failure without a known cause. A fact claims no connection to the failure, and
+//! is stated only if a healthy cluster would not show it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::{Wait, repetition};
+use crate::explanation::WholeRun;
+use crate::explanation::records::{Records, to_history_time};
+use crate::net::is_reply;
+use crate::text::{counted, list_nodes};
+use crate::trace::{EndpointRole, MessageRow, role};
+
+/// The maximum number of lines for each kind of fact.
+const LINES_MAX: usize = 2;
+
+/// A healthy node may take this long to answer a request, or to pass on a write.
+const DELAY_MAX: Duration = Duration::from_secs(2);
+
+/// A healthy node may ignore requests for this long after a fault, for example until an election has ended.
+const FAULT_AFTERMATH: Duration = Duration::from_secs(5);
+
+/// A few refusals in a row are normal if nodes compete for a key.
+const REFUSALS_MIN: usize = 10;
+
+/// Returns the facts as lines of text.
+pub(in crate::explanation) fn facts(records: &Records<'_>, whole: &WholeRun<'_>) -> Vec<String> {
+    let (wait, mut facts) = (Wait::new(records, &[], 0), Vec::new());
+    if records.has_linked_messages() {
+        for lines in [unanswered(&wait), refusals(&wait), silent_nodes(&wait)] {
+            facts.extend(lines.into_iter().take(LINES_MAX));
+        }
+    }
+    // The states of a cluster that makes progress differ all the time.
+    if whole.stall.is_some() {
+        facts.extend(whole.states.side_by_side());
+    }
+    facts
+}
+
+/// Returns whether a request was delivered long enough before the end of the record.
+fn is_overdue(wait: &Wait<'_>, row: &MessageRow) -> bool {
+    row.received_us
+        .is_some_and(|at| to_history_time(at) + DELAY_MAX <= wait.records.history.end())
+}
+
+/// Describes the unanswered requests between nodes, if their type does get replies and no fault excuses them all.
+fn unanswered(wait: &Wait<'_>) -> Vec<String> {
+    let (records, table) = (wait.records, wait.table);
+    let id = |row: &MessageRow| Some((row.src, row.dest, row.msg_id?));
+    // A retry may reuse its `msg_id`, so one reply answers every copy.
+    let answered = table.rows.iter().filter(|row| row.answer.is_some());
+    let mut seen = BTreeSet::from_iter(answered.filter_map(id));
+    let mut by_kind: BTreeMap<usize, Vec<&MessageRow>> = BTreeMap::new();
+    for row in table.rows.iter().filter(|row| row.received_us.is_some()) {
+        if wait.answerable.contains(&row.kind)
+            && table.is_between_servers(row)
+            && id(row).is_some_and(|id| seen.insert(id))
+            && !is_reply(table.body(row))
+        {
+            by_kind.entry(row.kind).or_default().push(row);
+        }
+    }
+    let is_unexcused = |row: &&MessageRow| {
+        let at = to_history_time(row.received_us.unwrap_or_default());
+        let (from, to) = (at.saturating_sub(FAULT_AFTERMATH), at + DELAY_MAX);
+        is_overdue(wait, row) && !records.faults.iter().any(|it| it.overlaps(from, to))
+    };
+    let describe = |rows: Vec<&MessageRow>| {
+        let unexcused = rows.iter().copied().filter(is_unexcused);
+        let nodes = BTreeSet::from_iter(unexcused.map(|row| row.dest));
+        let rows = Vec::from_iter(rows.into_iter().filter(|row| nodes.contains(&row.dest)));
+        let first = rows.first()?;
+        let [sender, receiver] = table.ends(first);
+        Some(format!(
+            "{} never answered {} from other nodes. {receiver} received the first from {sender} at {:.3} s: {}",
+            list_nodes(nodes.iter().map(|&node| &table.endpoints[node])),
+            counted(rows.len(), &format!("{} request", records.kind(first))),
+            to_history_time(first.received_us?).as_secs_f64(),
+            records.quote(first)
+        ))
+    };
+    by_kind.into_values().filter_map(describe).collect()
+}
+
+/// Describes the writes to one key that a service refused to the last, if they were retries or a client was left waiting.
+fn refusals(wait: &Wait<'_>) -> Vec<String> {
+    let (records, table) = (wait.records, wait.table);
+    let ignored = wait
+        .client_requests()
+        .filter(|row| row.answer.is_none() && is_overdue(wait, row));
+    let hanging_nodes = BTreeSet::from_iter(ignored.map(|row| row.dest));
+    let key = |row: &MessageRow| {
+        let is_to_service = role(table.ends(row)[1]) == EndpointRole::Service;
+        is_to_service.then(|| table.data(row).remove("key"))?
+    };
+    let describe = |series: Vec<[&MessageRow; 2]>| {
+        let ([first, _], [last, reply]) = (*series.first()?, *series.last()?);
+        let is_stuck = series.len() >= REFUSALS_MIN
+            && records.is_refused(first)
+            && is_overdue(wait, first)
+            && (hanging_nodes.contains(&first.src) || repetition::are_retries(wait, &series));
+        let ([node, service], key) = (table.ends(last), key(last).filter(|_| is_stuck)?);
+        Some(format!(
+            "{service} answered {node}'s last {} {} requests for key {key} with {}, from {:.3} s on. The last was {}",
+            series.len(),
+            records.kind(last),
+            repetition::outcome(wait, reply),
+            to_history_time(first.sent_us).as_secs_f64(),
+            records.quote(last)
+        ))
+    };
+    repetition::last_series(wait, key)
+        .filter_map(describe)
+        .collect()
+}
+
+/// Describes the nodes that received a client's write after their last message to another node or a service.
+fn silent_nodes(wait: &Wait<'_>) -> Vec<String> {
+    let (records, table) = (wait.records, wait.table);
+    let sent = table
+        .rows
+        .iter()
+        .filter(|row| table.is_between_servers(row));
+    let last_sent = BTreeMap::from_iter(sent.map(|row| (row.src, row.sent_us)));
+    let mut nodes_by_time: BTreeMap<Option<i64>, BTreeSet<usize>> = BTreeMap::new();
+    for row in wait.client_requests().filter(|row| is_overdue(wait, row)) {
+        let last_us = last_sent.get(&row.dest).copied();
+        if last_us < row.received_us
+            && records.results.settings().nodes.len() > 1
+            && let Some(operation) = row.operation.and_then(|index| records.history.get(index))
+            // Adding 0 to a counter needs no message.
+            && records.workload.writes(operation).any(|it| it.value.as_int() != Some(0))
+        {
+            nodes_by_time.entry(last_us).or_default().insert(row.dest);
+        }
+    }
+    let describe = |(last_us, nodes): (Option<i64>, BTreeSet<usize>)| {
+        let nodes = list_nodes(nodes.iter().map(|&node| &table.endpoints[node]));
+        let period = match last_us.map(to_history_time) {
+            Some(at) => format!("after {:.3} s", at.as_secs_f64()),
+            None => "in the whole run".to_owned(),
+        };
+        format!("{nodes} sent no message to another node or a service {period}.")
+    };
+    nodes_by_time.into_iter().map(describe).collect()
+}

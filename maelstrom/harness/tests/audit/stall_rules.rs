@@ -1,0 +1,112 @@
+//! What must be in a run's record for each of its `facts` to be true. `integration/stalls.rs` checks that each rule
+//! accepts a fact and rejects one.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::record::{Message, Record};
+use super::{items, search};
+
+/// Decides whether a fact is true, given the words that the pattern's wildcards matched.
+type Rule = fn(&Record, &[&str]) -> bool;
+
+const RULES: [(&str, Rule); 4] = [
+    (
+        "* never answered % % % from other nodes. % received the first from % at * s: ",
+        were_never_answered,
+    ),
+    (
+        "% answered %'s last % % requests for key * with error %, from * s on",
+        were_refused,
+    ),
+    (
+        "* sent no message to another node or a service in the whole run",
+        |record, words| last_sent(record, words[0]).is_none(),
+    ),
+    (
+        "* sent no message to another node or a service after * s",
+        |record, words| last_sent(record, words[0]).is_some_and(|at| is_time(words[1], at)),
+    ),
+];
+
+/// Returns a line for each fact that the messages do not support. The lines about states come last, and count nothing.
+pub fn objections(record: &Record) -> Vec<String> {
+    let is_supported = |fact: &str| {
+        RULES
+            .iter()
+            .any(|(pattern, rule)| search(pattern, fact).is_some_and(|words| rule(record, &words)))
+    };
+    items(&record.results["facts"])
+        .iter()
+        .filter_map(Json::as_str)
+        .take_while(|fact| !fact.ends_with("states differ:"))
+        .filter(|fact| !is_supported(fact))
+        .map(|fact| format!("false: {fact}"))
+        .collect()
+}
+
+fn were_never_answered(record: &Record, words: &[&str]) -> bool {
+    let &[nodes, count, kind, _, receiver, sender, time] = words else {
+        return false;
+    };
+    let mut requests: BTreeMap<_, &Message> = BTreeMap::new();
+    for it in between_servers(record).filter(|it| it.is(kind) && it.is_request()) {
+        if let Some(msg_id) = it.body["msg_id"].as_u64().filter(|_| it.received.is_some()) {
+            requests.entry((&it.src, &it.dest, msg_id)).or_insert(it);
+        }
+    }
+    for it in between_servers(record) {
+        if let Some(msg_id) = it.body["in_reply_to"].as_u64() {
+            requests.remove(&(&it.dest, &it.src, msg_id));
+        }
+    }
+    requests.retain(|_, it| names(nodes, &it.dest));
+    // A long list leaves out some names, whose requests are counted too.
+    let is_counted = match count.parse::<usize>() {
+        Ok(count) if nodes.ends_with("other nodes") => return count >= requests.len(),
+        count => count == Ok(requests.len()),
+    };
+    let first = requests.into_values().min_by_key(|it| it.id);
+    is_counted
+        && first.is_some_and(|it| it.goes(sender, receiver) && is_time(time, it.received.unwrap()))
+}
+
+fn were_refused(record: &Record, words: &[&str]) -> bool {
+    let &[service, node, count, kind, key, code, time] = words else {
+        return false;
+    };
+    let (key, code): (Json, Json) = (key.parse().unwrap(), code.parse().unwrap());
+    let refused: Vec<&Message> = (record.messages.values().rev())
+        .filter(|it| it.goes(node, service) && it.is(kind) && it.body["key"] == key)
+        .filter_map(|it| Some((it, record.reply(it)?)))
+        .map_while(|(it, reply)| (reply.is("error") && reply.body["code"] == code).then_some(it))
+        .collect();
+    count.parse() == Ok(refused.len())
+        && refused
+            .last()
+            .is_some_and(|first| is_time(time, first.sent))
+}
+
+/// Returns the time of the last message that one of the listed nodes sent to a server.
+fn last_sent(record: &Record, nodes: &str) -> Option<i64> {
+    between_servers(record)
+        .filter(|it| names(nodes, &it.src))
+        .map(|it| it.sent)
+        .max()
+}
+
+fn between_servers(record: &Record) -> impl Iterator<Item = &Message> {
+    let messages = record.messages.values();
+    messages.filter(|it| !it.is_from_client() && !it.dest.starts_with('c') && it.src != it.dest)
+}
+
+fn names(list: &str, node: &str) -> bool {
+    list.split([' ', ',']).any(|word| word == node)
+}
+
+fn is_time(seconds: &str, micros: i64) -> bool {
+    seconds
+        .parse()
+        .is_ok_and(|seconds: f64| (seconds * 1e6 - micros.max(0) as f64).abs() <= 501.0)
+}
