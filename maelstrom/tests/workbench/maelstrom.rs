@@ -156,6 +156,27 @@ fn eddy_subcommands_can_inspect_a_maelstrom_run() {
 }
 
 #[test]
+fn analyze_names_a_lost_race_as_test_and_list_do() {
+    let dir = TestDirectory::new();
+    let log = fs::read_to_string(dir.path("recorded/jepsen.log")).unwrap()
+        + "WARN\t[n1 stdout] maelstrom.process: Error!\n\
+           java.lang.AssertionError: Assert failed: Invalid dest for message {:dest \"seq-kv\"}\n";
+    fs::write(dir.path("recorded/jepsen.log"), log).unwrap();
+    for command in [
+        "test 3b --bench maelstrom --bin ./node",
+        "list",
+        "analyze",
+        "analyze store/latest/history.edn",
+    ] {
+        let (_, text) = dir.eddy(command);
+        assert!(
+            text.contains("Lost a race with Maelstrom's start"),
+            "{command}: {text}"
+        );
+    }
+}
+
+#[test]
 fn name_of_a_test_means_its_latest_run() {
     let dir = TestDirectory::new();
     for (suite, msgs_per_op) in [("3d", 25.5), ("3d", 12.75), ("3e", 3.5), ("3b", 1.5)] {

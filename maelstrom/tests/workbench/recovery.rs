@@ -135,6 +135,42 @@ fn slow_recovery_fails_a_single_run_but_not_a_swarm() {
     }
 }
 
+#[test]
+fn analyze_says_what_the_test_said() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = directory_with_node(GOSSIP_NODE);
+    // The nodes never gossip, and n1 refuses its reads.
+    let test = format!("test -w broadcast --simulate --quiet --seed 1 {SMALL_CLUSTER} -- 1000 n1");
+    let tested = run_eddy(&dir, &test, 1);
+    let analyzed = run_eddy(&dir, "analyze", 1);
+    let findings = |output: &str| {
+        let lines = output.lines().skip_while(|line| *line != "INVALID");
+        Vec::from_iter(
+            lines
+                .take_while(|line| !line.starts_with("next:"))
+                .map(str::to_owned),
+        )
+    };
+    assert!(findings(&tested).len() > 3, "{tested}");
+    assert_eq!(findings(&analyzed), findings(&tested));
+    let (stored, analyzed) = (
+        stored_results(&dir),
+        parse_json(&run_eddy(&dir, "analyze --json", 1)),
+    );
+    for key in [
+        "explanation",
+        "story",
+        "facts",
+        "node-logs",
+        "warnings",
+        "recovery-check",
+    ] {
+        assert_eq!(analyzed[key], stored[key], "{key}");
+    }
+}
+
 /// Returns the arguments of the replay command in Eddy's output.
 fn replay_arguments(output: &str) -> &str {
     let line = output.lines().find(|line| line.starts_with("replay:"));

@@ -2,16 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use eddy_harness::audits::audit_history;
-use eddy_harness::warning::Warning;
-
 use super::AnalyzeOptions;
 use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::cli::run_argument;
-use crate::history::History;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
-use crate::results::{first_statement, read_record};
+use crate::results::{StoredRun, read_record};
 use crate::scheduler::with_installed_launcher;
 use crate::workload::{AnyWorkload, Settings};
 
@@ -30,16 +26,12 @@ pub(super) struct Input {
     pub path: PathBuf,
     /// The stored run, or `None` if `path` is a history file.
     pub run: Option<RunDirectory>,
+    /// The run that the history belongs to: `run`, or the run in whose directory the history file is.
+    pub source_run: Option<RunDirectory>,
     /// The run's *record*: the parameters in its `test.json`, if that file exists.
     pub record: Option<RunRecord>,
     pub workload: AnyWorkload,
     pub settings: Settings,
-    /// Whether the history covers only the beginning of a run.
-    pub is_truncated: bool,
-    /// The number of operations according to the run's stored results, or `None` if there are no stored results.
-    pub operation_count: Option<u64>,
-    /// A warning to print if the run did not finish.
-    pub unfinished_run_warning: Option<String>,
 }
 
 impl Input {
@@ -58,20 +50,23 @@ impl Input {
             ));
         }
         // A history file may be inside a run directory. In that case, use that run's record too.
-        let parent_run = || RunDirectory::open(directory_of(&path));
-        let parent_run = name.starts_with("history.").then(parent_run);
-        let source_run = run.as_ref().or(parent_run.as_ref());
-        let record = source_run.map_or(Ok(None), read_record);
+        let source_run = match &run {
+            Some(_) => Some(RunDirectory::open(&path)),
+            None => name
+                .starts_with("history.")
+                .then(|| RunDirectory::open(directory_of(&path))),
+        };
+        let record = source_run.as_ref().map_or(Ok(None), read_record);
         let mut record = record.map_err(|error| format!("{error:#}"))?;
         if let Some(record) = &mut record {
             record.command = record.command.take().map(with_installed_launcher);
         }
         if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
-            if let RunState::Aborted(reason) = run.state() {
+            if let (RunState::Aborted(_), Some(cause)) = (run.state(), StoredRun::read(run).cause())
+            {
                 return Err(format!(
-                    "{} aborted before the first operation: {}",
-                    path.display(),
-                    first_statement(&reason).unwrap_or_default()
+                    "{} aborted before the first operation. {cause}",
+                    path.display()
                 ));
             }
             return Err(format!(
@@ -92,31 +87,13 @@ impl Input {
             settings.options.set(name.as_str(), value);
         }
         Ok(Input {
-            is_truncated: source_run.is_some_and(RunDirectory::is_history_truncated),
-            operation_count: source_run.and_then(RunDirectory::operation_count),
-            unfinished_run_warning: run.as_ref().and_then(unfinished_run_warning),
             run,
+            source_run,
             path,
             record,
             workload,
             settings,
         })
-    }
-
-    /// Returns the warnings that were stored with the run, followed by the warnings that can be derived from the
-    /// history. A derived warning is omitted if a stored warning has the same kind.
-    pub fn warnings(&self, history: &History) -> Vec<Warning> {
-        let stored_warnings = self
-            .run
-            .as_ref()
-            .map_or_else(Vec::new, RunDirectory::warnings);
-        let mut derived_warnings = audit_history(&*self.workload, history, &self.settings);
-        derived_warnings.retain(|warning| {
-            stored_warnings
-                .iter()
-                .all(|stored| stored.kind != warning.kind)
-        });
-        [stored_warnings, derived_warnings].concat()
     }
 
     /// Returns a one-line description of the input.
@@ -219,7 +196,7 @@ fn resolve_workload(
 }
 
 /// Returns a warning if the run did not finish.
-fn unfinished_run_warning(run: &RunDirectory) -> Option<String> {
+pub(super) fn unfinished_run_warning(run: &RunDirectory) -> Option<String> {
     match run.state() {
         RunState::Finished => None,
         RunState::Running => {

@@ -12,18 +12,18 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 
-use self::input::Input;
+use self::input::{Input, unfinished_run_warning};
 use super::console::stale_link_warning;
 use super::usage_error;
 use crate::Workbench;
 use crate::check::{self, Availability};
 use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunSummary};
-use crate::results::MachineLoad;
+use crate::results::{MachineLoad, all_warnings};
 use crate::run::ConsoleSummary;
 use crate::spec::{Output, SuiteTag};
 use crate::workload::Decoder;
-use eddy_harness::evaluation::{RunTrace, RunWriter};
+use eddy_harness::evaluation::{RunTrace, RunWriter, add_observations};
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{
     LOGS_FILE, RECOVERY_FILE, STACKS_FILE, STATES_FILE, warnings_for_failed_writes,
@@ -86,20 +86,23 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     let stored_results = input.run.as_ref().and_then(RunDirectory::results_edn);
     let net = stored_results.and_then(|results| results.get("net").cloned());
     let mut results = check::check(&history, &*input.workload, &input.settings, net);
+    let source_run = input.source_run.as_ref();
+    let warnings = all_warnings(source_run, &*input.workload, &history, &input.settings);
+    let recovery = source_run.map(RunDirectory::recovery_observation);
+    add_observations(&mut results, &warnings, recovery.unwrap_or_default());
     let actual_count = results.stats().overall.total() as u64;
-    let expected_count = input
-        .operation_count
+    let expected_count = source_run
+        .and_then(RunDirectory::operation_count)
         .filter(|&expected_count| expected_count > actual_count);
     let truncation_warning = expected_count.map(|expected_count| {
         format!("the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?")
     });
-    if input.is_truncated || truncation_warning.is_some() {
+    if source_run.is_some_and(RunDirectory::is_history_truncated) || truncation_warning.is_some() {
         // Treat a truncated history like an interrupted run: the verdict is unknown unless an anomaly is proven.
         results.interrupt(history.end());
     }
     let directory = input.run.as_ref().map(RunDirectory::path);
     let record = input.record.as_ref();
-    let warnings = input.warnings(&history);
     let summary = RunSummary {
         workload: Decoder::of(&*input.workload),
         description: &input.description(),
@@ -118,7 +121,12 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     let trace = directory.map_or_else(RunTrace::default, |directory| {
         report::read_trace(directory, &summary, &mut problems)
     });
-    trace.explain_with_paths(&summary, &mut results);
+    let stored_json = input.run.as_ref().and_then(RunDirectory::results_json);
+    trace.explain_again(
+        &summary,
+        &mut results,
+        &stored_json.unwrap_or_default()["story"],
+    );
     let stacks = input.run.as_ref().map(RunDirectory::stacks).transpose();
     let stacks = stacks.unwrap_or_else(|error| {
         problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
@@ -152,7 +160,10 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     for problem in problems {
         eprint_line(format_args!("eddy: {problem}"));
     }
-    let input_warnings: Vec<String> = (input.unfinished_run_warning.into_iter())
+    let input_warnings: Vec<String> = input
+        .run
+        .iter()
+        .filter_map(unfinished_run_warning)
         .chain(truncation_warning)
         .chain(stale_link_warning(&input.path))
         .collect();
