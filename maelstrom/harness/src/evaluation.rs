@@ -197,7 +197,7 @@ impl RunTrace {
             if lacks_progress {
                 results.explain_other_failure(run, &whole);
             }
-            results.find_facts(run, &whole);
+            results.find_facts(run.workload, &whole);
         }
         results.quote_log(run.history, &self.log_without_startup());
         results.show_states(&self.states);

@@ -39,7 +39,12 @@ impl Outcome {
         nodes.sort_by_key(|&node| !self.is_suspect(node, &node_names[node]));
         nodes.truncate(NODES_MAX);
         let dumps = host.dump_stacks(&nodes).into_iter();
-        let dumps = dumps.map(|(node, dump)| (node_names[node].clone(), dump));
+        let stall = self.recovery_record.stall.as_ref();
+        let failing = stall.filter(|stall| stall.symptom == Symptom::FailedRequests);
+        let dumps = dumps.map(|(node, mut dump)| {
+            dump.is_bystander = failing.is_some_and(|it| !it.nodes.contains(&node_names[node]));
+            (node_names[node].clone(), dump)
+        });
         let stacks = Stacks::summarize(dumps.collect(), focus);
         if self.has_stuck_node() {
             stacks

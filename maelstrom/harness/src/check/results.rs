@@ -28,7 +28,7 @@ use crate::workload::{Settings, Workload};
 const KEY_ORDER: &str = "perf timeline exceptions stats availability net evidence";
 
 /// Why the `stats` checker rejects a short run on registers, even if the nodes are correct.
-const NO_WRITES: &str = "the clients sent no write, so no read or cas could succeed on any program. \
+const NO_WRITES: &str = "the clients sent no write, so even a correct program has no key to read or compare. \
                          Raise --rate or --time-limit.";
 
 /// The results of a run.
@@ -38,7 +38,7 @@ pub struct Results {
     workload: Rc<dyn Analysis>,
     stats: StatsAnalysis,
     availability: AvailabilityAnalysis,
-    /// Whether the workload has a `write`, but the clients happened to send none.
+    /// Whether the nodes answered every request, but the clients happened to send no `write`, which the workload has.
     lacks_writes: bool,
     /// The errors that made the run miss its required availability, in words.
     availability_errors: Option<String>,
@@ -88,7 +88,9 @@ pub fn check(
     if !adversary_moves(history).is_empty() {
         stats = stats.accepting_any_success();
     }
-    let lacks_writes = workload.functions().contains(&"write") && !stats.by_f.contains_key("write");
+    let lacks_writes = workload.functions().contains(&"write")
+        && !stats.by_f.contains_key("write")
+        && stats.overall.info == 0;
     let availability = availability::check(history, settings.availability);
     let availability_errors = (availability.verdict() == Verdict::Invalid)
         .then(|| availability::describe_errors(history))

@@ -79,7 +79,7 @@ impl Results {
     }
 
     /// Returns the node, the start and the end of each event. A run that failed without an explanation has one event: its
-    /// first unsuccessful operation.
+    /// first operation with an unknown outcome. Healthy nodes return definite errors too.
     fn periods(&self, history: &History) -> Vec<(&str, [Duration; 2])> {
         if let Some(explanation) = &self.diagnosis {
             return explanation
@@ -96,9 +96,9 @@ impl Results {
                 .collect();
         }
         let has_failed = self.verdict() != Verdict::Valid && !self.is_interrupted();
-        let failure = history.clients().find(|op| {
-            has_failed && matches!(op.kind, Kind::Fail | Kind::Info) && !NEVER_OK.contains(&&*op.f)
-        });
+        let failure = history
+            .clients()
+            .find(|op| has_failed && op.kind == Kind::Info && !NEVER_OK.contains(&&*op.f));
         Vec::from_iter(failure.and_then(|op| match op.process {
             Process::Client(process) => Some((
                 self.settings().node_of(process)?,
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn without_an_anomaly_the_node_of_the_first_unsuccessful_operation_is_quoted() {
+    fn without_an_anomaly_the_node_of_the_first_timeout_is_quoted() {
         let timeout = "1 invoke add 7\n1 info add 7 :error :net-timeout";
         let lines = [(1, "n0", "idle"), (2, "n1", "waiting for the lock")];
         assert_eq!(

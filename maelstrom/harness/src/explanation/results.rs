@@ -104,12 +104,6 @@ impl Results {
         }
     }
 
-    /// Finds the [facts](Results::facts) of a failed run.
-    pub(crate) fn find_facts(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
-        let records = Records::new(run.workload, self, whole.history, whole.messages);
-        self.facts = stall::facts(&records, whole);
-    }
-
     /// Returns the diagnosis if it explains why the cluster made no progress.
     #[doc(hidden)]
     pub fn stall_diagnosis(&self) -> Option<&Explanation> {

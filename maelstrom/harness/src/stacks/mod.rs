@@ -90,6 +90,8 @@ pub struct Dump {
     obstacle: Option<Obstacle>,
     /// The threads that were running when the node was stopped, if the operating system reports them.
     pub(crate) running_threads: Vec<RunningThread>,
+    /// Whether the node serves its clients while another node does not.
+    pub(crate) is_bystander: bool,
 }
 
 /// A thread that was not waiting for anything.
@@ -112,6 +114,7 @@ impl Dump {
             has_ended: false,
             obstacle: None,
             running_threads: Vec::new(),
+            is_bystander: false,
         }
     }
 

@@ -73,8 +73,8 @@ handler [unknown]:
    1: __libc_start_main";
     expect![[r#"
         Where n0 waits:
-          1 task  Notify in kafka::Node::background  (background task)
-          1 task  unknown                            (handler)"#]]
+          1 task  unknown                            (handler)
+          1 task  Notify in kafka::Node::background  (background task)"#]]
     .assert_eq(&console(Runtime::Glomers, list));
 }
 

@@ -60,6 +60,9 @@ pub(super) struct NodeStacks {
     /// Whether every thread is known to do something other than read standard input.
     #[serde(default)]
     pub ignores_input: bool,
+    /// Whether the node serves its clients while another node does not.
+    #[serde(skip)]
+    is_bystander: bool,
     /// The groups, the most unusual first.
     pub groups: Vec<Group>,
     /// What the dump is known to lack, with advice.
@@ -185,6 +188,7 @@ impl NodeStacks {
             unit: format.unit.to_owned(),
             is_truncated,
             ignores_input,
+            is_bystander: dump.is_bystander,
             omission: dump.omission(&groups).map(str::to_owned),
             groups,
         }
@@ -230,11 +234,12 @@ impl NodeStacks {
     }
 
     /// Returns the background loops that most peers have, and that have ended or never begun on this node. A stack on a
-    /// single peer is more likely a handler that hangs there.
+    /// single peer is more likely a handler that hangs there, and a bystander is more likely a leader with other loops.
     fn missing_loops(&self, peers: &[&NodeStacks]) -> Vec<Group> {
         let is_missing = |stack: &&Stack| {
             let peers_with_loop = peers.iter().filter(|peer| peer.count_like(stack) == 1);
             !self.is_truncated
+                && !self.is_bystander
                 && stack.state == State::Waits
                 && self.count_like(stack) == 0
                 && peers_with_loop.count() > (peers.len() / 2).max(1)

@@ -76,6 +76,15 @@ fn loop_that_has_ended_on_one_node_is_shown() {
 }
 
 #[test]
+fn node_that_serves_need_not_have_the_loop_of_its_peers() {
+    let mut dumps = [&[READER][..], &[READER, TIMER], &[READER, TIMER]].map(go_dump);
+    dumps[0].is_bystander = true;
+    let names = ["n0", "n1", "n2"].map(str::to_owned);
+    let stacks = Stacks::summarize(names.into_iter().zip(dumps).collect(), Focus::AnyWait);
+    assert_eq!(shown(&stacks), []);
+}
+
+#[test]
 fn ordinary_waits_are_shown_only_if_something_never_happened() {
     let idle: [&[_]; 2] = [&[READER, TIMER], &[READER, TIMER, (1, RPC, 300)]];
     assert_eq!(shown(&summarize(&idle, Focus::Blockage)), []);

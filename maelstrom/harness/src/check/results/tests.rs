@@ -90,7 +90,7 @@ fn explanation_mentions_valid_workload_when_stats_checker_alone_fails() {
         text.ends_with("workload: valid; its checker found no anomaly"),
         "{text}"
     );
-    assert!(text.contains("stats: no cas succeeded"), "{text}");
+    assert!(text.contains("no cas succeeded"), "{text}");
 }
 
 #[test]

@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{Wait, repetition};
+use crate::check::Results;
 use crate::explanation::WholeRun;
 use crate::explanation::records::{Records, to_history_time};
 use crate::net::is_reply;
 use crate::text::{counted, list_nodes};
 use crate::trace::{EndpointRole, MessageRow, role};
+use crate::workload::Decoder;
 
 /// The maximum number of lines for each kind of fact.
 const LINES_MAX: usize = 2;
@@ -23,19 +25,20 @@ const FAULT_AFTERMATH: Duration = Duration::from_secs(5);
 /// A few refusals in a row are normal if nodes compete for a key.
 const REFUSALS_MIN: usize = 10;
 
-/// Returns the facts as lines of text.
-pub(in crate::explanation) fn facts(records: &Records<'_>, whole: &WholeRun<'_>) -> Vec<String> {
-    let (wait, mut facts) = (Wait::new(records, &[], 0), Vec::new());
-    if records.has_linked_messages() {
-        for lines in [unanswered(&wait), refusals(&wait), silent_nodes(&wait)] {
-            facts.extend(lines.into_iter().take(LINES_MAX));
+impl Results {
+    /// Finds the [facts](Results::facts) of a failed run.
+    pub(crate) fn find_facts(&mut self, workload: Decoder<'_>, whole: &WholeRun<'_>) {
+        let records = Records::new(workload, self, whole.history, whole.messages);
+        let (wait, mut facts) = (Wait::new(&records, &[], 0), Vec::new());
+        if records.has_linked_messages() {
+            for lines in [unanswered(&wait), refusals(&wait), silent_nodes(&wait)] {
+                facts.extend(lines.into_iter().take(LINES_MAX));
+            }
         }
+        // The states of a cluster that makes progress differ all the time.
+        facts.extend(whole.stall.iter().flat_map(|_| whole.states.side_by_side()));
+        self.facts = facts;
     }
-    // The states of a cluster that makes progress differ all the time.
-    if whole.stall.is_some() {
-        facts.extend(whole.states.side_by_side());
-    }
-    facts
 }
 
 /// Returns whether a request was delivered long enough before the end of the record.

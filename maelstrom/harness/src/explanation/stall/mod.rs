@@ -18,7 +18,6 @@ use super::{Evidence, Explanation, Tone, commit};
 use crate::history::Kind;
 use crate::trace::{Stall, Symptom};
 use crate::warning::Warning;
-pub(super) use facts::facts;
 use silence::Unanswered;
 use wait::Wait;
 
