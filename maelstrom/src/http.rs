@@ -1,7 +1,7 @@
 //! The HTTP server for Eddy's web pages.
 //!
-//! The `hyper` crate implements the protocol. Each connection has its own thread, which does blocking I/O on a
-//! [`Socket`]. A slow response therefore does not delay other connections.
+//! The `hyper` crate implements the protocol, and one thread does the I/O of all connections. Each request is answered
+//! on another thread, so a slow response does not delay other connections.
 
 mod hosts;
 mod socket;
@@ -10,12 +10,10 @@ mod tests;
 
 use std::convert::Infallible;
 use std::future::poll_fn;
-use std::io;
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::pin::{Pin, pin};
+use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
-use std::thread;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -26,8 +24,13 @@ use hyper::header::{
 };
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
+use hyper_util::rt::TokioIo;
 use rustix::process::{Resource, getrlimit};
 use serde_json::{Value as Json, json};
+use tokio::net::TcpListener;
+use tokio::runtime::{self, Runtime};
+use tokio::sync::Semaphore;
+use tokio::task::{JoinError, spawn_blocking};
 
 pub(crate) use hosts::Hosts;
 pub(crate) use hyper::body::Bytes;
@@ -53,7 +56,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 /// The request handler of a server.
 pub(crate) trait Site: Send + Sync + 'static {
     /// Decides whether to accept a request, based on its method, URL and headers. If the request is accepted, returns
-    /// the `path` argument for `answer`.
+    /// the `path` argument for `answer`. This must not block.
     ///
     /// # Errors
     ///
@@ -140,14 +143,17 @@ impl Response {
 }
 
 /// A source of server-sent events.
-pub(crate) trait Events {
+pub(crate) trait Events: Send {
     /// Returns the text of the next event, or `None` after the last event. If no event is ready, returns `Pending`. The
     /// source then wakes `waker` when the next event arrives.
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>>;
 }
 
 /// A listening server.
-pub(crate) struct Server(TcpListener);
+pub(crate) struct Server {
+    listener: TcpListener,
+    runtime: Runtime,
+}
 
 impl Server {
     /// Listens on `port`, or on any free port if `port` is 0.
@@ -156,34 +162,40 @@ impl Server {
     ///
     /// Returns an error if the address does not exist or the port is in use.
     pub fn listen(host: &str, port: u16) -> anyhow::Result<Server> {
-        let listener = TcpListener::bind((host, port));
-        let listener = listener.with_context(|| format!("cannot listen on {host}:{port}"))?;
-        Ok(Server(listener))
+        let runtime = runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let listener = runtime
+            .block_on(TcpListener::bind((host, port)))
+            .with_context(|| format!("cannot listen on {host}:{port}"))?;
+        Ok(Server { listener, runtime })
     }
 
     /// Returns the address that the server listens on.
     pub fn address(&self) -> SocketAddr {
-        self.0.local_addr().expect("the socket listens")
+        self.listener.local_addr().expect("the socket listens")
     }
 
     /// Serves requests until the program exits.
     pub fn run(&self, site: impl Site) {
-        let site = Arc::new(site);
-        for connection in self.0.incoming() {
+        self.runtime.block_on(self.accept(Arc::new(site)));
+    }
+
+    async fn accept(&self, site: Arc<impl Site>) {
+        let slots = Arc::new(Semaphore::new(connection_limit() as usize));
+        while let Ok(slot) = Arc::clone(&slots).acquire_owned().await {
+            let accepted = self.listener.accept().await;
             // Accepting a connection fails if no file descriptor is free. Retry, since the kernel keeps the connection
             // queued.
-            let Ok(connection) = connection else {
-                thread::sleep(RETRY_INTERVAL);
+            let Ok(socket) = accepted.and_then(|(stream, _)| Socket::new(stream)) else {
+                tokio::time::sleep(RETRY_INTERVAL).await;
                 continue;
             };
-            // Each connection's thread holds a clone of `site`, so the reference count tracks the open connections.
-            while Arc::strong_count(&site) as u64 > connection_limit() {
-                thread::sleep(RETRY_INTERVAL);
-            }
             let site = Arc::clone(&site);
-            // Two errors are ignored here. If the thread cannot be spawned, the connection is simply closed. If `serve`
-            // fails, the client has disconnected or timed out.
-            let _ = thread::Builder::new().spawn(move || serve(connection, &*site));
+            tokio::spawn(async move {
+                serve(socket, site).await;
+                drop(slot);
+            });
         }
     }
 }
@@ -198,32 +210,33 @@ fn connection_limit() -> u64 {
 }
 
 /// Serves the requests of one connection in order.
-fn serve(connection: TcpStream, site: &impl Site) -> io::Result<()> {
-    let socket = Socket::new(connection)?;
-    let service = service_fn(|request| respond(request, site));
+async fn serve(mut socket: Socket, site: Arc<impl Site>) {
+    let service = service_fn(|request| respond(request, Arc::clone(&site)));
     let connection = http1::Builder::new()
         // A client may close its write half after the request, and still read the response.
         .half_close(true)
         .title_case_headers(true)
-        .serve_connection(&socket, service);
+        .serve_connection(TokioIo::new(&mut socket), service);
     // Ignore any error here, and close the socket gracefully. The client may still need to read the last response.
-    let _ = socket.drive(pin!(connection));
-    socket.close()
+    let _ = connection.await;
+    socket.close().await;
 }
 
+/// Returns the response to a request, or an error if the site panics.
 async fn respond(
     request: Request<Incoming>,
-    site: &impl Site,
-) -> Result<hyper::Response<Body>, Infallible> {
+    site: Arc<impl Site>,
+) -> Result<hyper::Response<Body>, JoinError> {
     let (head, body) = request.into_parts();
     let head = Request::from_parts(head, ());
-    let response = match site.admit(&head) {
-        Ok(path) => read_body(body)
-            .await
-            .map(|body| site.answer(path, &head, &body)),
-        Err(rejection) => Err(rejection),
+    let path = match site.admit(&head) {
+        Ok(path) => path.to_owned(),
+        Err(rejection) => return Ok(rejection.0),
     };
-    Ok(response.unwrap_or_else(|rejection| rejection).0)
+    match read_body(body).await {
+        Ok(body) => spawn_blocking(move || site.answer(&path, &head, &body).0).await,
+        Err(rejection) => Ok(rejection.0),
+    }
 }
 
 /// Reads the body of a request.

@@ -1,16 +1,13 @@
-//! An adapter that lets hyper use a blocking socket. Each connection runs on its own thread.
+//! A client's socket, with timeouts.
 
-use std::cell::Cell;
-use std::io::{self, Read, Write};
-use std::net::{Shutdown, TcpStream};
+use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll, Wake, Waker};
-use std::thread::{self, Thread};
-use std::time::{Duration, Instant};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
-use hyper::rt::ReadBufCursor;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf, copy, sink};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, Sleep, sleep, timeout};
 
 /// How long a client may take to read a response, or to send its next request. The server allows only a limited number
 /// of connections, so idle clients must not hold on to theirs.
@@ -19,143 +16,68 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a closing connection waits for the client to read the last response.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The number of bytes that are read at a time.
-const CHUNK_BYTES: usize = 8192;
-
-/// The socket of one connection. Only that connection's thread uses it.
+/// The socket of one connection. A read or write fails if it has to wait for the client, and nothing has been written
+/// for `IDLE_TIMEOUT`.
 pub(super) struct Socket {
     stream: TcpStream,
-    /// The time of the last write to the client.
-    last_write_at: Cell<Instant>,
-    /// Whether hyper is waiting for more data from the client.
-    wants_read: Cell<bool>,
-    /// Whether a read would return data or end-of-file without blocking.
-    is_readable: Cell<bool>,
+    idle_timer: Pin<Box<Sleep>>,
 }
 
 impl Socket {
     pub fn new(stream: TcpStream) -> io::Result<Socket> {
         stream.set_nodelay(true)?;
-        stream.set_write_timeout(Some(IDLE_TIMEOUT))?;
-        Ok(Socket {
-            stream,
-            last_write_at: Cell::new(now()),
-            wants_read: Cell::new(false),
-            is_readable: Cell::new(false),
-        })
-    }
-
-    /// Polls hyper's `connection` future until it completes. Blocks the thread whenever the future cannot make
-    /// progress.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the client has disconnected or has been idle for too long.
-    pub fn drive(&self, mut connection: Pin<&mut impl Future>) -> io::Result<()> {
-        let thread_waker = Arc::new(ThreadWaker {
-            thread: thread::current(),
-            was_woken: AtomicBool::new(false),
-        });
-        let waker = Waker::from(Arc::clone(&thread_waker));
-        let mut context = Context::from_waker(&waker);
-        loop {
-            self.wants_read.set(false);
-            if connection.as_mut().poll(&mut context).is_ready() {
-                return Ok(());
-            }
-            if thread_waker.was_woken.swap(false, Ordering::SeqCst) {
-                continue;
-            }
-            if self.wants_read.get() {
-                self.set_read_deadline(self.last_write_at.get() + IDLE_TIMEOUT)?;
-                self.stream.peek(&mut [0])?;
-                self.is_readable.set(true);
-            } else {
-                // The future is not waiting for input, so sleep until another thread calls the waker.
-                thread::park();
-            }
-        }
+        let idle_timer = Box::pin(sleep(IDLE_TIMEOUT));
+        Ok(Socket { stream, idle_timer })
     }
 
     /// Closes the connection. Closing a socket with unread input could make the client lose the response, so this
     /// method first discards the remaining input for up to `CLOSE_TIMEOUT`.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the client has disconnected, or does not close its side of the connection before the
-    /// timeout.
-    pub fn close(&self) -> io::Result<()> {
-        let deadline = now() + CLOSE_TIMEOUT;
-        self.stream.shutdown(Shutdown::Write)?;
-        loop {
-            self.set_read_deadline(deadline)?;
-            if (&self.stream).read(&mut [0; CHUNK_BYTES])? == 0 {
-                return Ok(());
-            }
-        }
+    pub async fn close(mut self) {
+        // An error means that the client has disconnected, or that hyper has already shut the socket down.
+        let _ = self.stream.shutdown().await;
+        let _ = timeout(CLOSE_TIMEOUT, copy(&mut self.stream, &mut sink())).await;
     }
 
-    /// Sets the deadline for reads. Fails if the deadline has passed: the time left is then zero, which
-    /// `set_read_timeout` rejects.
-    fn set_read_deadline(&self, deadline: Instant) -> io::Result<()> {
-        let time_left = deadline.saturating_duration_since(now());
-        self.stream.set_read_timeout(Some(time_left))
+    /// Returns an error once the client has been idle for too long.
+    fn poll_idle<T>(&mut self, context: &mut Context<'_>) -> Poll<io::Result<T>> {
+        ready!(self.idle_timer.as_mut().poll(context));
+        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 }
 
-/// Wakes the thread of a connection.
-struct ThreadWaker {
-    thread: Thread,
-    was_woken: AtomicBool,
-}
-
-impl Wake for ThreadWaker {
-    fn wake(self: Arc<ThreadWaker>) {
-        self.was_woken.store(true, Ordering::SeqCst);
-        self.thread.unpark();
-    }
-}
-
-impl hyper::rt::Read for &Socket {
-    /// Returns `Pending` instead of blocking, which gives hyper a chance to write its buffered output. `Socket::drive`
-    /// then waits for input.
+impl AsyncRead for Socket {
     fn poll_read(
-        self: Pin<&mut Self>,
-        _: &mut Context<'_>,
-        mut buffer: ReadBufCursor<'_>,
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if !self.is_readable.take() {
-            self.wants_read.set(true);
-            return Poll::Pending;
+        match Pin::new(&mut self.stream).poll_read(context, buffer) {
+            Poll::Pending => self.poll_idle(context),
+            ready => ready,
         }
-        let mut bytes = [0; CHUNK_BYTES];
-        let capacity = buffer.remaining().min(CHUNK_BYTES);
-        let result = (&self.stream).read(&mut bytes[..capacity]);
-        Poll::Ready(result.map(|count| buffer.put_slice(&bytes[..count])))
     }
 }
 
-impl hyper::rt::Write for &Socket {
+impl AsyncWrite for Socket {
     fn poll_write(
-        self: Pin<&mut Self>,
-        _: &mut Context<'_>,
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let result = (&self.stream).write(bytes);
-        self.last_write_at.set(now());
-        Poll::Ready(result)
+        let result = Pin::new(&mut self.stream).poll_write(context, bytes);
+        if result.is_pending() {
+            return self.poll_idle(context);
+        }
+        let deadline = Instant::now() + IDLE_TIMEOUT;
+        self.idle_timer.as_mut().reset(deadline);
+        result
     }
 
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
     }
 
-    fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(self.stream.shutdown(Shutdown::Write))
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
     }
-}
-
-#[expect(clippy::disallowed_methods, reason = "socket timeouts use real time")]
-fn now() -> Instant {
-    Instant::now()
 }
