@@ -38,6 +38,7 @@ pub fn check(outcome: &Outcome, workload: &dyn Workload, settings: &Settings) ->
         &outcome.warnings,
         outcome.recovery_observation(),
     );
+    results.find_breach(&outcome.history, &outcome.warnings);
     results
 }
 
@@ -144,7 +145,7 @@ impl RunTrace {
 
     /// Adds an explanation to `results`, with the states and the log lines of the nodes involved. It explains the first
     /// anomaly, or else a stall, a conflict between state reports, a lost commit or a request that hung. Does nothing if
-    /// the run has been explained already.
+    /// the run has been explained already, or if a protocol error explains it.
     pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
         if !results.is_explained {
             self.diagnose(run, results, None);
@@ -169,6 +170,12 @@ impl RunTrace {
     }
 
     fn diagnose(&self, run: &RunSummary<'_>, results: &mut Results, replay: Option<Replayer<'_>>) {
+        // A stored run is checked without its warnings.
+        results.find_breach(run.history, run.warnings);
+        if results.is_explained_by_breach() {
+            results.is_explained = true;
+            return;
+        }
         results.explain_anomaly(run.workload, run.history, self.complete_messages(), replay);
         let stall = self.recovery.stall.as_ref();
         let has_problem = results.verdict() != Verdict::Valid

@@ -1,6 +1,5 @@
 //! After a failed run, asks the nodes where they wait. The record is complete by then, so the answers cannot change it.
 
-use crate::check::silence::is_timeout;
 use crate::check::{Results, Verdict};
 use crate::ending::{Conclusion, Ending, has_anomaly, has_only_missing_values};
 use crate::host::{Hang, Host, TooManyMessages};
@@ -72,8 +71,8 @@ impl Outcome {
                 failure.is::<Hang>() || failure.is::<Storm>() || failure.is::<TooManyMessages>();
             return is_alive.then_some(Focus::AnyWait);
         }
-        let results =
-            results.filter(|results| !results.is_interrupted() && !self.are_replies_unmatched())?;
+        let results = results
+            .filter(|results| !results.is_interrupted() && !results.is_explained_by_breach())?;
         let kinds: Vec<WarningKind> = self.warnings.iter().map(|warning| warning.kind).collect();
         let has_failed = Ending::of(results, &self.warnings).conclusion() == Conclusion::Failed;
         let failures = results.failures();
@@ -94,18 +93,6 @@ impl Outcome {
         } else {
             has_failed.then_some(Focus::Blockage)
         }
-    }
-
-    /// Returns whether most timeouts come from replies that the clients could not match. Nothing waits in such a node.
-    fn are_replies_unmatched(&self) -> bool {
-        let unmatched: u64 = self
-            .warnings
-            .iter()
-            .filter(|warning| warning.kind == WarningKind::NoReply)
-            .map(|warning| warning.count)
-            .sum();
-        let timeouts = || self.history.clients().filter(|op| is_timeout(op)).count() as u64;
-        unmatched > 0 && (1..2 * unmatched).contains(&timeouts())
     }
 
     /// Returns whether the run has shown a problem on this node.

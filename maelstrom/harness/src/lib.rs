@@ -47,6 +47,7 @@ pub mod warning;
 pub mod workload;
 
 // The analysis of a recorded run.
+mod breach;
 #[doc(hidden)]
 pub mod ending;
 pub mod evaluation;

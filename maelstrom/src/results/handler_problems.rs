@@ -1,18 +1,20 @@
-//! Summarizes the warnings that suggest a handler that hangs or panics.
+//! Summarizes the warnings that suggest a handler that now and then hangs, panics or sends a broken reply.
 //!
-//! Neither the protocol nor a challenge forbids that, so these warnings never fail a program. They are rarely intended,
+//! A challenge tolerates some failed requests, so these warnings alone never fail a program. They are rarely intended,
 //! so the first line of a result mentions them.
 
 use eddy_harness::text::list;
 use eddy_harness::warning::{Warning, WarningKind};
 
-const KINDS: [WarningKind; 3] = [
+const KINDS: [WarningKind; 5] = [
+    WarningKind::MalformedReply,
+    WarningKind::NoReply,
     WarningKind::UnansweredRequest,
     WarningKind::CrashedRequest,
     WarningKind::StackTrace,
 ];
 
-/// Returns whether a warning suggests a handler that hangs or panics.
+/// Returns whether a warning suggests such a handler.
 pub fn is_handler_problem(warning: &Warning) -> bool {
     KINDS.contains(&warning.kind)
 }

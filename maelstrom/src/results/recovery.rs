@@ -2,7 +2,7 @@
 //! returns to full service after its faults end. The check reports each finding as a `Warning`, whose field `first`
 //! describes the first occurrence of the problem.
 
-use eddy_harness::ending::{Ending, has_only_missing_values};
+use eddy_harness::ending::{Conclusion, Ending, has_only_missing_values};
 use eddy_harness::warning::{RecoveryStatus, Warning, WarningKind, Weight};
 
 use super::{RunResult, first_statement};
@@ -19,6 +19,12 @@ impl RunResult {
         let is_proof = self.bug_warning() == Some(warning);
         let is_symptom = warning.kind.recovery_status().is_some();
         match self.ending() {
+            ending
+                if ending.conclusion() == Conclusion::Failed
+                    && self.is_covered_by_breach(warning) =>
+            {
+                true
+            }
             Ending::Late => warning.kind == WarningKind::LateValues,
             Ending::AbortedLater => warning.kind == WarningKind::AbortedCheck,
             Ending::ScheduleMismatch => warning.kind == WarningKind::ScheduleMismatch,

@@ -14,7 +14,7 @@ use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
 
 use super::targets::without_misleading_latencies;
 use super::{MachineLoad, Metrics};
-use crate::check::{Results, VALID_IN_EDDY, Verdict};
+use crate::check::{Breach, Results, VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
@@ -35,6 +35,10 @@ pub struct RunResult {
     /// The most important of the reasons in `explanation`, if the checkers gave them. Without this, the start of
     /// `explanation` serves as the main reason.
     pub main_reason: Option<String>,
+    /// One sentence with the totals that make the verdict invalid or unknown. It needs no explanation.
+    pub summary: Option<String>,
+    /// How the nodes broke the protocol, if they did.
+    pub breach: Option<Breach>,
     /// If the cluster made no progress, this sentence states the symptom and the cause, if one was found.
     pub stall_headline: Option<String>,
     /// Whether the explanation names a cause.
@@ -130,9 +134,19 @@ impl RunResult {
     }
 
     /// Creates a result from the findings of the checkers and the warnings, without the evidence for them.
-    pub fn from_results(results: &Results, history: &History, warnings: Vec<Warning>) -> RunResult {
-        let edn = results.to_edn();
+    pub fn from_results(
+        results: &Results,
+        history: &History,
+        mut warnings: Vec<Warning>,
+    ) -> RunResult {
+        let (edn, breach) = (results.to_edn(), results.breach());
+        warnings.retain(|it| {
+            let decides_ending = it.kind.proves_bug() || it.kind == WarningKind::LateValues;
+            decides_ending || !breach.is_some_and(|breach| breach.causes(it))
+        });
         RunResult {
+            summary: results.summary(),
+            breach: breach.cloned(),
             is_valid_in_eddy: is_valid_in_eddy(&edn),
             recovery_observation: results.recovery_observation(),
             mismatches: count_mismatches(history),
@@ -150,6 +164,14 @@ impl RunResult {
             explanation: Some(reason),
             termination: RunTermination::Aborted,
             ..RunResult::default()
+        }
+    }
+
+    /// Creates the result of a run that aborted with this error.
+    pub fn from_failure(error: &anyhow::Error) -> RunResult {
+        RunResult {
+            breach: error.downcast_ref().cloned(),
+            ..RunResult::aborted(format!("{error:#}"))
         }
     }
 
@@ -218,8 +240,15 @@ impl RunResult {
         }
         // If a stall is explained, its warning goes with that explanation.
         ending::proofs(&self.warnings).min_by_key(|warning| {
-            self.stall_headline.is_some() && warning.kind.recovery_status().is_none()
+            let is_aside =
+                self.stall_headline.is_some() && warning.kind.recovery_status().is_none();
+            (self.is_covered_by_breach(warning), is_aside)
         })
+    }
+
+    /// Returns whether `warning` adds nothing to the headline of a protocol error.
+    pub(super) fn is_covered_by_breach(&self, warning: &Warning) -> bool {
+        self.breach.as_ref().is_some_and(|it| it.covers(warning))
     }
 
     /// Returns whether the run has a finding beyond the checkers' that a smaller run would make easier to understand.
@@ -227,12 +256,18 @@ impl RunResult {
         self.stall_headline.is_some()
             || self
                 .bug_warning()
-                .is_some_and(|warning| !warning.kind.is_violation())
+                .is_some_and(|warning| !self.is_covered_by_breach(warning))
     }
 
     /// Returns the first warning of the given kind.
     pub fn warning(&self, kind: WarningKind) -> Option<&Warning> {
         self.warnings.iter().find(|warning| warning.kind == kind)
+    }
+
+    /// Returns how often a kind of warning occurred on all nodes together.
+    pub fn warning_count(&self, kind: WarningKind) -> u64 {
+        let warnings = self.warnings.iter().filter(|warning| warning.kind == kind);
+        warnings.map(|warning| warning.count).sum()
     }
 
     /// Returns how the run ended.
@@ -262,7 +297,10 @@ impl RunResult {
         let reason = self.describe(ending);
         match ending.conclusion() {
             Conclusion::Passed => Outcome::Passed,
-            Conclusion::Failed => Outcome::Bug(reason),
+            Conclusion::Failed => Outcome::Bug(match &self.breach {
+                Some(breach) if ending != Ending::DeniedWarning => breach.introduce(&reason),
+                _ => reason,
+            }),
             Conclusion::Inconclusive if ending == Ending::HarnessError => {
                 Outcome::HarnessError(reason)
             }

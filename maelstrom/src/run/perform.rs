@@ -154,8 +154,7 @@ pub fn run_and_check(
         return Ok(run.check(Ended { outcome, host }, is_interrupted, console));
     }
     if let Some(crash) = (outcome.failure.as_ref()).filter(|it| !is_fatal_to_all_runs(it)) {
-        spec.monitor
-            .publish(RunResult::aborted(format!("{crash:#}")));
+        spec.monitor.publish(RunResult::from_failure(crash));
     }
     let stacks = run.stop_nodes(host, &outcome, None);
     let failure = outcome.failure.take().expect("the run has aborted");
@@ -323,8 +322,10 @@ impl StartedRun<'_> {
         let stacks = self.stop_nodes(host, &outcome, Some(&results));
         let is_simulated = self.spec.config.is_simulated();
         if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {
-            let reason = results.main_reason().as_deref().and_then(first_statement);
-            let (verdict, reason) = (results.verdict().name(), reason.unwrap_or_default());
+            let (verdict, reason) = (
+                results.verdict().name(),
+                results.summary().unwrap_or_default(),
+            );
             console.info(&format!("The verdict is {verdict}. {reason}"));
             let warning = verify_stored_replay(self.spec, self.seed, &self.directory, &mut console);
             outcome.warnings.extend(warning);

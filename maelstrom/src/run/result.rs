@@ -166,7 +166,7 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
         RunResult {
             warnings: run.warnings().to_vec(),
             has_hung: failure.is::<Hang>(),
-            ..RunResult::aborted(format!("{failure:#}"))
+            ..RunResult::from_failure(failure)
         }
     } else {
         result_from_checkers(
@@ -240,10 +240,7 @@ fn result_from_checkers(
             .is_some_and(|it| it.cause_name.is_some()),
         evidence,
         stacks: stack_lines,
-        denied_warnings: fails_due_to_warnings.then(|| {
-            let first_lines = warning_lines.iter().filter_map(|text| text.lines().next());
-            Vec::from_iter(first_lines).join("\n")
-        }),
+        denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),
         ..RunResult::from_results(results, history, warnings)
     }
 }

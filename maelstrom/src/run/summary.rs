@@ -6,7 +6,7 @@ use super::as_maelstrom;
 use super::console::print;
 use super::warnings::summarize_by_kind;
 use super::{CheckedRun, FinishedRun};
-use crate::check::{Availability, Results, Verdict};
+use crate::check::{Availability, Breach, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::results::{RunResult, format_handler_problems};
 use crate::simulation::Warning;
@@ -147,12 +147,14 @@ impl ConsoleSummary<'_> {
         ];
         lines.extend(self.results.targets().iter().cloned().map(Line::plain));
         let name = verdict.name().to_uppercase();
-        lines.push(match format_handler_problems(self.run.warnings) {
-            Some(problems) if verdict == Verdict::Valid => {
-                Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
-            }
-            _ => Line::colored(verdict_color(verdict), name),
-        });
+        lines.push(
+            match format_handler_problems(&self.warnings_without(Breach::causes)) {
+                Some(problems) if verdict == Verdict::Valid => {
+                    Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
+                }
+                _ => Line::colored(verdict_color(verdict), name),
+            },
+        );
         if Ending::of(self.results, self.run.warnings).conclusion() == Conclusion::Inconclusive {
             let warnings = self.run.warnings.to_vec();
             let doubt = RunResult::from_results(self.results, self.run.history, warnings).cause();
@@ -170,11 +172,23 @@ impl ConsoleSummary<'_> {
         lines
     }
 
+    /// Returns the run's warnings, except for those that have this relation to a protocol error.
+    fn warnings_without(&self, relation: fn(&Breach, &Warning) -> bool) -> Vec<Warning> {
+        let mut warnings = self.run.warnings.to_vec();
+        warnings.retain(|it| {
+            !self
+                .results
+                .breach()
+                .is_some_and(|breach| relation(breach, it))
+        });
+        warnings
+    }
+
     /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
     /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
         let warnings = [
-            summarize_by_kind(self.run.warnings),
+            summarize_by_kind(&self.warnings_without(Breach::covers)),
             self.problems.to_vec(),
             self.results.remarks(),
         ]
@@ -232,11 +246,15 @@ impl ConsoleSummary<'_> {
             .then(|| bug_line(bug))
     }
 
-    /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's own diagnosis of the anomaly comes
-    /// first, and the checkers' reports come last.
+    /// Explains why the run is not valid, in at most `lines_left` lines. A protocol error and Eddy's own diagnosis
+    /// come first, and the checkers' reports come last.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.results.breach().map(|it| it.headline.clone()));
+        if self.results.is_explained_by_breach() && !self.results.is_interrupted() {
+            return lines;
+        }
         let diagnosis = self.results.diagnosis();
-        let mut lines = Vec::from_iter(diagnosis.map(|diagnosis| diagnosis.headline()));
+        lines.extend(diagnosis.map(Explanation::headline));
         lines.extend(self.results.stack_lines(self.stacks));
         lines.extend(self.stacks.note());
         lines.extend(

@@ -2,16 +2,13 @@
 
 use std::slice;
 
-use eddy_harness::text::shortened;
-use eddy_harness::warning::RecoveryStatus;
+use eddy_harness::ending::Ending;
+use eddy_harness::warning::WarningKind;
 
 use super::{Job, Purpose, RunPreferences, Storage};
 use crate::results::{Assessment, Bench, RunResult};
 use crate::run;
 use crate::seed::Seed;
-
-/// The report has the whole reason.
-const REASON_CHARS_MAX: usize = 160;
 
 /// Returns the announcement of a run that fails its job. `result` may still lack its explanation and some metrics.
 pub(super) fn failure_line(
@@ -25,7 +22,6 @@ pub(super) fn failure_line(
     if preferences.prints_each_result && job.bench != Bench::Simulated && ends_job {
         return None;
     }
-    let result = &without_details(result.clone());
     let run = match job.bench {
         Bench::Maelstrom => "a run".to_owned(),
         _ => format!("seed {seed}"),
@@ -36,40 +32,46 @@ pub(super) fn failure_line(
         // A ranking expects failures.
         Purpose::Assess(Storage::Nothing) => return None,
         Purpose::Survey if !result.has_failed() => return None,
-        Purpose::Show(..) | Purpose::Survey | Purpose::Search(_) => ("", result.bug_reason()?),
+        Purpose::Show(..) | Purpose::Survey | Purpose::Search(_) => ("", describe_bug(result)?),
         // The assessment is open until the run has been compared with one in real time.
         Purpose::Assess(_)
             if job.bench == Bench::Simulated && run::simulator_symptom(result).is_some() =>
         {
-            ("", result.bug_reason()?)
+            ("", describe_bug(result)?)
         }
         Purpose::Assess(_) => (" is NOT SOLVED", why_not_solved(job, result)?),
     };
-    Some(format!(
-        "{}{conclusion}: {run} failed. {}",
-        job.suite.name,
-        shortened(&reason, REASON_CHARS_MAX)
-    ))
+    let name = &job.suite.name;
+    Some(format!("{name}{conclusion}: {run} failed. {reason}"))
 }
 
-/// Removes what is too long for one line, and what the explanation may yet correct.
-fn without_details(mut result: RunResult) -> RunResult {
-    // A checker's long report begins with a summary.
-    if let Some(report) = &mut result.main_reason
-        && report.len() > REASON_CHARS_MAX
-    {
-        report.truncate(report.find('\n').unwrap_or(report.len()));
+/// Describes the bug that a run has shown, if any, with totals for the whole run. Its cause is left to the explanation.
+fn describe_bug(result: &RunResult) -> Option<String> {
+    result.bug_reason()?;
+    if let Some(breach) = &result.breach {
+        return Some(breach.headline.clone());
     }
-    // For example, a node that seems to ignore requests may have sent replies that no client could match.
-    for warning in &mut result.warnings {
-        if warning.kind.recovery_status() == Some(RecoveryStatus::Stuck) {
-            warning.first = "the cluster stopped making progress".to_owned();
+    Some(match result.ending() {
+        Ending::Aborted => "It aborted before it could be checked.".to_owned(),
+        Ending::AbortedLater => "It aborted during the recovery check.".to_owned(),
+        Ending::DeniedWarning => "It has a warning, and --deny-warnings allows none.".to_owned(),
+        // The recovery check reads only some keys back, so it has no totals.
+        Ending::Stuck if result.warning(WarningKind::LostValues).is_some() => {
+            "The cluster lost acknowledged values.".to_owned()
         }
-    }
-    result
+        Ending::Stuck => "The cluster stopped making progress.".to_owned(),
+        Ending::ProvenBug => {
+            let kind = result.bug_warning()?.kind;
+            format!("Eddy found {}.", kind.counted(result.warning_count(kind)))
+        }
+        _ => result.summary.clone()?,
+    })
 }
 
 fn why_not_solved(job: &Job, result: &RunResult) -> Option<String> {
+    if result.bug_reason().is_some() {
+        return describe_bug(result);
+    }
     let mut suite = job.suite.clone();
     // The machine's load may yet excuse a limit that one of our solutions has missed in real time.
     let may_be_excused = job.bench != Bench::Simulated && suite.is_final_or_simple_solution;
@@ -80,7 +82,7 @@ fn why_not_solved(job: &Job, result: &RunResult) -> Option<String> {
         is_measured && !may_be_excused
     });
     match Assessment::from_runs(&suite, slice::from_ref(result)) {
-        Assessment::NotSolved(reason) => Some(reason),
+        Assessment::NotSolved(reason) => Some(format!("{reason}.")),
         Assessment::Solved | Assessment::Inconclusive(_) => None,
     }
 }

@@ -257,6 +257,7 @@ fn write_report_and_add_explanation(
         Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
             explanation: results.explanation(),
             main_reason: results.main_reason(),
+            summary: results.summary(),
             anomalies: results.failures(),
             // Some histories crash Maelstrom's checker, so their verdict is unknown. This flag is true if Eddy's
             // checker accepts such a history, and the run has no other problem.

@@ -104,7 +104,7 @@ impl ChallengeReport<'_> {
         if assessment == Assessment::Solved && !spec.config.faults().is_empty() {
             remarks.extend(
                 Recoveries(&result.runs)
-                    .success_message()
+                    .success_message(&*spec.workload)
                     .map(str::to_owned),
             );
         }
@@ -290,6 +290,7 @@ fn breaks_protocol(run: &RunResult) -> bool {
     let mut kinds = run.warnings.iter().map(|warning| warning.kind);
     // The anomaly `stats` means that some type of operation never succeeded.
     run.anomalies.contains("stats")
+        || run.breach.is_some()
         || kinds.any(|kind| kind == WarningKind::ErrorReply || kind.is_violation())
 }
 

@@ -13,6 +13,7 @@ use eddy_harness::warning::{RecoveryStatus, WarningKind};
 use serde_json::{Value as Json, json};
 
 use crate::results::RunResult;
+use crate::workload::{DataModel, Workload};
 
 /// Kinds of warning and their labels. These warnings do not prove a bug, so the summary prints them as notes.
 const WARNING_LABELS: [(WarningKind, &str); 6] = [
@@ -29,8 +30,16 @@ pub(super) struct Recoveries<'a>(pub &'a [RunResult]);
 
 impl Recoveries<'_> {
     /// Returns a success message if there is at least one run and every run has the status `Recovered`.
-    pub fn success_message(&self) -> Option<&'static str> {
-        let text = "Recovered: after the faults, the cluster accepted writes and had every acknowledged value.";
+    pub fn success_message(&self, workload: &dyn Workload) -> Option<&'static str> {
+        let text = match workload.data_model()? {
+            // The check reads nothing back in these workloads.
+            DataModel::Stateless | DataModel::Other => {
+                "Recovered: after the faults, the cluster served requests."
+            }
+            _ => {
+                "Recovered: after the faults, the cluster accepted writes and had every acknowledged value."
+            }
+        };
         (self.count_with_status(RecoveryStatus::Recovered) == self.0.len().max(1)).then_some(text)
     }
 

@@ -55,12 +55,7 @@ pub(super) fn warning_lines(result: &SuiteResult) -> Vec<WarningLine<'_>> {
 
 /// Describes the warnings of one kind on all nodes of a run.
 fn describe(example: &Warning, run: &RunResult) -> String {
-    let total: u64 = run
-        .warnings
-        .iter()
-        .filter(|warning| warning.kind == example.kind)
-        .map(|warning| warning.count)
-        .sum();
+    let total = run.warning_count(example.kind);
     if total == example.count {
         return example.to_string();
     }

@@ -53,7 +53,10 @@ fn every_command_reports_not_solved_if_a_warning_proves_a_bug() {
     .unwrap();
     let scorecard = parse_json(&run_eddy(&dir, "scorecard --only 1 --seeds 2 --json", 1));
     let reason = scorecard["challenges"][0]["reason"].as_str().unwrap();
-    assert!(reason.contains("a warning proves a bug"), "{reason}");
+    assert!(
+        reason.contains("Protocol error: n0 wrote a bad line"),
+        "{reason}"
+    );
 
     let test = parse_json(&run_eddy(
         &dir,

@@ -71,7 +71,7 @@ fn stored_runs_can_be_analyzed_compared_and_listed() {
     let read_junit =
         |name: &str| std::fs::read_to_string(eddy.path(name)).expect("JUnit is written");
     assert!(read_junit("a.xml").contains("name=\"seed 7\""));
-    assert!(read_junit("b.xml").contains("<failure message=\"Invalid: "));
+    assert!(read_junit("b.xml").contains("<failure message=\"Protocol error: "));
 
     assert_latest_results_json(&eddy);
     // Some workloads store their results for each key in a subdirectory of the run. Create such a subdirectory, to

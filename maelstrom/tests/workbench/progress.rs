@@ -64,7 +64,7 @@ for message in map(json.loads, sys.stdin):
 "#;
 
 #[test]
-fn early_line_leaves_the_cause_of_a_stall_to_the_explanation() {
+fn unmatched_reply_is_the_headline_and_nothing_follows_from_it() {
     let Some(python) = python_path() else {
         return eddy_harness::skip::skipped("python3");
     };
@@ -74,13 +74,17 @@ fn early_line_leaves_the_cause_of_a_stall_to_the_explanation() {
     let eddy = Eddy::new();
     fs::write(eddy.path("node.py"), UNMATCHED_COUNTER).unwrap();
     let arguments = format!("test 4 --seed 2 --node-count 1 --bin {python} -- node.py");
-    eddy.run(&arguments).expect(
+    let output = eddy.run(&arguments);
+    output.expect(
         1,
         &[
-            "seed 2 failed. Stuck: the cluster stopped making progress",
-            "the reply has no in_reply_to",
+            "seed 2 failed. Protocol error: n0 wrote",
+            "in_reply_to is missing",
         ],
     );
+    for consequence in ["Stuck", "ignored", "No cause", "unanswered", "node.py:"] {
+        assert!(!output.text.contains(consequence), "{}", output.text);
+    }
 }
 
 #[test]

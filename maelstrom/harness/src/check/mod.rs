@@ -1,6 +1,7 @@
 //! Re-exports the [checkers](eddy_checkers::check), and adds the analysis of a whole run. That analysis depends on the
 //! run's workload and settings.
 
+mod breach;
 mod compat;
 pub mod evidence;
 pub(crate) mod explanation;
@@ -13,5 +14,7 @@ pub(crate) mod silence;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use breach::Breach;
 pub use eddy_checkers::check::*;
 pub use results::{Results, check};

@@ -1,6 +1,7 @@
 //! The combined results of a run: every checker's verdict, and the overall verdict.
 
 mod layout;
+mod summary;
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -15,7 +16,7 @@ use super::explanation::Explanation;
 use super::guard::catch_panic;
 use super::nodes::{ClientNames, add_node_names};
 use super::stats::{self, StatsAnalysis};
-use super::{Analysis, Contradiction, Finding, VALID_IN_EDDY, Verdict};
+use super::{Analysis, Breach, Contradiction, Finding, VALID_IN_EDDY, Verdict};
 use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::store::anomalies;
@@ -47,6 +48,8 @@ pub struct Results {
     evidence: EvidenceAnalysis,
     /// Extra sentences about the causes of a failure. They are printed after the checkers' reports.
     extra_sentences: Vec<String>,
+    /// How the nodes broke the protocol, if they did.
+    pub(crate) breach: Option<Breach>,
     /// The *diagnosis*, which explains the run's anomaly in terms of the recorded messages and faults. `None` if there
     /// is no diagnosis.
     pub(crate) diagnosis: Option<Explanation>,
@@ -108,6 +111,7 @@ pub fn check(
         exceptions: exceptions::check(history),
         evidence: evidence::check(history, workload),
         extra_sentences: Vec::new(),
+        breach: None,
         diagnosis: None,
         is_explained: false,
         facts: Vec::new(),
@@ -226,6 +230,24 @@ impl Results {
             Some(_) => &[],
             None => &self.facts,
         }
+    }
+
+    /// Returns how the nodes broke the protocol, if they did.
+    #[doc(hidden)]
+    pub fn breach(&self) -> Option<&Breach> {
+        self.breach.as_ref()
+    }
+
+    /// Returns whether the nodes broke the protocol in a way that explains all other findings.
+    #[doc(hidden)]
+    pub fn is_explained_by_breach(&self) -> bool {
+        self.breach().is_some_and(|breach| breach.explains_run)
+    }
+
+    /// Returns the headline of the breach, unless the history is valid.
+    fn breach_of_verdict(&self) -> Option<String> {
+        let breach = self.breach().filter(|_| self.verdict() != Verdict::Valid)?;
+        Some(breach.headline.clone())
     }
 
     /// Returns the diagnosis, unless it explains a stall after a valid history.
@@ -347,12 +369,13 @@ impl Results {
         self.to_edn().to_plain_json()
     }
 
-    /// Explains why the verdict is not `valid`. The text starts with the one-sentence diagnosis, if there is one,
-    /// followed by the checkers' reports. Returns `None` for a valid run.
+    /// Explains why the verdict is not `valid`. The text starts with a protocol error and the one-sentence diagnosis,
+    /// if there are any, followed by the checkers' reports. Returns `None` for a valid run.
     pub fn explanation(&self) -> Option<String> {
         let headline = self.diagnosis_of_verdict().map(Explanation::headline);
-        let parts: Vec<String> = headline.into_iter().chain(self.reasons()).collect();
-        (!parts.is_empty()).then(|| parts.join("\n"))
+        let parts = [self.breach_of_verdict(), headline, self.reasons()];
+        let parts = parts.into_iter().flatten();
+        parts.reduce(|all, part| all + "\n" + &part)
     }
 
     /// Returns the checkers' reports, with the most likely cause first. Where a report mentions a client, the text also
@@ -395,9 +418,12 @@ impl Results {
             .then(|| add_node_names(&parts.join("\n"), &self.settings, &self.clients))
     }
 
-    /// Returns the main reason for the verdict: the diagnosis, or else the first checker's report.
+    /// Returns the main reason for the verdict: a protocol error that explains it, the diagnosis, or else the first checker's report.
     #[doc(hidden)]
     pub fn main_reason(&self) -> Option<String> {
+        if self.is_explained_by_breach() {
+            return self.breach_of_verdict();
+        }
         if let Some(diagnosis) = self.diagnosis_of_verdict() {
             return Some(diagnosis.headline());
         }

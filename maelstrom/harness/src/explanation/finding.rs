@@ -58,7 +58,6 @@ causes! {
     ClockIds = "clock-ids",
     RoundedIds = "rounded-ids",
     SameIdSequence = "same-id-sequence",
-    UnmatchedReply = "unmatched-reply",
     UnansweredRequest = "unanswered-request",
     SilentNode = "silent-node",
     RepeatsWithoutProgress = "repeats-without-progress",

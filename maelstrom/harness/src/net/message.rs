@@ -220,6 +220,8 @@ fn invalid_json_error(line: &str, error: &str) -> String {
         "JSON strings have double quotes"
     } else if line.trim_end() == "{" {
         "a message must be on one line"
+    } else if line.starts_with('{') && line.contains("\"body\"") {
+        "write each message with a JSON library"
     } else {
         "stdout is for messages only, logs belong on stderr"
     };

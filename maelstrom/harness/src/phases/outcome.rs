@@ -17,7 +17,7 @@ use crate::net::{FaultCounts, Journal};
 use crate::runner::Runner;
 use crate::store::{MESSAGES_FILE, STATES_FILE};
 use crate::trace::{FaultEntry, Log, NodeState, RecoveryRecord};
-use crate::warning::{RecoveryObservation, RecoveryStatus, Warning, WarningKind, Warnings};
+use crate::warning::{RecoveryObservation, RecoveryStatus, Warning, WarningKind};
 use crate::workload::CompletedRun;
 
 /// Everything that was observed in a run.
@@ -87,6 +87,8 @@ impl Outcome {
             .warnings
             .extend(audits.borrow().violations(&run), nodes);
         if failure.is_none() {
+            let never_usable = Vec::from_iter(runner.replies.never_usable());
+            runner.warnings.extend(never_usable, nodes);
             runner
                 .warnings
                 .extend(audits.borrow().omissions(&run), nodes);
@@ -140,13 +142,22 @@ impl Outcome {
                 value: entry.value.to_plain_json(),
             }));
 
-        // The host's totals cover the whole run, so they replace the earlier ones.
-        runner.warnings = Warnings::default();
+        // The host's totals of stack traces cover the whole run, so they replace the earlier ones.
         warn_about_stderr(runner);
-        let is_trace = |warning: &Warning| warning.kind == WarningKind::StackTrace;
-        self.warnings.retain(|warning| !is_trace(warning));
-        let warnings = take(&mut runner.warnings).into_list(&runner.settings.nodes);
-        self.warnings.extend(warnings.into_iter().filter(is_trace));
+        self.warnings
+            .retain(|warning| warning.kind != WarningKind::StackTrace);
+        for later in take(&mut runner.warnings).into_list(&runner.settings.nodes) {
+            // The check provokes errors and late replies, but nothing excuses a breach of the protocol.
+            if later.kind != WarningKind::StackTrace && !WarningKind::BREACHES.contains(&later.kind)
+            {
+                continue;
+            }
+            let is_same = |it: &&mut Warning| (it.kind, &it.node) == (later.kind, &later.node);
+            match self.warnings.iter_mut().find(is_same) {
+                Some(earlier) => earlier.count += later.count,
+                None => self.warnings.push(later),
+            }
+        }
         self.warnings.sort_by_key(|warning| warning.kind);
     }
 
@@ -170,7 +181,9 @@ impl Outcome {
     /// Returns what the recovery check saw.
     pub(crate) fn recovery_observation(&self) -> RecoveryObservation {
         let early_end = |warning: &Warning| match warning.kind {
-            WarningKind::AbortedCheck | WarningKind::Storm => Some(RecoveryObservation::Failed),
+            WarningKind::AbortedCheck | WarningKind::Storm | WarningKind::UnusableReplies => {
+                Some(RecoveryObservation::Failed)
+            }
             kind => kind
                 .leaves_doubt()
                 .then_some(RecoveryObservation::Unfinished),

@@ -13,7 +13,7 @@ use crate::host::{Event, RecentOutput};
 use crate::observer::NoopObserver;
 use crate::seed::Seed;
 use crate::warning::WarningKind;
-use crate::workload::{AnyWorkload, Broadcast, Echo, Settings, UniqueIds};
+use crate::workload::{AnyWorkload, Echo, Settings, UniqueIds};
 
 /// A host that runs no processes. For each message to a node, `script` receives the node's index and the message, and
 /// returns the node's output lines. A line of the form `EXIT <report>` makes the node exit. The report is a description
@@ -159,25 +159,8 @@ fn count_entries(outcome: &Outcome, kind: Kind) -> usize {
 }
 
 #[test]
-fn invalid_init_reply_is_explained() {
+fn init_reply_with_a_wrong_envelope_is_explained() {
     let no_output = RecentOutput::default;
-    let failure_with = |overrides: Json| {
-        init_error_message(no_output(), move |message| {
-            vec![reply_to(message, overrides.clone()).to_string()]
-        })
-    };
-    let string_id_error = failure_with(json!({ "in_reply_to": "1" }));
-    assert!(
-        string_id_error.contains("`in_reply_to` is the string \"1\", expected the integer 1"),
-        "{string_id_error}"
-    );
-    let float_id_error = failure_with(json!({ "in_reply_to": 1.0 }));
-    assert!(float_id_error.contains("the float 1.0"), "{float_id_error}");
-    let missing_id_error = failure_with(json!({ "in_reply_to": null }));
-    assert!(
-        missing_id_error.contains("without in_reply_to"),
-        "{missing_id_error}"
-    );
     let wrong_dest_error = init_error_message(no_output(), |message| {
         if !is_init(message) {
             // The reply below is addressed to `n0`, so the node receives its own reply. Ignore that message.
@@ -230,25 +213,6 @@ fn node_exit_is_reported_with_the_last_message_that_the_node_received() {
             && failure.contains("\"type\":\"init\""),
         "{failure}"
     );
-}
-
-#[test]
-fn topology_reply_with_extra_field_aborts_run() {
-    let outcome = run_scripted(
-        Arc::new(Broadcast),
-        1,
-        RecentOutput::default(),
-        |_, message| {
-            let overrides = if is_init(message) {
-                json!({})
-            } else {
-                json!({ "topology": {} })
-            };
-            vec![reply_to(message, overrides).to_string()]
-        },
-    );
-    let failure = format!("{:#}", outcome.failure.expect("the run aborts"));
-    assert!(failure.contains("unexpected field topology"), "{failure}");
 }
 
 #[test]

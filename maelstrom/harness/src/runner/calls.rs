@@ -8,26 +8,45 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{Value as Json, json};
 
+use super::quote::quote;
+use super::replies::describe_unmatched;
 use super::{Runner, earliest};
 use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
 use crate::warning::WarningKind;
+use crate::workload::{Fields, Malformed, check_type};
 
 /// A request that is waiting for its reply.
-struct Call {
-    purpose: Purpose,
+pub(super) struct Call {
     node: usize,
+    request: Body,
     /// The `msg_id` that the reply must refer to.
-    msg_id: u64,
+    pub msg_id: u64,
     /// The deadline for the reply, in *host time*. The host is the component that runs the nodes, and it has its own
     /// clock.
     deadline: Duration,
+    /// The sender of the latest message to the client. Until there is one, this is the node that was asked.
+    pub replier: EndpointId,
+    /// A sentence about the reply, if it breaks the protocol.
+    pub broken_reply: Option<String>,
+    /// What the client received that looked like a reply to an earlier request. If no other reply comes, it was this
+    /// request's reply with a wrong `in_reply_to`.
+    stale_reply: Option<String>,
+}
+
+impl Call {
+    /// Returns the `type` of the request, which [`body_text`] puts first.
+    pub fn request_type(&self) -> &str {
+        let rest = self.request.strip_prefix(r#"{"type":""#);
+        rest.and_then(|rest| rest.split('"').next())
+            .unwrap_or("client")
+    }
 }
 
 /// The pending calls, at most one per client.
 #[derive(Default)]
 pub(crate) struct Calls {
-    by_client: BTreeMap<EndpointId, Call>,
+    by_client: BTreeMap<EndpointId, (Call, Purpose)>,
     /// The calls, sorted by deadline. The event loop looks up the earliest deadline on every event, so that lookup must
     /// be fast.
     by_deadline: BTreeSet<(Duration, EndpointId)>,
@@ -43,35 +62,38 @@ pub(crate) struct Calls {
 }
 
 impl Calls {
-    fn open(&mut self, client: EndpointId, call: Call) {
+    fn open(&mut self, client: EndpointId, call: Call, purpose: Purpose) {
         self.by_deadline.insert((call.deadline, client));
-        if matches!(call.purpose, Purpose::Init) {
+        if matches!(purpose, Purpose::Init) {
             self.init_clients.insert(call.node, client);
         }
-        let previous_call = self.by_client.insert(client, call);
+        let previous_call = self.by_client.insert(client, (call, purpose));
         assert!(
             previous_call.is_none(),
             "a client waits for one answer at a time"
         );
     }
 
-    fn close(&mut self, client: EndpointId) -> Call {
-        let call = self
+    fn close(&mut self, client: EndpointId) -> (Call, Purpose) {
+        let (call, purpose) = self
             .by_client
             .remove(&client)
             .expect("the client has a pending call");
         self.by_deadline.remove(&(call.deadline, client));
-        if matches!(call.purpose, Purpose::Init) {
+        if matches!(purpose, Purpose::Init) {
             self.init_clients.remove(&call.node);
         }
-        call
+        (call, purpose)
+    }
+
+    fn pending(&mut self, client: EndpointId) -> &mut Call {
+        let entry = self.by_client.get_mut(&client);
+        &mut entry.expect("the client has a pending call").0
     }
 
     fn set_deadline(&mut self, client: EndpointId, deadline: Duration) {
-        let call = self.by_client.get_mut(&client);
-        let call = call.expect("the client has a pending call");
-        self.by_deadline.remove(&(call.deadline, client));
-        call.deadline = deadline;
+        let old_deadline = std::mem::replace(&mut self.pending(client).deadline, deadline);
+        self.by_deadline.remove(&(old_deadline, client));
         self.by_deadline.insert((deadline, client));
     }
 
@@ -111,8 +133,8 @@ impl Calls {
         let clients: Vec<EndpointId> = self
             .by_client
             .iter()
-            .filter(|(_, call)| matches!(call.purpose, Purpose::Operation(_)))
-            .filter(|(_, call)| call.deadline > deadline)
+            .filter(|(_, (_, purpose))| matches!(purpose, Purpose::Operation(_)))
+            .filter(|(_, (call, _))| call.deadline > deadline)
             .map(|(client, _)| *client)
             .collect();
         for client in clients {
@@ -253,14 +275,17 @@ impl Runner<'_> {
             Purpose::Request { timeout, .. } => (None, timeout),
             Purpose::Setup(_) | Purpose::Notification => (None, self.request_timeout()),
         };
+        let dest = EndpointId::of_node(node);
         let call = Call {
-            purpose,
             node,
+            request: body.clone(),
             msg_id,
             deadline: now + timeout,
+            replier: dest,
+            broken_reply: None,
+            stale_reply: None,
         };
-        self.calls.open(client, call);
-        let dest = EndpointId::of_node(node);
+        self.calls.open(client, call, purpose);
         self.send(operation, client, [client, dest], body);
         // Enabling delivery releases any messages that were queued while the client was idle, so the call must be
         // registered first.
@@ -271,11 +296,8 @@ impl Runner<'_> {
     pub fn has_pending_requests(&self) -> bool {
         let mut calls = self.calls.by_client.values();
         !self.threads.all_free()
-            || calls.any(|call| {
-                matches!(
-                    call.purpose,
-                    Purpose::Operation(_) | Purpose::Request { .. }
-                )
+            || calls.any(|(_, purpose)| {
+                matches!(purpose, Purpose::Operation(_) | Purpose::Request { .. })
             })
     }
 
@@ -283,9 +305,9 @@ impl Runner<'_> {
     pub(super) fn expire_call(&mut self, now: Duration) -> Result<bool> {
         match self.calls.next_to_expire() {
             Some((deadline, client)) if deadline <= now => {
-                let msg_id = self.calls.by_client[&client].msg_id;
+                let msg_id = self.calls.by_client[&client].0.msg_id;
                 self.calls.timed_out.insert((client, msg_id), self.now());
-                self.end_call(client, CallOutcome::Timeout)?;
+                self.end_call(client, None)?;
                 Ok(true)
             }
             _ => Ok(false),
@@ -308,22 +330,33 @@ impl Runner<'_> {
         client: EndpointId,
         message: &Message,
     ) -> Result<()> {
-        let Some(call) = self.calls.by_client.get(&client) else {
+        let Some((call, _)) = self.calls.by_client.get_mut(&client) else {
             return Ok(());
         };
+        call.replier = message.src;
         let (node, msg_id) = (call.node, call.msg_id);
         let body = match parse_json(&message.body) {
             Ok(body) => body,
             Err(error) => {
-                let text = format!("a reply that is not JSON ({error}): {}", message.body);
-                self.warn_about(message.src, WarningKind::MalformedReply, &text);
+                let text = format!(
+                    "a reply that is not JSON ({error}): {}",
+                    quote(&message.body)
+                );
+                self.note_unmatched_message(client, WarningKind::MalformedReply, &text);
                 return Ok(());
             }
         };
-        if let Some((kind, reason)) = self.reply_mismatch(client, msg_id, &body) {
-            let text = format!("{reason}: {}", message.body);
-            self.warn_about(message.src, kind, &text);
-            return Ok(());
+        match body["in_reply_to"].as_u64() {
+            Some(id) if id == msg_id => {}
+            Some(id) if (1..msg_id).contains(&id) => {
+                self.note_reply_to_earlier_request(client, id, &body);
+                return Ok(());
+            }
+            _ => {
+                let text = describe_unmatched(call, &body);
+                self.note_unmatched_message(client, WarningKind::NoReply, &text);
+                return Ok(());
+            }
         }
         // A reply from a different node (a *foreign reply*) is accepted, but causes a warning.
         if message.src != EndpointId::of_node(node) {
@@ -331,60 +364,35 @@ impl Runner<'_> {
             let text = format!("the reply to a request that was sent to {requested_node}");
             self.warn_about(message.src, WarningKind::ForeignReply, &text);
         }
-        let outcome = if body["type"] == "error" {
-            self.parse_error_reply(message, &body)
-        } else {
-            CallOutcome::Reply(body)
-        };
-        self.end_call(client, outcome)
+        self.end_call(client, Some(body))
     }
 
-    /// Returns `None` if `body` is the reply to the client's request `msg_id`. Otherwise returns the kind and the text
-    /// of a warning. `WarningKind::NoReply` means that the message is not a reply: its `in_reply_to` is missing or
-    /// wrong.
-    fn reply_mismatch(
-        &mut self,
-        client: EndpointId,
-        msg_id: u64,
-        body: &Json,
-    ) -> Option<(WarningKind, String)> {
-        match body.get("in_reply_to") {
-            Some(id) if id.as_u64() == Some(msg_id) => None,
-            Some(id) if id.as_u64().is_some_and(|id| id < msg_id) => {
-                let id = id.as_u64().unwrap_or_default();
-                let is_late = self.calls.note_unexpected_reply(client, id);
-                Some(if is_late {
-                    (
-                        WarningKind::LateReply,
-                        "a reply after the client's timeout".into(),
-                    )
-                } else {
-                    (WarningKind::DuplicateReply, "a second reply".into())
-                })
-            }
-            None | Some(Json::Null) => {
-                let reason =
-                    format!("a message without in_reply_to, expected the integer {msg_id}");
-                Some((WarningKind::NoReply, reason))
-            }
-            Some(id) => {
-                let type_name = match id {
-                    Json::String(_) => "the string ",
-                    id if id.is_f64() => "the float ",
-                    id if is_json_integer(id) => "the integer ",
-                    _ => "",
-                };
-                let id = json_text(id);
-                let reason =
-                    format!("`in_reply_to` is {type_name}{id}, expected the integer {msg_id}, in");
-                Some((WarningKind::NoReply, reason))
-            }
+    /// Warns about a message that a waiting client cannot match with its request. The client keeps waiting.
+    fn note_unmatched_message(&mut self, client: EndpointId, kind: WarningKind, text: &str) {
+        let replier = self.calls.pending(client).replier;
+        let description = self.warn_about(replier, kind, text);
+        self.calls.pending(client).broken_reply = Some(description);
+    }
+
+    /// Warns about a late reply, or about a second reply to the client's earlier request `id`.
+    fn note_reply_to_earlier_request(&mut self, client: EndpointId, id: u64, body: &Json) {
+        let is_late = self.calls.note_unexpected_reply(client, id);
+        let call = self.calls.pending(client);
+        if !is_late && body["type"] == format!("{}_ok", call.request_type()) {
+            call.stale_reply = Some(describe_unmatched(call, body));
         }
+        let (kind, reason) = if is_late {
+            (WarningKind::LateReply, "a reply after the client's timeout")
+        } else {
+            (WarningKind::DuplicateReply, "a second reply")
+        };
+        let (replier, text) = (call.replier, quote(&body_text(body)));
+        self.warn_about(replier, kind, &format!("{reason}: {text}"));
     }
 
     /// Parses an error reply. Warns if the `code` field is not an integer. The `text` field may have any value, because
     /// it is used only for display.
-    fn parse_error_reply(&mut self, message: &Message, body: &Json) -> CallOutcome {
+    fn parse_error_reply(&mut self, call: &mut Call, body: &Json) -> CallOutcome {
         let code = body.get("code").cloned().unwrap_or_default();
         let mut text = match body.get("text") {
             None | Some(Json::Null) => String::new(),
@@ -392,24 +400,42 @@ impl Runner<'_> {
             Some(other) => json_text(other),
         };
         if !is_json_integer(&code) {
-            let reason = match body.get("code") {
+            let problem = match body.get("code") {
                 Some(code) => format!("code must be an integer, not {}", json_text(code)),
                 None => "code must be an integer, and there is none".to_owned(),
             };
-            let warning = format!("an error whose {reason}: {}", message.body);
-            self.warn_about(message.src, WarningKind::MalformedReply, &warning);
-            text = format!("{reason}: {text}");
+            text = format!("{problem}: {text}");
+            self.reject_reply(call, body, &Malformed(problem));
         }
         CallOutcome::Error(code, text)
     }
 
-    fn end_call(&mut self, client: EndpointId, outcome: CallOutcome) -> Result<()> {
-        let Call { purpose, node, .. } = self.calls.close(client);
+    /// Ends a call with the body of its reply, or with `None` if it has timed out.
+    fn end_call(&mut self, client: EndpointId, reply: Option<Json>) -> Result<()> {
+        if reply.is_some() {
+            // Any unmatched message was not meant as the reply.
+            self.calls.pending(client).broken_reply = None;
+        } else if let Some(text) = self.calls.pending(client).stale_reply.take() {
+            self.note_unmatched_message(client, WarningKind::NoReply, &text);
+        }
+        let (mut call, purpose) = self.calls.close(client);
         self.net.set_receiving(self.host.now(), client, false);
+        let outcome = match reply {
+            Some(body) if body["type"] == "error" => self.parse_error_reply(&mut call, &body),
+            Some(body) => CallOutcome::Reply(body),
+            None => CallOutcome::Timeout,
+        };
+        let (node, is_reply) = (call.node, matches!(outcome, CallOutcome::Reply(_)));
+        if let CallOutcome::Reply(body) = &outcome
+            && let Err(malformed) = self.check_reply(&call, &purpose, body)
+        {
+            self.reject_reply(&mut call, body, &malformed);
+        }
         match purpose {
             Purpose::Init => {
                 self.net.unregister(client);
-                self.end_init(node, client, outcome)
+                let result = self.suspect(node).check_setup(&call, "init_ok", outcome);
+                self.end_init(node, client, result)
             }
             Purpose::Notification => {
                 self.end_restart_if_waiting_on(node, client);
@@ -417,14 +443,35 @@ impl Runner<'_> {
                 Ok(())
             }
             Purpose::Setup(reply_type) => {
-                self.suspect(node).check_setup_reply(&reply_type, outcome)
+                self.suspect(node).check_setup(&call, &reply_type, outcome)
             }
-            Purpose::Operation(worker) => self.continue_operation(worker, outcome),
+            Purpose::Operation(worker) => {
+                let result = self.continue_operation(worker, &mut call, outcome);
+                self.replies.record(&call, is_reply, self.now());
+                result
+            }
             Purpose::Request { on_end, .. } => {
+                self.replies.record(&call, is_reply, self.now());
                 self.net.unregister(client);
                 on_end(self, outcome);
                 Ok(())
             }
+        }
+    }
+
+    /// Checks the reply to a request that is not an operation. The reply in an operation is checked by its client.
+    fn check_reply(&self, call: &Call, purpose: &Purpose, body: &Json) -> Result<(), Malformed> {
+        match purpose {
+            // Maelstrom checks only the type of this reply.
+            Purpose::Init => check_type(body, "init_ok"),
+            Purpose::Setup(reply_type) => Fields::of(body, reply_type)?.end(),
+            Purpose::Request { .. } => {
+                let request = parse_json(&call.request).unwrap_or_default();
+                let node = &self.settings.nodes[call.node];
+                self.workload
+                    .check_reply(&self.settings, node, &request, body)
+            }
+            Purpose::Notification | Purpose::Operation(_) => Ok(()),
         }
     }
 }

@@ -1,16 +1,15 @@
 //! Builds the errors that abort a run. Each error explains what a node did and what was expected.
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 
-use super::calls::CallOutcome;
-use crate::edn::json_text;
+use super::calls::{Call, CallOutcome};
+use crate::check::Breach;
 use crate::host::{Hang, Host, RecentOutput};
 use crate::net::{Message, Net};
-use crate::workload::Fields;
+use crate::warning::WarningKind;
 
-/// If a node does not reply to `init`, the error message lists up to this many of the node's protocol errors, such as
-/// malformed lines on stdout.
-const MAX_PRINTED_PROTOCOL_ERRORS: usize = 3;
+/// If a node does not reply to `init`, the error message lists up to this many of the node's warnings.
+const MAX_PRINTED_WARNINGS: usize = 3;
 
 /// The maximum number of characters that a warning or an error quotes from a line.
 const MAX_EXCERPT_CHARS: usize = 200;
@@ -18,14 +17,18 @@ const MAX_EXCERPT_CHARS: usize = 200;
 /// What a node has received and done wrong since its latest start.
 #[derive(Default)]
 pub(super) struct Symptoms {
-    protocol_errors: Vec<String>,
+    /// A sentence about the first output that broke the protocol.
+    breach: Option<String>,
+    other_warnings: Vec<String>,
     pub last_delivered: Option<Message>,
 }
 
 impl Symptoms {
-    pub fn add_protocol_error(&mut self, text: &str) {
-        if self.protocol_errors.len() < MAX_PRINTED_PROTOCOL_ERRORS {
-            self.protocol_errors.push(text.to_owned());
+    pub fn add(&mut self, kind: WarningKind, sentence: &str) {
+        if WarningKind::BREACHES.contains(&kind) {
+            self.breach.get_or_insert_with(|| sentence.to_owned());
+        } else if self.other_warnings.len() < MAX_PRINTED_WARNINGS {
+            self.other_warnings.push(sentence.to_owned());
         }
     }
 
@@ -51,49 +54,22 @@ pub(super) struct Suspect<'a> {
 }
 
 impl Suspect<'_> {
-    /// Checks a node's reply to `init`. As in Maelstrom, only the reply's type is checked.
-    pub fn check_init_reply(&self, outcome: CallOutcome) -> Result<()> {
-        match outcome {
-            CallOutcome::Reply(body) if body["type"] == "init_ok" => Ok(()),
-            outcome => Err(self.bad_reply_error("init", "init_ok", outcome)),
+    /// Returns an error unless `init` or the workload's setup request, such as `topology`, got a usable reply.
+    pub fn check_setup(&self, call: &Call, reply_type: &str, outcome: CallOutcome) -> Result<()> {
+        let (name, request_type) = (self.name, call.request_type());
+        if let Some(text) = &call.broken_reply {
+            bail!(Breach::new(WarningKind::UnusableReplies, text));
         }
-    }
-
-    /// Checks a node's reply to the workload's setup request, such as `topology`. As in Maelstrom, the reply must not
-    /// have any extra fields.
-    pub fn check_setup_reply(&self, reply_type: &str, outcome: CallOutcome) -> Result<()> {
-        let request_type = reply_type.trim_end_matches("_ok");
-        match outcome {
-            CallOutcome::Reply(body) if body["type"] == reply_type => {
-                // `Fields::end` rejects any field that has not been read. Nothing is read here, so it rejects all extra
-                // fields.
-                let field_check = Fields::of(&body, reply_type).and_then(Fields::end);
-                if let Err(problem) = field_check {
-                    let name = self.name;
-                    bail!("The answer of node {name} to {request_type} is malformed: {problem}");
-                }
-                Ok(())
+        match (outcome, &self.symptoms.breach) {
+            (CallOutcome::Reply(_), _) => Ok(()),
+            (CallOutcome::Error(code, text), _) => {
+                bail!("Node {name} refused {request_type} with error {code}: {text}")
             }
-            outcome => Err(self.bad_reply_error(request_type, reply_type, outcome)),
-        }
-    }
-
-    fn bad_reply_error(
-        &self,
-        request_type: &str,
-        reply_type: &str,
-        outcome: CallOutcome,
-    ) -> anyhow::Error {
-        let name = self.name;
-        match outcome {
-            CallOutcome::Reply(body) => anyhow!(
-                "Node {name} answered {request_type} with {}: expected a reply of type {reply_type}",
-                json_text(&body)
-            ),
-            CallOutcome::Error(code, text) => {
-                anyhow!("Node {name} refused {request_type} with error {code}: {text}")
-            }
-            CallOutcome::Timeout => anyhow!(Hang {
+            (CallOutcome::Timeout, Some(text)) => bail!(Breach::new(
+                WarningKind::UnusableReplies,
+                &format!("{text}. Its {request_type} request got no usable reply")
+            )),
+            (CallOutcome::Timeout, None) => bail!(Hang {
                 node: self.index,
                 report: format!(
                     "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
@@ -113,8 +89,8 @@ impl Suspect<'_> {
             stderr,
         } = self.host.recent_output(self.index);
         let mut text = String::new();
-        for problem in &self.symptoms.protocol_errors {
-            text += &format!("\n{name} wrote {problem}");
+        for warning in &self.symptoms.other_warnings {
+            text += &format!("\n{warning}");
         }
         if !unfinished_line.is_empty() {
             text += &format!(
@@ -123,7 +99,7 @@ impl Suspect<'_> {
                 unfinished_line.len(),
                 excerpt(&unfinished_line)
             );
-        } else if stdout.is_empty() && self.symptoms.protocol_errors.is_empty() {
+        } else if stdout.is_empty() && self.symptoms.other_warnings.is_empty() {
             text += &format!(
                 "\n{name} wrote nothing to stdout: does it read its stdin, and flush its stdout \
                  after each line?"

@@ -6,11 +6,12 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::Runner;
-use super::diagnosis::excerpt;
+use super::quote::{PROBLEM_CHARS_MAX, quote};
 use crate::net::{
     Body, EndpointId, Message, Role, SendError, body_text, is_reply, parse_line, with_escapes,
 };
 use crate::observer::{Endpoint, Event, Transit};
+use crate::text::shortened;
 use crate::warning::WarningKind;
 
 /// How many warnings of each kind are printed for each node. Further warnings are counted but not printed.
@@ -60,7 +61,9 @@ impl Runner<'_> {
             Role::Node => self.deliver_to_node(receiver.index(), message),
             Role::Service => match self.services.handle(&message, &self.net) {
                 Ok(reply) => self.send(None, receiver, [receiver, message.src], body_text(&reply)),
-                Err(text) => self.warn_about(message.src, WarningKind::BadServiceRequest, &text),
+                Err(text) => {
+                    self.warn_about(message.src, WarningKind::BadServiceRequest, &text);
+                }
             },
             Role::Client => return self.deliver_to_client(receiver, &message),
         }
@@ -181,8 +184,8 @@ impl Runner<'_> {
                     body: parsed.body,
                 });
                 let text = format!(
-                    "a message to {name}, which no longer exists: it got its reply, or timed out\n  {}",
-                    excerpt(line)
+                    "a message to {name}, which no longer exists: it got its reply, or timed out: {}",
+                    quote(line)
                 );
                 self.warnings
                     .add(WarningKind::ReplyToGoneClient, Some(node), &text);
@@ -201,10 +204,10 @@ impl Runner<'_> {
             && self.net.role(dest) != Role::Service
         {
             let text = format!(
-                "a message to {}, while {} waits for the answer to init\n  {}",
+                "a message to {}, while {} waits for the answer to init: {}",
                 self.net.name(dest),
                 self.net.name(client),
-                excerpt(line)
+                quote(line)
             );
             let src = EndpointId::of_node(node);
             self.warn_about(src, WarningKind::MessageBeforeInit, &text);
@@ -212,18 +215,27 @@ impl Runner<'_> {
     }
 
     fn warn_about_line(&mut self, node: usize, kind: WarningKind, problem: &str, line: &str) {
-        let text = format!("a bad line on stdout: {problem}:\n  {}", excerpt(line));
+        let text = format!(
+            "a bad line on stdout, `{}`: {}",
+            quote(line),
+            shortened(problem, PROBLEM_CHARS_MAX)
+        );
         self.warn_about(EndpointId::of_node(node), kind, &text);
     }
 
-    /// Records a warning about a message or a line from `src`. Only the first few warnings of each kind are printed.
-    pub(super) fn warn_about(&mut self, src: EndpointId, kind: WarningKind, text: &str) {
-        let name = self.net.name(src).clone();
+    /// Records a warning about a message or a line from `src`, and returns it as a sentence. Only the first few warnings
+    /// of each kind are printed.
+    pub(super) fn warn_about(&mut self, src: EndpointId, kind: WarningKind, text: &str) -> String {
+        let sentence = format!("{} wrote {text}", self.net.name(src));
         let node = (self.net.role(src) == Role::Node).then(|| src.index());
         if let Some(node) = node {
-            self.nodes.states[node].symptoms.add_protocol_error(text);
+            self.nodes.states[node].symptoms.add(kind, &sentence);
         }
-        let count = self.warnings.add(kind, node, text);
+        // A breach may become the headline, which needs a subject.
+        let is_breach = WarningKind::BREACHES.contains(&kind);
+        let count = self
+            .warnings
+            .add(kind, node, if is_breach { &sentence } else { text });
         if count <= MAX_PRINTED_WARNINGS {
             let suffix = match count {
                 MAX_PRINTED_WARNINGS => {
@@ -231,7 +243,8 @@ impl Runner<'_> {
                 }
                 _ => String::new(),
             };
-            self.show_warning(&format!("{name} wrote {text}{suffix}"));
+            self.show_warning(&format!("{sentence}{suffix}"));
         }
+        sentence
     }
 }

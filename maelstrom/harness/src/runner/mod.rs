@@ -16,6 +16,8 @@ mod calls;
 mod diagnosis;
 mod messages;
 mod nodes;
+mod quote;
+mod replies;
 mod services;
 mod stderr;
 mod workers;
@@ -41,6 +43,7 @@ use crate::workload::{AnyWorkload, Settings};
 
 use calls::Calls;
 use nodes::Nodes;
+use replies::Replies;
 use services::Services;
 use stderr::StderrRecorder;
 use workers::Workers;
@@ -85,6 +88,7 @@ pub(crate) struct Runner<'a> {
     pub services: Services,
     pub threads: Threads,
     pub calls: Calls,
+    pub replies: Replies,
     workers: Workers,
     fault_rng: ChaCha8Rng,
     pub observers: Observers<'a>,
@@ -116,6 +120,7 @@ impl<'a> Runner<'a> {
             services: Services::register(config.services, seed, &mut net),
             threads: Threads::new(settings.concurrency),
             calls: Calls::default(),
+            replies: Replies::default(),
             workers: Workers::new(&settings, workload.rules(&settings)),
             fault_rng: seed.stream(crate::nemesis::RNG_STREAM),
             observers: Observers::default(),

@@ -10,7 +10,7 @@ use anyhow::{Result, anyhow};
 use serde_json::json;
 
 use super::Runner;
-use super::calls::{CallOutcome, Purpose};
+use super::calls::Purpose;
 use super::diagnosis::{Suspect, Symptoms};
 use crate::edn::{Value, json_text};
 use crate::host::Hang;
@@ -120,14 +120,14 @@ impl Runner<'_> {
         is_init_ok && std::mem::replace(&mut state.has_sent_init_ok, true)
     }
 
-    /// Checks a node's reply to `init`, which `client` sent. A restarted node then gets its setup request.
+    /// Handles the `result` of a node's `init` request, which `client` sent. A restarted node then gets its setup request.
     pub(super) fn end_init(
         &mut self,
         node: usize,
         client: EndpointId,
-        outcome: CallOutcome,
+        result: Result<()>,
     ) -> Result<()> {
-        if let Err(problem) = self.suspect(node).check_init_reply(outcome) {
+        if let Err(problem) = result {
             self.end_restart_if_waiting_on(node, client);
             if !self.nodes.may_fail {
                 return Err(problem);

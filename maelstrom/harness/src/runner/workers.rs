@@ -10,10 +10,11 @@ use glomers::ErrorCode;
 use serde_json::Value as Json;
 
 use super::Runner;
-use super::calls::{CallOutcome, Purpose};
+use super::calls::{Call, CallOutcome, Purpose};
 use super::diagnosis::excerpt;
+use super::quote::quote;
 use crate::check::silence::TIMEOUT_EXCEPTION_TYPE;
-use crate::edn::Value;
+use crate::edn::{Value, json_text};
 use crate::generator::Invocation;
 use crate::history::{Kind, Operation, Process};
 use crate::net::EndpointId;
@@ -190,6 +191,7 @@ impl Runner<'_> {
     pub(super) fn continue_operation(
         &mut self,
         worker_index: usize,
+        call: &mut Call,
         outcome: CallOutcome,
     ) -> Result<()> {
         let rules = &self.workers.rules;
@@ -218,10 +220,9 @@ impl Runner<'_> {
                 match connection.client.reply(invocation, &body) {
                     Ok(step) => return self.execute_step(worker_index, step),
                     Err(malformed) => {
-                        let completion = Completion::exception(invocation, &malformed.0);
-                        let node = EndpointId::of_node(worker.node);
-                        let text = format!("a malformed reply: {malformed}");
-                        self.warn_about(node, WarningKind::MalformedReply, &text);
+                        let text = format!("{malformed}: {}", quote(&json_text(&body)));
+                        let completion = Completion::exception(invocation, &text);
+                        self.reject_reply(call, &body, &malformed);
                         completion
                     }
                 }

@@ -212,7 +212,7 @@ warning_kinds! {
     RepeatedInitOk => Note("repeated-init-ok", "second reply to init", "second replies to init"),
     /// An echo request that timed out or got an unusable reply, in a run without faults.
     UnansweredEcho => Proof("unanswered-echo", "request without an echo", "requests without an echo"),
-    /// A kafka run without faults in which every `list_committed_offsets` request was refused or timed out.
+    /// A kafka run without faults in which every `list_committed_offsets` request failed.
     UnlistedOffsets => Proof(
         "unlisted-offsets",
         "run without a listing of committed offsets",
@@ -243,6 +243,9 @@ warning_kinds! {
     CrashedRequest => Note("crashed-request", "request that failed with error 13", "requests that failed with error 13"),
     /// A message to a node or a service that Maelstrom had not started yet. Maelstrom then ignores the sender.
     LostStartRace => Note("lost-start-race", "race with Maelstrom's start", "races with Maelstrom's start"),
+    /// Replies that break the protocol, and because of which a kind of request never succeeded, the recovery check failed,
+    /// or the history cannot be checked.
+    UnusableReplies => Proof("unusable-replies", "unusable reply", "unusable replies"),
 }
 
 impl WarningKind {
@@ -269,6 +272,17 @@ impl WarningKind {
         WarningKind::UnloggedOutput,
         WarningKind::IneffectiveFault,
         WarningKind::NodeExited,
+    ];
+
+    /// The kinds that report output which breaks the protocol, with the most serious first.
+    pub(crate) const BREACHES: [WarningKind; 7] = [
+        WarningKind::MalformedLine,
+        WarningKind::UnknownSource,
+        WarningKind::UnknownDestination,
+        WarningKind::UnusableReplies,
+        WarningKind::MalformedReply,
+        WarningKind::NoReply,
+        WarningKind::TextAfterMessage,
     ];
 
     /// Returns the kind that has this [name](WarningKind::name). The file `results.json` uses these names.

@@ -85,8 +85,7 @@ impl<P: Fn(&str, &mut Fields<'_>) -> ResultFields> Client for MapClient<P> {
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
         let mut fields = Fields::of(body, &format!("{}_ok", invocation.f))?;
-        let result_fields = (self.0)(&invocation.f, &mut fields)
-            .map_err(|Malformed(problem)| Malformed(format!("{problem}: {body}")))?;
+        let result_fields = (self.0)(&invocation.f, &mut fields)?;
         fields.end()?;
         let mut value = invocation.value.clone();
         if let Value::Map(entries) = &mut value {

@@ -7,13 +7,27 @@ use serde_json::{Map, Value as Json};
 use crate::edn::{Value, is_json_integer};
 use crate::names::similar;
 
-/// The error for a reply that does not match the protocol's schema. The string describes the problem.
+/// The error for a reply that does not match the protocol's schema. The string describes the problem. Eddy adds
+/// a quote of the reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed(pub String);
 
 impl fmt::Display for Malformed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
+    }
+}
+
+/// Checks that `body` is an object with the type `reply_type`.
+pub(crate) fn check_type(body: &Json, reply_type: &str) -> Result<(), Malformed> {
+    match body.get("type") {
+        Some(actual) if actual == reply_type => Ok(()),
+        Some(actual) => Err(Malformed(format!(
+            "type must be \"{reply_type}\", not {actual}"
+        ))),
+        None => Err(Malformed(format!(
+            "field type is missing, and must be \"{reply_type}\""
+        ))),
     }
 }
 
@@ -27,19 +41,8 @@ pub struct Fields<'a> {
 impl<'a> Fields<'a> {
     /// Starts reading `body`, which must have the type `reply_type`.
     pub fn of(body: &'a Json, reply_type: &str) -> Result<Fields<'a>, Malformed> {
-        let body = body
-            .as_object()
-            .ok_or_else(|| Malformed(format!("{body} is not an object")))?;
-        match body.get("type").and_then(Json::as_str) {
-            Some(actual_type) if actual_type == reply_type => {}
-            _ => {
-                let text = format!(
-                    "expected a reply of type {reply_type}, got {}",
-                    to_json_string(body)
-                );
-                return Err(Malformed(text));
-            }
-        }
+        check_type(body, reply_type)?;
+        let body = body.as_object().expect("only an object has a type");
         if let Some(id) = body.get("msg_id").filter(|id| !is_json_integer(id)) {
             return Err(Malformed(format!("msg_id must be an integer, not {id}")));
         }
@@ -59,12 +62,11 @@ impl<'a> Fields<'a> {
         self.body.get(name).ok_or_else(|| {
             let remaining_keys = self.body.keys().map(String::as_str);
             let remaining_keys = remaining_keys.filter(|key| !self.is_taken(key));
-            let reply = to_json_string(self.body);
             Malformed(match similar(name, remaining_keys).first() {
                 Some(misspelling) => {
-                    format!("field {misspelling} must be called {name} in {reply}")
+                    format!("field {misspelling} must be called {name}")
                 }
-                None => format!("field {name} is missing in {reply}"),
+                None => format!("field {name} is missing"),
             })
         })
     }
@@ -76,8 +78,8 @@ impl<'a> Fields<'a> {
 
     /// Takes the field `name`, which must be an integer.
     pub fn take_integer(&mut self, name: &'static str) -> Result<Value, Malformed> {
-        match self.take_any(name)? {
-            value if value.is_integer() => Ok(value),
+        match self.take(name)? {
+            value if is_json_integer(value) => Ok(Value::from_json(value)),
             other => Err(Malformed(format!("{name} must be an integer, not {other}"))),
         }
     }
@@ -102,8 +104,8 @@ impl<'a> Fields<'a> {
     /// Takes the field `name`, which must be a list. Also accepts `null`, which can stand for an empty list, and
     /// converts it to EDN's `nil`.
     pub fn take_list(&mut self, name: &'static str) -> Result<Value, Malformed> {
-        match self.take_any(name)? {
-            value @ (Value::Vector(_) | Value::Nil) => Ok(value),
+        match self.take(name)? {
+            value @ (Json::Array(_) | Json::Null) => Ok(Value::from_json(value)),
             other => Err(Malformed(format!("{name} must be a list, not {other}"))),
         }
     }
@@ -130,16 +132,9 @@ impl<'a> Fields<'a> {
     pub fn end(self) -> Result<(), Malformed> {
         match self.body.keys().find(|key| !self.is_taken(key)) {
             None => Ok(()),
-            Some(key) => Err(Malformed(format!(
-                "unexpected field {key} in {}",
-                to_json_string(self.body)
-            ))),
+            Some(key) => Err(Malformed(format!("unexpected field {key}"))),
         }
     }
-}
-
-fn to_json_string(body: &Map<String, Json>) -> String {
-    Json::Object(body.clone()).to_string()
 }
 
 #[cfg(test)]
@@ -151,16 +146,16 @@ mod tests {
     #[test]
     fn misspelled_field_error_suggests_correct_name() {
         for (field, expected) in [
-            ("message", "field message must be called messages in"),
-            ("Messages", "field Messages must be called messages in"),
-            ("values", "field messages is missing in"),
+            ("message", "field message must be called messages"),
+            ("Messages", "field Messages must be called messages"),
+            ("values", "field messages is missing"),
         ] {
             let reply = json!({"type": "read_ok", "msg_id": 1, field: []});
             let Malformed(text) = Fields::of(&reply, "read_ok")
                 .unwrap()
                 .take("messages")
                 .unwrap_err();
-            assert!(text.starts_with(expected), "{text}");
+            assert_eq!(text, expected);
         }
     }
 }

@@ -50,6 +50,7 @@ pub(crate) use data::{as_integer, normalize};
 #[doc(hidden)]
 pub use decoder::Decoder;
 pub use echo::{Echo, EchoAnalysis};
+pub(crate) use fields::check_type;
 pub use fields::{Fields, Malformed};
 pub use g_set::GSet;
 pub use jobs::{Capacity, Jobs, JobsAnalysis, Slow};
@@ -142,6 +143,33 @@ pub trait Workload: Send + Sync {
     /// checker sees it.
     fn operation(&self, _node: &str, _request: &Json) -> Option<Invocation> {
         None
+    }
+
+    /// Checks the reply to a request that is not part of an operation, such as a read of the recovery check. By default,
+    /// a new client checks it as the reply to the equivalent [operation](Workload::operation), if there is one.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the reply does not match the protocol's schema.
+    #[doc(hidden)]
+    fn check_reply(
+        &self,
+        settings: &Settings,
+        node: &str,
+        request: &Json,
+        reply: &Json,
+    ) -> Result<(), Malformed> {
+        let Some(invocation) = self.operation(node, request) else {
+            return Ok(());
+        };
+        let mut client = self.client(settings);
+        match client.invoke(&invocation) {
+            // An operation may begin with another request.
+            Step::Call(first) if first["type"] == request["type"] => {
+                client.reply(&invocation, reply).map(drop)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Translates `access`, a generic read or write, into this workload's operations on `node`. The

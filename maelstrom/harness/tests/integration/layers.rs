@@ -11,7 +11,7 @@ const LAYERS: [&str; 9] = [
     "check metrics store workload",
     "audits runner",
     "phases",
-    "ending evaluation explanation inquiry values",
+    "breach ending evaluation explanation inquiry values",
     "simulation",
     "compat lib",
 ];

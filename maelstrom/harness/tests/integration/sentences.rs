@@ -25,8 +25,6 @@ enum Flaw {
     WritesOwnSum,
     /// A correct proxy for lin-kv that ignores every 50th request.
     ShedsLoad,
-    /// An addition is acknowledged without `in_reply_to`.
-    OmitsReplyId,
 }
 
 /// A node for several workloads that keeps its data in lin-kv.
@@ -122,10 +120,6 @@ impl Node for Store {
                 if kind == "read" {
                     reply["value"] = value;
                 }
-            }
-            ("add", Flaw::OmitsReplyId) => {
-                cx.send(cx.sender(), &reply);
-                std::future::pending().await
             }
             ("add", _) => drop(write(cx, "sum", count.into()).await?),
             ("read", _) => reply["value"] = read(cx, "sum").await.as_i64().unwrap_or(0).into(),
@@ -243,14 +237,6 @@ fn repeated_message_is_not_called_out_of_order() {
         story.claim.contains("repeated message") && story.lines().concat().contains("(2 times)"),
         "{}",
         story.to_json()
-    );
-}
-
-#[test]
-fn reply_without_its_id_is_not_called_ignored() {
-    assert_eq!(
-        explain(Flaw::OmitsReplyId, Load::of(GCounter)).cause_name,
-        Some("unmatched-reply")
     );
 }
 

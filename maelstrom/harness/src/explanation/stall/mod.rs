@@ -48,7 +48,6 @@ pub(super) fn explain_stall(
             (
                 "failed-requests",
                 best([
-                    unanswered.detect_unmatched_reply(&empty),
                     unanswered.detect_silence(&wait, &draft),
                     repetition::detect(&wait, &draft),
                 ]),
@@ -83,11 +82,9 @@ pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Optio
         })?;
     let node = records.table.ends(request)[1];
     let wait = Wait::new(records, &[node.to_owned()], request.received_us?);
-    let empty = Draft::new(records);
-    let mut draft = empty.clone();
+    let mut draft = Draft::new(records);
     draft.add_client_request(request, Tone::Wrong);
     let finding = best([
-        unanswered.detect_unmatched_reply(&empty),
         unanswered.detect_silence(&wait, &draft),
         repetition::detect(&wait, &draft),
     ])

@@ -7,21 +7,16 @@ use serde_json::Value as Json;
 use super::{Cause, Draft, Finding, Wait, abandoned};
 use crate::explanation::records::{Records, to_history_time};
 use crate::explanation::{Record, Shape, Tone};
-use crate::text::shortened;
 use crate::trace::{EndpointRole, MessageRow, role};
 use crate::warning::{Warning, WarningKind};
 
 /// A node is silent only if it ignored at least this many requests of one type in a row.
 const IGNORED_REQUESTS_MIN: usize = 3;
 
-const REPLY_CHARS_MAX: usize = 120;
-
 /// The clients' requests that reached a node, and that no node answered.
 pub(super) struct Unanswered<'a> {
     /// The requests by ID.
     pub requests: BTreeMap<u64, &'a MessageRow>,
-    /// Each message to a client that matches no request, after the request that the client was waiting for.
-    unmatched: Vec<[&'a MessageRow; 2]>,
 }
 
 impl<'a> Unanswered<'a> {
@@ -30,7 +25,7 @@ impl<'a> Unanswered<'a> {
         let replies = BTreeSet::from_iter(table.rows.iter().filter_map(|row| row.answer));
         let in_reply_to = |row| table.body(row).parse::<Json>().ok()?["in_reply_to"].as_u64();
         let mut open: BTreeMap<(usize, Option<u64>), &MessageRow> = BTreeMap::new();
-        let (mut latest, mut unmatched) = (BTreeMap::new(), Vec::new());
+        let mut latest = BTreeMap::new();
         for (index, row) in table.rows.iter().enumerate() {
             let [from, to] = table.ends(row).map(role);
             if from == EndpointRole::Client {
@@ -45,7 +40,9 @@ impl<'a> Unanswered<'a> {
                 && !replies.contains(&index)
                 && open.remove(&(row.dest, in_reply_to(row))).is_none()
             {
-                unmatched.extend(latest.get(&row.dest).map(|request| [*request, row]));
+                // The node did not ignore the request, although the client could not match the reply.
+                let request = latest.get(&row.dest);
+                open.remove(&(row.dest, request.and_then(|it| field(it, "msg_id"))));
             }
         }
         // A reply to a client that has closed is not recorded, so the messages cannot show that such a node was silent.
@@ -60,38 +57,7 @@ impl<'a> Unanswered<'a> {
             .filter(is_recorded)
             .map(|row| (row.id, row))
             .collect();
-        unmatched.retain(|[request, _]| requests.contains_key(&request.id));
-        Unanswered {
-            requests,
-            unmatched,
-        }
-    }
-
-    /// Detects that most of the requests did get a reply, which the client could not match.
-    pub fn detect_unmatched_reply<'d>(&self, draft: &Draft<'d>) -> Option<Finding<'d>> {
-        let &[request, reply] = self
-            .unmatched
-            .first()
-            .filter(|_| 2 * self.unmatched.len() > self.requests.len())?;
-        let (mut draft, records, table) = (draft.clone(), draft.records, draft.records.table);
-        for (row, tone) in [(request, Tone::Plain), (reply, Tone::Wrong)] {
-            let body = shortened(table.body(row), REPLY_CHARS_MAX);
-            draft.add_message_with_default_text(row, tone, records.kind(row), &body);
-        }
-        let [sent, answered] = [request, reply].map(|row| table.body(row).parse::<Json>().ok());
-        let clause = match &answered?["in_reply_to"] {
-            Json::Null => "the reply has no in_reply_to".to_owned(),
-            id => format!(
-                "its in_reply_to is {id}, but the request's msg_id is {}",
-                sent?["msg_id"]
-            ),
-        };
-        let claim = format!(
-            "{} sent a reply to {} that its client could not match",
-            table.ends(reply)[0],
-            records.kind(request)
-        );
-        Some(draft.blame(Cause::UnmatchedReply, clause).with_claim(claim))
+        Unanswered { requests }
     }
 
     /// Detects the earliest request from which on a node answered no request of that type.

@@ -67,7 +67,10 @@ impl RecoveryCheck<'_, '_> {
 
         let mut queries = self.queries(first_new_key)?;
         let is_replicated = self.nodes.len() > 1;
-        if is_replicated && self.runner.nodes.kills == 0 {
+        // A single node has nothing to replicate, but it must still show that each kind of request works.
+        let needs_dependent_writes =
+            is_replicated || !self.runner.replies.has_every_kind_succeeded();
+        if needs_dependent_writes && self.runner.nodes.kills == 0 {
             let writes = self.prepare_dependent_writes().await?;
             queries.extend(self.make_dependent_writes(writes).await?);
         }

@@ -1,15 +1,17 @@
 //! Decides what it means if an error ends the check early. Such a check has not seen the cluster recover, so it leaves a
 //! warning unless the run fails anyway.
 
+use std::time::Duration;
 use std::{fmt, io};
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 
 use super::RecoveryCheck;
 use crate::check::{self, Verdict};
 use crate::host::{Interrupted, TooManyMessages};
 use crate::phases::Storm;
-use crate::warning::WarningKind;
+use crate::trace::Symptom;
+use crate::warning::{WarningKind, Warnings};
 
 /// A reason of the check's own to end early.
 #[derive(Debug)]
@@ -50,6 +52,25 @@ impl RecoveryCheck<'_, '_> {
             EarlyEnd::NotNeeded(reason)
         );
         Ok(())
+    }
+
+    /// Withdraws a stall in which requests failed, if the nodes did reply and the replies broke the protocol.
+    pub(super) fn blame_unusable_replies(&mut self) -> Result<()> {
+        let stall = self.record.stall.as_ref();
+        let Some(proof) = stall
+            .filter(|stall| stall.symptom == Symptom::FailedRequests)
+            .and_then(|stall| {
+                self.runner
+                    .replies
+                    .unusable_since(Duration::from_micros(stall.since_us))
+            })
+        else {
+            return Ok(());
+        };
+        self.record.stall = None;
+        self.warnings = Warnings::default();
+        self.report(proof.kind, proof.count, &proof.first);
+        bail!(EarlyEnd::NotNeeded("the replies broke the protocol"))
     }
 
     /// Adds the warning for the error that ended the check. As during the history, an error is the nodes' failure unless

@@ -162,7 +162,10 @@ pub(super) async fn run(
     let mut nemesis = std::mem::take(&mut plan.nemesis);
     runner.stderr.omits_echoes = true;
     let mut check = RecoveryCheck::new(runner, plan, model, earlier, outcome);
-    let result = check.run_checks(outcome, &mut nemesis).await;
+    let result = check
+        .run_checks(outcome, &mut nemesis)
+        .await
+        .and_then(|()| check.blame_unusable_replies());
     if let Err(error) = &result {
         check.report_early_end(error);
     } else if check.recovery.status <= RecoveryStatus::Slow

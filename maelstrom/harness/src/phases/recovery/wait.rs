@@ -12,8 +12,8 @@
 //!
 //! A node makes progress if it answers for the first time, lacks fewer values than before, or answers a request that
 //! timed out before the wait. A late reply to one of the check's own requests doubles their timeout, up to 30 s. Such a
-//! reply counts as progress until the timeout has reached that limit. A repeated reply is never progress, and a
-//! malformed reply counts as a refusal. The check asks every node, even one that had no client.
+//! reply counts as progress until the timeout has reached that limit. A repeated reply is never progress, and
+//! neither is one that breaks the protocol. The check asks every node, even one that had no client.
 //!
 //! In real time, only a swarm waits for values whose absence made the run invalid. It waits the full 60 s, and so does
 //! a run with a suspicion. Other runs give up after 15 s without progress, and are inconclusive.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::{SEEK_TO_BEGINNING, micro_op_value};
-use crate::edn::Value;
+use crate::edn::{Value, json_text};
 use crate::generator::Invocation;
 use crate::workload::{Client, Fields, Malformed, Step};
 
@@ -46,9 +46,7 @@ impl Client for KafkaClient {
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
         match (&*invocation.f, self.pending_poll_result.take()) {
             ("send", _) => {
-                let mut fields = Fields::of(body, "send_ok")?;
-                let offset = fields.take_integer("offset")?;
-                fields.end()?;
+                let offset = parse_send_reply(body)?;
                 let (key, message) = key_and_message(invocation);
                 let offset_and_message = Value::Vector([offset, message.clone()].into());
                 Ok(Step::Ok(micro_op_value(
@@ -58,16 +56,11 @@ impl Client for KafkaClient {
             }
             ("poll", None) => self.handle_poll_reply(body),
             ("poll", Some(poll_result)) => {
-                Fields::of(body, "commit_offsets_ok")?.end()?;
+                check_reply("commit_offsets", body)?;
                 Ok(Step::Ok(poll_result))
             }
             _ => {
-                let mut fields = Fields::of(body, "list_committed_offsets_ok")?;
-                let committed_offsets = fields.take_object("offsets")?;
-                fields.end()?;
-                committed_offsets
-                    .values()
-                    .try_for_each(|offset| parse_offset(offset).map(drop))?;
+                check_listing(body)?;
                 self.assign(&assigned_keys(invocation));
                 Ok(Step::Ok(invocation.value.clone()))
             }
@@ -81,12 +74,7 @@ impl KafkaClient {
     ///
     /// The positions advance before the commit, and are not rolled back if the commit fails.
     fn handle_poll_reply(&mut self, body: &Json) -> Result<Step, Malformed> {
-        let mut fields = Fields::of(body, "poll_ok")?;
-        let logs = fields.take_object("msgs")?.iter();
-        fields.end()?;
-        let logs = logs.map(|(key, messages)| Ok((key, parse_log(messages)?)));
-        let logs: Vec<(&String, Log<'_>)> = logs.collect::<Result<_, _>>()?;
-
+        let logs = parse_poll_reply(body)?;
         let mut highest_offsets = BTreeMap::new();
         for (key, log) in &logs {
             let last_offset = log.iter().map(|(offset, _)| *offset).max();
@@ -117,6 +105,48 @@ impl KafkaClient {
 
 /// The messages of one key, each with its offset.
 type Log<'a> = Vec<(i64, &'a Json)>;
+
+/// Checks the reply to a request of this type.
+pub(super) fn check_reply(request_type: &str, body: &Json) -> Result<(), Malformed> {
+    match request_type {
+        "send" => parse_send_reply(body).map(drop),
+        "poll" => parse_poll_reply(body).map(drop),
+        "commit_offsets" => Fields::of(body, "commit_offsets_ok")?.end(),
+        "list_committed_offsets" => check_listing(body),
+        _ => Ok(()),
+    }
+}
+
+/// Returns the offset in the reply to a send.
+fn parse_send_reply(body: &Json) -> Result<Value, Malformed> {
+    let mut fields = Fields::of(body, "send_ok")?;
+    let offset = fields.take_integer("offset")?;
+    fields.end()?;
+    Ok(offset)
+}
+
+fn parse_poll_reply(body: &Json) -> Result<Vec<(&String, Log<'_>)>, Malformed> {
+    let mut fields = Fields::of(body, "poll_ok")?;
+    let logs = fields.take_object("msgs")?.iter();
+    fields.end()?;
+    logs.map(|(key, messages)| Ok((key, parse_log(messages).map_err(in_key("msgs", key))?)))
+        .collect()
+}
+
+fn check_listing(body: &Json) -> Result<(), Malformed> {
+    let mut fields = Fields::of(body, "list_committed_offsets_ok")?;
+    let offsets = fields.take_object("offsets")?;
+    fields.end()?;
+    for (key, offset) in offsets {
+        parse_offset(offset).map_err(in_key("offsets", key))?;
+    }
+    Ok(())
+}
+
+/// Returns a function that adds the place of a problem, which the quote of a long reply may not show.
+fn in_key(field: &str, key: &str) -> impl FnOnce(Malformed) -> Malformed {
+    move |problem| Malformed(format!("in {field}[{key:?}], {problem}"))
+}
 
 /// Parses the messages of one key in a poll's reply. `null` counts as an empty list.
 fn parse_log(messages: &Json) -> Result<Log<'_>, Malformed> {
@@ -150,9 +180,12 @@ fn poll_result_value(logs: &[(&String, Log<'_>)]) -> Value {
 }
 
 fn parse_offset(value: &Json) -> Result<i64, Malformed> {
-    value
-        .as_i64()
-        .ok_or_else(|| Malformed(format!("an offset must be an integer, not {value}")))
+    value.as_i64().ok_or_else(|| {
+        Malformed(format!(
+            "an offset must be a 64-bit integer, not {}",
+            json_text(value)
+        ))
+    })
 }
 
 /// Returns the key and the message of a `send` operation, whose value is `[[:send key message]]`.

@@ -12,6 +12,7 @@ mod final_phase;
 mod log_query;
 mod lost_commits;
 pub(super) mod missed_commit;
+mod negative_offsets;
 mod offsets;
 mod traffic;
 mod uncommitted_offsets;
@@ -25,8 +26,8 @@ use serde_json::Value as Json;
 
 use super::read_back::{DependentWrites, KeyWrites, Query};
 use super::{
-    Audit, Client, DataModel, Effect, EffectKind, FinalPhase, OptionSpec, Phases, RequestSpec,
-    Rules, Scale, Settings, Workload,
+    Audit, Client, DataModel, Effect, EffectKind, FinalPhase, Malformed, OptionSpec, Phases,
+    RequestSpec, Rules, Scale, Settings, Workload,
 };
 use crate::check::{Analysis, log};
 use crate::edn::Value;
@@ -38,6 +39,7 @@ use commits::Commits;
 use final_phase::FinalReads;
 use log_query::LogQuery;
 use lost_commits::LostCommits;
+use negative_offsets::NegativeOffsets;
 use offsets::{Key, OffsetTracker};
 use traffic::TrafficGenerator;
 use uncommitted_offsets::UncommittedOffsets;
@@ -94,6 +96,16 @@ impl Workload for Kafka {
         (request["type"] == "send").then(|| Invocation::new("send", micro_op_value("send", fields)))
     }
 
+    fn check_reply(
+        &self,
+        _: &Settings,
+        _: &str,
+        request: &Json,
+        reply: &Json,
+    ) -> Result<(), Malformed> {
+        client::check_reply(request["type"].as_str().unwrap_or_default(), reply)
+    }
+
     /// Returns the operations that read or write one key. The *adversary*, a nemesis that sends its own requests, uses
     /// them to probe a node.
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
@@ -143,6 +155,7 @@ impl Workload for Kafka {
     fn audits(&self, settings: &Settings) -> Vec<Box<dyn Audit>> {
         vec![
             Box::new(LostCommits::new(settings)),
+            Box::new(NegativeOffsets),
             Box::<UncommittedOffsets>::default(),
             Box::<UnlistedOffsets>::default(),
         ]

@@ -1,4 +1,4 @@
-//! Detects a cluster that refuses or ignores every `list_committed_offsets` request. Clients send that request during
+//! Detects a cluster in which no `list_committed_offsets` request succeeds. Clients send that request during
 //! an `assign` operation. The checker only requires that one `assign` succeeds, and those of the final phase always do,
 //! because they send nothing.
 
@@ -34,7 +34,7 @@ impl Audit for UnlistedOffsets {
             .pairs()
             .filter(|(invocation, _)| requests_listing(invocation))
             .filter_map(|(_, completion)| completion)
-            .map(describe_refusal_or_timeout)
+            .map(describe_failure)
             .collect();
         let Some(problems) = problems.filter(|problems| problems.len() >= MIN_REQUESTS) else {
             return Vec::new();
@@ -56,12 +56,12 @@ fn requests_listing(invocation: &Operation) -> bool {
             .all(|(name, _)| name != SEEK_TO_BEGINNING)
 }
 
-/// Returns `None` for a success, and for a malformed reply, which has a warning of its own.
-fn describe_refusal_or_timeout(completion: &Operation) -> Option<String> {
+/// Returns `None` for a success.
+fn describe_failure(completion: &Operation) -> Option<String> {
     let error = completion.error.as_ref()?;
-    // The history records an error reply as `[name text]`.
-    if error.as_seq().is_some() {
-        return Some(format!("failed with {}", short_excerpt(&error.to_prose())));
-    }
-    is_timeout(completion).then(|| "timed out".to_owned())
+    Some(if is_timeout(completion) {
+        "timed out".to_owned()
+    } else {
+        format!("failed with {}", short_excerpt(&error.to_prose()))
+    })
 }

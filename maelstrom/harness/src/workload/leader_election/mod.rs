@@ -152,11 +152,9 @@ impl Client for LeaderClient {
     }
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
-        let append_body = |Malformed(problem)| Malformed(format!("{problem}: {body}"));
         let mut fields = Fields::of(body, "leader_ok")?;
-        let leader = fields.take_one_of("leader", &self.nodes);
-        let leader = leader.map_err(append_body)?;
-        let term = fields.take_integer("term").map_err(append_body)?;
+        let leader = fields.take_one_of("leader", &self.nodes)?;
+        let term = fields.take_integer("term")?;
         fields.end()?;
         Ok(Step::Ok(Value::map([
             ("node", invocation.value.clone()),

@@ -1,5 +1,5 @@
-//! Tests how clients validate replies. For example, a reply with an unknown field is malformed, but a reply may have
-//! `null` in place of a list.
+//! Tests how clients validate replies. For example, a reply may have `null` in place of a list.
+//! `book/tests/broken_replies` removes, adds and mistypes every field.
 
 use super::*;
 
@@ -142,44 +142,6 @@ fn valid_reply_is_recorded_with_or_without_msg_id() {
                 parse_reply(workload, &operation, reply).as_deref(),
                 Some(expected),
                 "{workload}"
-            );
-        }
-    }
-}
-
-#[test]
-fn reply_with_an_extra_field_is_malformed() {
-    for (workload, operation, mut reply, _) in valid_replies() {
-        reply["extra"] = json!(null);
-        assert_eq!(parse_reply(workload, &operation, reply), None, "{workload}");
-    }
-}
-
-#[test]
-fn reply_with_a_missing_field_is_malformed() {
-    for (workload, operation, reply, _) in valid_replies() {
-        for field in reply.as_object().expect("an object").keys() {
-            let mut reply = reply.clone();
-            reply.as_object_mut().expect("an object").remove(field);
-            assert_eq!(
-                parse_reply(workload, &operation, reply),
-                None,
-                "{workload} without {field}"
-            );
-        }
-    }
-}
-
-#[test]
-fn reply_with_wrong_message_type_or_string_msg_id_is_malformed() {
-    for (workload, operation, reply, _) in valid_replies() {
-        for (field, value) in [("type", json!("topology_ok")), ("msg_id", json!("7"))] {
-            let mut reply = reply.clone();
-            reply[field] = value;
-            assert_eq!(
-                parse_reply(workload, &operation, reply),
-                None,
-                "{workload} with {field}"
             );
         }
     }

@@ -304,7 +304,7 @@ impl KeyType {
 
     /// Validates one micro-operation from a node's reply, and converts it to EDN.
     fn parse_micro_op(self, micro_op: &Json) -> Result<Value, Malformed> {
-        let malformed = |problem: &str| Malformed(format!("{problem}: {micro_op}"));
+        let malformed = |problem: &str| Malformed(format!("in txn, {problem}: {micro_op}"));
         let Some([f, key, value]) = micro_op.as_array().map(Vec::as_slice) else {
             return Err(malformed("a micro-operation must be [f, key, value]"));
         };
@@ -313,7 +313,10 @@ impl KeyType {
                 Err(malformed("a read must yield a list or null"))
             }
             Some(f) if f == "r" || f == self.write_function() => Ok(micro_op_to_edn(f, key, value)),
-            _ => Err(malformed("unknown function in a micro-operation")),
+            _ => Err(malformed(&format!(
+                "a function must be r or {}",
+                self.write_function()
+            ))),
         }
     }
 }

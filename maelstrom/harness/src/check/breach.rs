@@ -1,0 +1,79 @@
+//! The data type for a run whose nodes broke the protocol. Module `crate::breach` derives it from the warnings.
+
+use std::fmt;
+
+use crate::warning::{Warning, WarningKind};
+
+/// The most serious way in which the nodes of a run broke the protocol. It is also the error of a run that aborts
+/// for that reason.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Breach {
+    /// The kind of warning that reported it.
+    pub kind: WarningKind,
+    /// Whole sentences that quote the output and say what was expected.
+    pub headline: String,
+    /// Whether the run's other findings may all follow from it. The run then gets no other explanation and no stacks.
+    pub explains_run: bool,
+}
+
+impl Breach {
+    /// The warnings that an unusable reply or a lost line can cause in an otherwise correct cluster.
+    pub(crate) const CONSEQUENCES: [WarningKind; 11] = [
+        WarningKind::Deadlock,
+        WarningKind::DuplicateReply,
+        WarningKind::EndlessRetry,
+        WarningKind::LateValues,
+        WarningKind::RefusedRequests,
+        WarningKind::SilentNode,
+        WarningKind::SlowRecovery,
+        WarningKind::Stuck,
+        WarningKind::UnansweredEcho,
+        WarningKind::UnansweredRequest,
+        WarningKind::UnlistedOffsets,
+    ];
+
+    /// Creates a breach that explains its run. `text` quotes the output, and has no final period.
+    pub(crate) fn new(kind: WarningKind, text: &str) -> Breach {
+        Breach {
+            kind,
+            headline: format!("Protocol error: {text}."),
+            explains_run: true,
+        }
+    }
+
+    /// Returns the headline, followed by the run's `other_problem` unless that follows from the breach.
+    pub fn introduce(&self, other_problem: &str) -> String {
+        if self.explains_run {
+            self.headline.clone()
+        } else {
+            format!(
+                "{} There is a second problem. {other_problem}",
+                self.headline
+            )
+        }
+    }
+
+    /// Returns whether `warning` merely follows from the breach.
+    pub fn causes(&self, warning: &Warning) -> bool {
+        self.explains_run && Breach::CONSEQUENCES.contains(&warning.kind)
+    }
+
+    /// Returns whether `warning` adds nothing to the headline.
+    pub fn covers(&self, warning: &Warning) -> bool {
+        let is_counted_by_headline = self.kind == WarningKind::UnusableReplies
+            && matches!(
+                warning.kind,
+                WarningKind::MalformedReply | WarningKind::NoReply
+            );
+        warning.kind == self.kind || is_counted_by_headline || self.causes(warning)
+    }
+}
+
+impl fmt::Display for Breach {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.headline)
+    }
+}
+
+impl std::error::Error for Breach {}

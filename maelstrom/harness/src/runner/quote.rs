@@ -1,0 +1,91 @@
+//! Quotes a node's output so that the part in question stays visible, however long the output is.
+
+use serde_json::Value as Json;
+
+use crate::edn::{json_text, parse_json};
+use crate::text::{floor_char_boundary, shortened};
+
+/// Output up to this length is quoted in full.
+const QUOTE_CHARS_MAX: usize = 160;
+
+/// The limit for the problem beside a quote. A problem names its field first, and may end in a long value.
+pub(super) const PROBLEM_CHARS_MAX: usize = 180;
+
+/// The limits for the quote of a long object.
+const FIELDS_MAX: usize = 6;
+const VALUE_CHARS_MAX: usize = 40;
+
+/// The number of bytes that are quoted on each side of a syntax error.
+const CONTEXT_BYTES: usize = 60;
+
+/// Quotes a line or a body. A long object keeps its field names, and long text that is not JSON keeps the surroundings
+/// of its syntax error.
+pub(super) fn quote(text: &str) -> String {
+    if text.chars().count() <= QUOTE_CHARS_MAX {
+        return text.to_owned();
+    }
+    match serde_json::from_str::<serde::de::IgnoredAny>(text) {
+        Ok(_) => parse_json(text).map_or_else(|_| around(text, 0), |json| outline(&json)),
+        Err(error) => around(text, error.column()),
+    }
+}
+
+/// Formats an object with shortened values.
+fn outline(json: &Json) -> String {
+    let Some(object) = json.as_object() else {
+        return shortened(&json_text(json), QUOTE_CHARS_MAX);
+    };
+    let mut fields = Vec::from_iter(object);
+    fields.sort_by_key(|(name, _)| *name != "type");
+    let mut parts: Vec<String> = fields
+        .iter()
+        .take(FIELDS_MAX)
+        .map(|(name, value)| {
+            let name = shortened(name, VALUE_CHARS_MAX);
+            format!("{name:?}:{}", shortened(&json_text(value), VALUE_CHARS_MAX))
+        })
+        .collect();
+    if fields.len() > FIELDS_MAX {
+        parts.push("…".to_owned());
+    }
+    format!("{{{}}}", parts.join(","))
+}
+
+/// Returns the text around a byte offset, with an ellipsis for each part that is left out.
+fn around(text: &str, offset: usize) -> String {
+    let start = floor_char_boundary(text, offset.saturating_sub(CONTEXT_BYTES));
+    let end = floor_char_boundary(text, start + 2 * CONTEXT_BYTES);
+    let ellipsis = |is_cut| if is_cut { "…" } else { "" };
+    format!(
+        "{}{}{}",
+        ellipsis(start > 0),
+        &text[start..end],
+        ellipsis(end < text.len())
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_output_keeps_the_part_in_question() {
+        let list = format!("{:?}", Vec::from_iter(0..1000));
+        for (text, part) in [
+            (
+                format!(r#"{{"messages":{list},"zone":7}}"#),
+                r#"…,"zone":7}"#,
+            ),
+            (
+                format!(r#"{{"a":{list},"b":NaN,"c":{list}}}"#),
+                r#""b":NaN"#,
+            ),
+            (format!(r#"{{"a":{list}}}{{"b":{list}}}"#), r#"999]}{"b""#),
+            ("ä".repeat(1000), "ää…"),
+        ] {
+            let quote = quote(&text);
+            assert!(quote.contains(part), "{quote}");
+            assert!(quote.chars().count() <= QUOTE_CHARS_MAX, "{quote}");
+        }
+    }
+}
