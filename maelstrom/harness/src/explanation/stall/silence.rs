@@ -29,7 +29,7 @@ impl<'a> Unanswered<'a> {
         for (index, row) in table.rows.iter().enumerate() {
             let [from, to] = table.ends(row).map(role);
             if from == EndpointRole::Client {
-                latest.insert(row.src, row);
+                latest.insert(row.src, row.msg_id);
                 if row.answer.is_some() {
                     // A node may have forwarded the request under the client's name.
                     open.remove(&(row.src, row.msg_id));
@@ -41,8 +41,7 @@ impl<'a> Unanswered<'a> {
                 && open.remove(&(row.dest, in_reply_to(row))).is_none()
             {
                 // The node did not ignore the request, although the client could not match the reply.
-                let request = latest.get(&row.dest);
-                open.remove(&(row.dest, request.and_then(|it| field(it, "msg_id"))));
+                open.remove(&(row.dest, latest.get(&row.dest).copied().flatten()));
             }
         }
         // A reply to a client that has closed is not recorded, so the messages cannot show that such a node was silent.
