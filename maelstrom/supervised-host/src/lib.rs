@@ -103,7 +103,7 @@ impl SupervisedHost {
     /// paths of the log files and data directories. If `log_dir` is `None`, there are no log files, and the data
     /// directories are temporary.
     ///
-    /// The first time that this function sees a given `command`, it also runs the program once without sending it any
+    /// The first time that this function sees a given `command`, it also starts the program without sending it any
     /// messages. This warm-up lets the program fill its caches, such as a build cache, so that the first run does not
     /// differ from its replays.
     ///

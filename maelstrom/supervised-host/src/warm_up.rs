@@ -3,6 +3,9 @@
 //! `go run`, `uv run` and Python compile or install code the first time they run a program. This extra work takes
 //! virtual time and changes the program's memory layout. Without a warm-up, the first run would therefore differ from
 //! its replays.
+//!
+//! The first start has the real date, so that a build tool sees exact timestamps and builds what it would build outside
+//! Eddy. The later starts have the simulated date, like the runs.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -10,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::environment::{Sandbox, command_with_caching};
+use super::environment::{Sandbox, command_with_caching, replayable_command};
 use eddy_harness::host::{Build, Cancellation};
 
 /// How long a program may take to start, in virtual time. A program has started once it reads from stdin. This timeout
@@ -24,6 +27,12 @@ const MAX_STARTS: usize = 3;
 
 /// The [name](Build::name) of each build that this process has already warmed up.
 static WARMED_UP_PROGRAMS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+#[derive(Clone, Copy, PartialEq)]
+enum Date {
+    Real,
+    Simulated,
+}
 
 /// Starts a program repeatedly until its caches are populated. Does nothing if the program has already been warmed up.
 /// The program receives no messages, and its output is discarded. Program failures are ignored here, because the real
@@ -40,25 +49,34 @@ pub(super) fn warm_up(
     if warmed_up_programs.contains(&build.name()) {
         return Ok(());
     }
+    let mut date = Date::Real;
     for _ in 0..MAX_STARTS {
-        if !run_once_and_detect_new_files(build, data_dir_name, cancellation)? {
+        if !start_once(build, data_dir_name, date, cancellation)? {
             break;
         }
+        date = Date::Simulated;
     }
     warmed_up_programs.insert(build.name());
     Ok(())
 }
 
-/// Runs a program until it reads from stdin. Returns whether the program created a file that persists after the run.
-fn run_once_and_detect_new_files(
+/// Runs a program until it reads from stdin. Returns whether another start may add to its caches.
+fn start_once(
     build: &Build,
     data_dir_name: &str,
+    date: Date,
     cancellation: &Cancellation,
 ) -> Result<bool> {
     let sandbox = Sandbox::new(None, &[data_dir_name.to_owned()], cancellation)?;
+    if date == Date::Real {
+        sandbox.supervisor.use_real_date();
+    }
     // The *guest* is the program as it runs under the supervisor, which controls its clock.
     let guest = build.start(|command| {
-        let node_command = command_with_caching(command, data_dir_name);
+        let node_command = match date {
+            Date::Real => command_with_caching(command, data_dir_name),
+            Date::Simulated => replayable_command(command, data_dir_name),
+        };
         Ok(sandbox.supervisor.start(node_command, 0, Duration::ZERO)?)
     });
     let Ok(mut guest) = guest else {
@@ -73,5 +91,6 @@ fn run_once_and_detect_new_files(
         guest.take_stdout();
         guest.take_stderr();
     }
-    Ok(guest.has_created_real_files())
+    // Go's cache has entries for the timestamps of the sources, which differ between the two dates.
+    Ok(guest.has_created_real_files() || date == Date::Real && guest.has_read_stdin())
 }

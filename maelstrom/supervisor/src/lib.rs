@@ -49,9 +49,9 @@ pub use error::{Error, Unavailable};
 
 /// The wall-clock time of every guest at virtual time zero (28 May 2026), as a duration since the Unix epoch.
 ///
-/// The date is in the past, so a guest never overestimates the age of a real file. With a future date, new files would
-/// look old, and tools such as Go's build cache cleaner could delete them. The date is also recent, because many ID
-/// generators count time from a recent custom epoch and need a clock that is past that epoch.
+/// No real file looks newer than this date. Guests see all later timestamps within the hour before it, in their true
+/// order. The date is recent, because many ID generators count time from a recent custom epoch and need a clock that is
+/// past that epoch.
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
 /// The maximum CPU time that a thread may use between two ptrace stops. A thread that uses more is assumed to be stuck
@@ -133,6 +133,13 @@ impl Supervisor {
     /// describes the preemption points and the limitations.
     pub fn set_preemption(&self, enabled: bool) {
         self.0.set_preemption(enabled);
+    }
+
+    /// Starts the wall clock of later guests at about the real time, so that they see the real timestamps of files. Their
+    /// runs are not reproducible.
+    #[doc(hidden)]
+    pub fn use_real_date(&self) {
+        self.0.use_real_date();
     }
 
     /// Ends every computation of a guest as if it had reached the limit on CPU time, once `should_stop` returns `true`.

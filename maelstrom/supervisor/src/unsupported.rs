@@ -33,6 +33,10 @@ impl Supervisor {
         match *self {}
     }
 
+    pub fn use_real_date(&self) {
+        match *self {}
+    }
+
     pub fn stop_when(&self, _: Box<dyn Fn() -> bool + Send>) {
         match *self {}
     }

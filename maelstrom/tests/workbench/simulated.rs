@@ -7,6 +7,7 @@
 use std::fs;
 use std::process::Command;
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use eddy_harness::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
@@ -169,6 +170,25 @@ fn simulation_hides_the_host_environment_and_removes_temporary_files() {
         node_log_with("first", "/"),
         node_log_with("and-second", &"/long".repeat(100))
     );
+}
+
+#[test]
+fn wrapper_builds_a_stale_node_exactly_once() {
+    let Some(eddy) = python_fixture() else { return };
+    // Like older versions of Mix, the wrapper compares whole seconds, and complains about a source from the future.
+    let wrapper = "#!/bin/sh\n\
+        build() { cp node built; echo built >> builds; }\n\
+        [ $(stat -c %Y node) -le $(date +%s) ] || echo 'The source is from the future.'\n\
+        [ $(stat -c %Y node) -le $(stat -c %Y built) ] || build\n\
+        exec ./built retry\n";
+    write_executable(&eddy.path("run"), wrapper);
+    write_executable(&eddy.path("built"), "#!/bin/sh\nexit 1\n");
+    let edited = fs::metadata(eddy.path("node")).unwrap().modified().unwrap();
+    let built = fs::File::open(eddy.path("built")).unwrap();
+    built.set_modified(edited - Duration::from_secs(1)).unwrap();
+    eddy.run("test --simulate -w g-set --bin ./run --node-count 2 --time-limit 1 --seed 1")
+        .expect(0, &[]);
+    assert_eq!(fs::read_to_string(eddy.path("builds")).unwrap(), "built\n");
 }
 
 #[test]

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use super::arch;
 use super::kernel::memory::SharedMemory;
-use crate::WALL_CLOCK_ORIGIN;
 
 // The next four constants are byte offsets in the shared memory. The offsets start at 4096, because the first page
 // holds code. The two clocks are stored in nanoseconds.
@@ -68,18 +67,21 @@ impl Deadline {
 pub struct Clock {
     pub memory: SharedMemory,
     now: Duration,
+    /// The wall-clock time at virtual time zero, without clock skew.
+    date: Duration,
     /// The wall-clock time at virtual time zero, including any clock skew.
     wall_origin: Duration,
 }
 
 impl Clock {
-    pub fn new(now: Duration) -> io::Result<Clock> {
+    pub fn new(date: Duration, now: Duration) -> io::Result<Clock> {
         let memory = SharedMemory::new()?;
         memory.write(0, arch::shared_code())?;
         let mut clock = Clock {
             memory,
             now,
-            wall_origin: WALL_CLOCK_ORIGIN,
+            date,
+            wall_origin: date,
         };
         clock.advance_to(now);
         Ok(clock)
@@ -107,9 +109,9 @@ impl Clock {
     pub fn set_skew(&mut self, skew_ms: i64) {
         let magnitude = Duration::from_millis(skew_ms.unsigned_abs());
         let origin = if skew_ms < 0 {
-            WALL_CLOCK_ORIGIN.saturating_sub(magnitude)
+            self.date.saturating_sub(magnitude)
         } else {
-            WALL_CLOCK_ORIGIN + magnitude
+            self.date + magnitude
         };
         if origin != self.wall_origin {
             self.wall_origin = origin;

@@ -102,10 +102,11 @@ impl Guest {
         }
         let mut entropy_rng = Xoshiro256PlusPlus::seed_from_u64(seed);
         let id = entropy_rng.random_range(FIRST_ID_RANGE);
+        let date = shared.calendar.borrow().origin;
         let mut guest = Guest {
             budget: Budget::at_start(now, shared.max_cpu_time),
             shared,
-            clock: Clock::new(now).map_err(system_error("create shared memory"))?,
+            clock: Clock::new(date, now).map_err(system_error("create shared memory"))?,
             streams: Streams::connect(&mut command).map_err(system_error("create pipes"))?,
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),

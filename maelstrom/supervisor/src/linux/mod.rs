@@ -8,6 +8,7 @@
 mod arch;
 mod binary;
 mod budget;
+mod calendar;
 mod calls;
 mod clock;
 mod descriptor;
@@ -33,6 +34,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::{Error, Unavailable};
+use calendar::Calendar;
 pub use guest::Guest;
 use kernel::cpu::PinGuard;
 use mounts::Mounts;
@@ -46,6 +48,7 @@ struct SharedState {
     watchdog: Watchdog,
     /// The CPU time that a guest's thread may use between two ptrace stops.
     max_cpu_time: Duration,
+    calendar: RefCell<Calendar>,
     mounts: RefCell<Mounts>,
     preemption_enabled: Cell<bool>,
     /// The locations of the lock operations in each guest binary. If preemption is enabled, the supervisor may pause a
@@ -66,6 +69,7 @@ impl Supervisor {
         Ok(Supervisor(Rc::new(SharedState {
             watchdog,
             max_cpu_time,
+            calendar: RefCell::new(Calendar::simulated()),
             mounts: RefCell::default(),
             preemption_enabled: Cell::new(false),
             sync_points: RefCell::default(),
@@ -88,6 +92,10 @@ impl Supervisor {
 
     pub fn set_preemption(&self, preemption_enabled: bool) {
         self.0.preemption_enabled.set(preemption_enabled);
+    }
+
+    pub fn use_real_date(&self) {
+        self.0.calendar.replace(Calendar::real());
     }
 
     pub fn stop_when(&self, should_stop: Box<dyn Fn() -> bool + Send>) {

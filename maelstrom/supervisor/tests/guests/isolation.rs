@@ -7,39 +7,14 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
-use eddy_supervisor::{Supervisor, WALL_CLOCK_ORIGIN};
+use eddy_supervisor::Supervisor;
 
 use crate::{
     TempDir, can_trace, case_command, guest_output, guest_output_with_mount, run_until_idle, shell,
     start_guest,
 };
-
-#[test]
-fn new_directory_does_not_look_old() {
-    if !can_trace() {
-        return;
-    }
-    let directory = TempDir::new();
-    // `find` would print the new directory if it appeared to be more than an hour old.
-    let script = format!("find {:?} -mmin +60; echo searched", directory.0);
-    assert_eq!(guest_output(shell(&script), 0), "searched\n");
-}
-
-#[test]
-fn real_file_does_not_get_the_virtual_date() {
-    if !can_trace() {
-        return;
-    }
-    let directory = TempDir::new();
-    let file = directory.0.join("file");
-    // The guest sets the file's modification time to the current virtual time. The real file must get the real time
-    // instead, or tools on the host would consider it stale.
-    guest_output(shell(&format!("touch -d @$(date +%s) {file:?}")), 0);
-    let modified = fs::metadata(file).unwrap().modified().unwrap();
-    assert!(modified > UNIX_EPOCH + WALL_CLOCK_ORIGIN + Duration::from_secs(86_400));
-}
 
 #[test]
 fn mounted_files_have_virtual_times() {

@@ -9,6 +9,7 @@
 mod calls;
 mod conformance;
 mod control;
+mod dates;
 mod go;
 mod isolation;
 mod preemption;

@@ -20,24 +20,20 @@ use syscalls::Sysno;
 
 use super::machine::is_hidden;
 use super::time::timespec;
+use crate::platform::calendar::needs_real_times;
 use crate::platform::descriptor::Descriptor;
 use crate::platform::exec::path_for_guest;
 use crate::platform::guest::Guest;
-use crate::platform::mounts::Inode;
+use crate::platform::kernel::tracee::Tracee;
+use crate::platform::mounts::{Inode, Timestamps};
 use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
+
+const STAT_TIMES_OFFSET: u64 = offset_of!(libc::stat, st_atime) as u64;
 
 /// The offsets of `stx_ino`, `stx_atime` and `stx_dev_major` in `struct statx`.
 const STATX_INODE_OFFSET: u64 = 32;
 const STATX_TIMES_OFFSET: u64 = 64;
 const STATX_DEVICE_OFFSET: u64 = 136;
-
-/// A guest may read its virtual clock and set a file's timestamp to that time. A timestamp is assumed to come from the
-/// virtual clock if it differs from the current virtual time by less than this tolerance. The file on disk then gets
-/// the current real time instead.
-///
-/// The assumption can be wrong if the guest copies a timestamp from another file. The only consequence is that the
-/// copied timestamp is also replaced with the real time.
-const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
 impl Guest {
     /// Handles `openat`. If a file would reveal details of the real machine, the handler hides the file or substitutes
@@ -117,44 +113,43 @@ impl Guest {
     /// Handles `fstat`, `fstatat` and `statx`.
     pub(super) fn handle_stat(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let translated_call = self.translate_paths(id, call)?;
-        // If the path is absolute and outside the mounted directories, the result needs no changes, so let the call
-        // proceed. That saves one ptrace stop per call, and an interpreter makes hundreds of these calls at startup.
-        if !translated_call.is_changed && translated_call.path(1).is_some_and(Path::is_absolute) {
-            return Ok(Outcome::PROCEED);
-        }
         let arguments = translated_call.arguments;
         let result = self.execute_call(id, call, &arguments)?;
         if result != 0 {
             return Ok(Outcome::returning(result));
         }
         let tracee = self.thread(id).tracee;
-        let mut mounts = self.shared.mounts.borrow_mut();
-        if call == Sysno::statx {
-            let address = arguments[4];
-            let [number] = tracee.read_words(address + STATX_INODE_OFFSET)?;
-            let [device] = tracee.read_words(address + STATX_DEVICE_OFFSET)?;
-            let device = rustix::fs::makedev(device as u32, (device >> 32) as u32);
-            if let Some(times) = mounts.times(Inode { device, number }) {
-                let [[a, b], [c, d], [e, f], [g, h]] =
-                    [times.accessed, times.created, times.changed, times.modified].map(timespec);
-                tracee.write_words(address + STATX_TIMES_OFFSET, [a, b, c, d, e, f, g, h])?;
+        let buffer = match call {
+            Sysno::statx => StatBuffer::Statx(arguments[4]),
+            Sysno::fstat => StatBuffer::Stat(arguments[1]),
+            _ => StatBuffer::Stat(arguments[2]),
+        };
+        let file = buffer.inode(tracee)?;
+        if let Some(times) = self.shared.mounts.borrow_mut().times(file) {
+            buffer.write_times(tracee, *times)?;
+            return Ok(Outcome::returning(0));
+        }
+        let mut times = buffer.times(tracee)?;
+        let mut calendar = self.shared.calendar.borrow_mut();
+        let fields = [
+            &mut times.created,
+            &mut times.accessed,
+            &mut times.modified,
+            &mut times.changed,
+        ];
+        if fields.iter().any(|time| calendar.is_compressed(**time))
+            && !needs_real_times(tracee, translated_call.path(1), file)
+        {
+            for time in fields {
+                *time = calendar.guest_time(*time);
             }
-        } else {
-            let address = arguments[if call == Sysno::fstat { 1 } else { 2 }];
-            let [device, number] = tracee.read_words(address)?;
-            if let Some(times) = mounts.times(Inode { device, number }) {
-                let [[a, b], [c, d], [e, f]] =
-                    [times.accessed, times.modified, times.changed].map(timespec);
-                let offset = offset_of!(libc::stat, st_atime) as u64;
-                tracee.write_words(address + offset, [a, b, c, d, e, f])?;
-            }
+            buffer.write_times(tracee, times)?;
         }
         Ok(Outcome::returning(0))
     }
 
-    /// Handles `utimensat`. If the guest sets a timestamp to its current virtual time, the file on disk gets the real
-    /// time instead. The virtual clock shows a date in the past, so a virtual timestamp would make the file look stale
-    /// to other tools.
+    /// Handles `utimensat`. If the guest takes a timestamp from its clock or from another file, the file on disk gets the
+    /// corresponding real time. The guest's own value would make the file look stale to tools outside the simulation.
     pub(super) fn handle_utimensat(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;
@@ -164,9 +159,10 @@ impl Guest {
         if times_address != 0 {
             let [a, b, c, d] = tracee.read_words(times_address)?;
             requested_times = [[a, b], [c, d]];
+            let calendar = self.shared.calendar.borrow();
             let real_times = requested_times.map(|time| match parse_timespec(time) {
-                Some(timestamp) if timestamp.abs_diff(now) < CLOCK_TOLERANCE => NOW,
-                _ => time,
+                Some(guest_time) => calendar.real_time(guest_time, now).map_or(NOW, timespec),
+                None => time,
             });
             let bytes = real_times.map(|time| time.map(u64::to_ne_bytes));
             call.arguments[2] = self.copy_to_scratch(1, bytes.as_flattened().as_flattened())?;
@@ -236,6 +232,62 @@ impl Guest {
         tracee.write(address, &bytes)?;
         rustix::fs::seek(&directory, SeekFrom::Start(new_position)).map_err(io::Error::from)?;
         Ok(Outcome::returning(bytes.len() as i64))
+    }
+}
+
+/// The address of a `struct stat` or a `struct statx` in a guest's memory.
+#[derive(Clone, Copy)]
+enum StatBuffer {
+    Stat(u64),
+    Statx(u64),
+}
+
+impl StatBuffer {
+    fn inode(self, tracee: Tracee) -> io::Result<Inode> {
+        let [device, number] = match self {
+            StatBuffer::Stat(address) => tracee.read_words(address)?,
+            StatBuffer::Statx(address) => {
+                let [number] = tracee.read_words(address + STATX_INODE_OFFSET)?;
+                let [device] = tracee.read_words(address + STATX_DEVICE_OFFSET)?;
+                let device = rustix::fs::makedev(device as u32, (device >> 32) as u32);
+                [device, number]
+            }
+        };
+        Ok(Inode { device, number })
+    }
+
+    fn times(self, tracee: Tracee) -> io::Result<Timestamps> {
+        let times = match self {
+            StatBuffer::Stat(address) => {
+                let [a, b, c, d, e, f] = tracee.read_words(address + STAT_TIMES_OFFSET)?;
+                [[a, b], [0, 0], [e, f], [c, d]]
+            }
+            StatBuffer::Statx(address) => {
+                let [a, b, c, d, e, f, g, h] = tracee.read_words(address + STATX_TIMES_OFFSET)?;
+                [[a, b], [c, d], [e, f], [g, h]]
+            }
+        };
+        let [accessed, created, changed, modified] =
+            times.map(|time| parse_timespec(time).unwrap_or_default());
+        Ok(Timestamps {
+            created,
+            accessed,
+            modified,
+            changed,
+        })
+    }
+
+    fn write_times(self, tracee: Tracee, times: Timestamps) -> io::Result<()> {
+        let [[a, b], [c, d], [e, f], [g, h]] =
+            [times.accessed, times.created, times.changed, times.modified].map(timespec);
+        match self {
+            StatBuffer::Stat(address) => {
+                tracee.write_words(address + STAT_TIMES_OFFSET, [a, b, g, h, e, f])
+            }
+            StatBuffer::Statx(address) => {
+                tracee.write_words(address + STATX_TIMES_OFFSET, [a, b, c, d, e, f, g, h])
+            }
+        }
     }
 }
 
