@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Read;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use eddy_harness::host::file_stamp;
@@ -109,9 +110,12 @@ fn paths_named_in(script: &Path) -> Vec<PathBuf> {
         paths.extend(Some(PathBuf::from(word)).filter(|path| path.is_file()));
     }
     let compiles = text
-        .split_whitespace()
+        .split(|c: char| c.is_whitespace() || "();&|".contains(c))
         .any(|word| BUILD_WORDS.contains(&word));
-    let is_output = |path: &Path| compiles && is_code(path) && read_script(path).is_none();
+    let is_output = |path: &Path| {
+        let is_executable = path.metadata().is_ok_and(|it| it.mode() & 0o111 != 0);
+        compiles && is_code(path) && (is_executable || read_script(path).is_none())
+    };
     paths
         .into_iter()
         .flat_map(files_at)
