@@ -9,6 +9,7 @@
 
 mod assessment;
 mod bench;
+mod build_tool;
 mod bytes;
 mod handler_problems;
 mod load;

@@ -188,7 +188,9 @@ impl ChallengeReport<'_> {
                 vec![Some(swarm_command), Some(next_step)]
             }
             Assessment::Inconclusive(_)
-                if result.is_incomplete() || result.skip_reason.is_some() =>
+                if result.is_incomplete()
+                    || result.skip_reason.is_some()
+                    || !result.is_correct() =>
             {
                 Vec::new()
             }

@@ -192,6 +192,19 @@ fn wrapper_builds_a_stale_node_exactly_once() {
 }
 
 #[test]
+fn output_of_a_build_tool_is_not_called_a_bug() {
+    let Some(eddy) = python_fixture() else { return };
+    let script = "#!/bin/sh\necho '[INFO] Scanning for projects'\nexec ./node retry\n";
+    for (name, expected) in [("mvn", "INCONCLUSIVE"), ("run", "NOT SOLVED")] {
+        write_executable(&eddy.path(name), script);
+        let mut command = eddy.command(&format!("test 3a --seed 1 --time-limit 1 --bin ./{name}"));
+        let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        assert!(output.contains(expected), "{output}");
+        assert_eq!(output.contains("--bin java"), name == "mvn", "{output}");
+    }
+}
+
+#[test]
 fn failing_seeds_are_grouped_by_anomaly_and_one_run_is_stored() {
     let Some(eddy) = python_fixture() else { return };
     let options = "--nemesis partition --seeds 3..5 --json --junit seeds.xml";
