@@ -53,6 +53,10 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
         };
         replay(&modified_reduction).ok()?.into_checked_history()
     });
+    // A protocol error takes the place of a diagnosis, but the caller has asked about the anomaly itself.
+    if run.results.is_explained_by_breach() && run.results.has_workload_anomaly() {
+        run.results.diagnosis = Some(explanation_of(&run));
+    }
     Some(run)
 }
 
