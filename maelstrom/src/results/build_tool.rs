@@ -17,7 +17,7 @@ const TOOLS: [(&str, &str); 4] = [
     ),
     (
         "mvn",
-        "Build with mvn compile, and use --bin java -- -cp target/classes with your main class.",
+        "Build with mvn compile, and use --bin $(which java) -- -cp target/classes with your main class.",
     ),
     (
         "gradle",

@@ -200,7 +200,7 @@ fn output_of_a_build_tool_is_not_called_a_bug() {
         let mut command = eddy.command(&format!("test 3a --seed 1 --time-limit 1 --bin ./{name}"));
         let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
         assert!(output.contains(expected), "{output}");
-        assert_eq!(output.contains("--bin java"), name == "mvn", "{output}");
+        assert_eq!(output.contains("target/classes"), name == "mvn", "{output}");
     }
 }
 
