@@ -30,11 +30,11 @@ pub(super) fn explain_bad_line(run: &RunResult) -> Option<String> {
     // The result of an aborted run has no warnings, but its explanation quotes the first one.
     let warning = run.warning(WarningKind::MalformedLine);
     let text = warning.map(|it| &it.first).or(run.explanation.as_ref())?;
-    let (_, quote) = text.split_once("a bad line on stdout: not JSON")?;
+    let (_, quote) = text.split_once("a bad line on stdout, `")?;
     if run.verdict() == Some(Verdict::Invalid) && !run.anomalies.is_empty() {
         return None;
     }
-    let line = quote.lines().nth(1)?.trim();
+    let (line, _) = quote.split_once("`: not JSON")?;
     let mut words = run.replay_command.as_deref()?.split(' ');
     let program = words.find(|word| *word == "--bin").and(words.next())?;
     // The wrappers that projects ship are called `mvnw` and `gradlew`.
