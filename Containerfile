@@ -1,20 +1,27 @@
-# Two images. docs/simulation.md explains how to run the default one, which has Eddy and Python:
-#     docker build -t eddy -f Containerfile .
+# Two images. scripts/eddy-container builds and runs the default one, which has Eddy, Python and gdb.
 # The other has this repository's simulated tests, for scripts/shards/kubernetes.yaml:
 #     docker build -t glomers-seeds -f Containerfile --target seeds .
-# Build with BuildKit or Podman, which skip unused stages. Docker's legacy builder runs `seeds` for the default image too.
-FROM docker.io/library/rust:1-slim-trixie AS source
+
+# Both base images must be based on Debian, and the C library of the second must not be older than that of the first.
+ARG EDDY_RUST_IMAGE=docker.io/library/rust:1-slim-trixie
+ARG EDDY_BASE_IMAGE=docker.io/library/python:3-slim-trixie
+
+FROM ${EDDY_RUST_IMAGE} AS build
 WORKDIR /glomers
 COPY . .
-
-FROM source AS seeds
-RUN apt-get update && apt-get install --yes --no-install-recommends make && rm -rf /var/lib/apt/lists/*
-RUN make sim SEEDS=1
-
-FROM source AS build
 RUN cargo build --profile dist --locked -p eddy
 
-FROM docker.io/library/python:3-slim-trixie
+FROM ${EDDY_BASE_IMAGE} AS eddy
+RUN apt-get update && apt-get install --yes --no-install-recommends gdb && rm -rf /var/lib/apt/lists/*
 COPY --from=build /glomers/target/dist/eddy /usr/local/bin/
 WORKDIR /work
 ENTRYPOINT ["eddy"]
+
+FROM ${EDDY_RUST_IMAGE} AS seeds
+RUN apt-get update && apt-get install --yes --no-install-recommends make && rm -rf /var/lib/apt/lists/*
+WORKDIR /glomers
+COPY . .
+RUN make sim SEEDS=1
+
+# Docker's legacy builder runs every stage up to the target, so `seeds` comes after `eddy`. The last stage is the default.
+FROM eddy

@@ -11,6 +11,7 @@ use clap::{Args, ValueEnum};
 
 use super::console::print;
 use super::usage_error;
+use crate::spec::own_program_name_elsewhere;
 use crate::table::align_columns;
 use rust::Source;
 
@@ -124,10 +125,12 @@ fn next_steps(directory: &Path, starter: &Starter) -> String {
         text += &format!("  {command}\n");
     }
     let program_path = &starter.program_path;
-    text += &format!("  eddy test 1 --bin {program_path}\n\nThen:\n");
-    let watch_command = format!("eddy test 2 --bin {program_path} --watch");
+    let eddy = own_program_name_elsewhere();
+    text += &format!("  {eddy} test 1 --bin {program_path}\n\nThen:\n");
+    let watch_command = format!("{eddy} test 2 --bin {program_path} --watch");
+    let workloads_command = format!("{eddy} workloads unique-ids");
     let suggestions = [
-        ("eddy workloads unique-ids", "the protocol of challenge 2"),
+        (&*workloads_command, "the protocol of challenge 2"),
         (&*watch_command, "test it again after every change"),
     ];
     let lines: Vec<Vec<String>> = starter

@@ -6,7 +6,7 @@
 use anyhow::{Context, Result, bail};
 use eddy_harness::host::Cancellation;
 use eddy_harness::text::counted;
-use eddy_supervised_host::SupervisedHost;
+use eddy_supervised_host::{CannotSimulate, SupervisedHost};
 
 use super::Task;
 use super::job::Job;
@@ -111,9 +111,12 @@ impl HarnessChoice {
         let announcement = match (&maelstrom, simulation_check) {
             (Ok(maelstrom), _) => announce_maelstrom(maelstrom, tasks),
             (Err(reason), Ok(())) => format!("Running {}, because {reason}.", fallback.phrase()),
-            (Err(_), Err(error)) => {
-                format!("Running {}, because {}.", fallback.phrase(), error.cause())
-            }
+            (Err(_), Err(error)) => format!(
+                "Running {}, because {}. {}",
+                fallback.phrase(),
+                error.cause(),
+                CannotSimulate::container_advice()
+            ),
         };
         let build_job = |task| {
             let uses_maelstrom = maelstrom.is_ok() && unsupported_reason(task).is_none();

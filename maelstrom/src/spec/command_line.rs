@@ -4,6 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub use eddy_harness::text::shell_quote;
+
 use super::config::DEFAULT_NEMESIS_INTERVAL;
 use super::values::Concurrency;
 use super::{TestConfig, TestSpec};
@@ -51,10 +53,20 @@ pub fn command_line_without_seed(spec: &TestSpec) -> String {
 
 /// Returns the name by which printed commands refer to this program. The name is normally `eddy`. A custom build, such
 /// as one with extra workloads, is referred to by its path. So is an `eddy` that was started by a relative path, as
-/// `make` starts it, because it is probably not on the `PATH`.
+/// `make` starts it, because it is probably not on the `PATH`. `scripts/eddy-container` passes its own name as
+/// `argv[0]`, so that the commands work outside the container.
 pub fn own_program_name() -> String {
     let program = std::env::args().next();
     display_name_for(&program.unwrap_or_default())
+}
+
+/// Like [`own_program_name`], for a command that the user runs in another directory.
+pub fn own_program_name_elsewhere() -> String {
+    let program = std::env::args().next().unwrap_or_default();
+    match std::path::absolute(&program) {
+        Ok(path) if program.contains('/') => display_name_for(&path.to_string_lossy()),
+        _ => display_name_for(&program),
+    }
 }
 
 fn display_name_for(path: &str) -> String {
@@ -214,16 +226,6 @@ impl TestSpec {
 fn are_numbered_from(nodes: &[String], first: usize) -> bool {
     let mut numbered = nodes.iter().enumerate();
     numbered.all(|(i, node)| *node == format!("n{}", first + i))
-}
-
-/// Quotes a word for a shell, if necessary.
-pub fn shell_quote(word: &str) -> String {
-    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
-    if !word.is_empty() && word.chars().all(is_safe) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
 }
 
 #[cfg(test)]

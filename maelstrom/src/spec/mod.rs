@@ -24,7 +24,8 @@ use std::time::Duration;
 
 pub use args::TestArgs;
 pub use command_line::{
-    command_line, command_line_without_seed, own_program_name, shell_quote, with_flag,
+    command_line, command_line_without_seed, own_program_name, own_program_name_elsewhere,
+    shell_quote, with_flag,
 };
 pub use config::TestConfig;
 pub use official::{Conditions, OfficialTest, displayed_options, official_tests};

@@ -35,6 +35,12 @@ impl CannotSimulate {
     pub fn cause(&self) -> &str {
         &self.cause
     }
+
+    /// Returns a sentence that says how to simulate in a container instead.
+    #[doc(hidden)]
+    pub fn container_advice() -> String {
+        container::advice()
+    }
 }
 
 impl fmt::Display for CannotSimulate {
@@ -45,7 +51,7 @@ impl fmt::Display for CannotSimulate {
                 f,
                 "cannot simulate here: {cause}.\n\
                  Run the test in real time instead, without the option that asks for simulation.\n{}",
-                container::instructions()
+                container::advice()
             ),
             Some(name) => write!(
                 f,
@@ -77,7 +83,7 @@ mod tests {
             let text = CannotSimulate::for_machine(&Error::Unavailable(cause)).to_string();
             let (first_line, advice) = text.split_once('\n').unwrap();
             assert!(first_line.to_lowercase().contains(keyword), "{text}");
-            assert!(advice.contains("docker run"), "{text}");
+            assert!(advice.contains("scripts/eddy-container"), "{text}");
         }
     }
 }

@@ -195,12 +195,11 @@ fn missing_ptrace_falls_back_to_real_time_unless_simulation_is_requested() {
         text.starts_with("Running in real time, because") && text.contains("2 runs in real time"),
         "{text}"
     );
+    let first_line = text.lines().next().unwrap();
+    assert!(first_line.contains("scripts/eddy-container"), "{text}");
     let (code, text) = run("scorecard --only 1 --simulate");
     assert_eq!(code, Some(254), "{text}");
-    assert!(
-        text.contains("--platform linux/") && text.contains("GOOS=linux"),
-        "{text}"
-    );
+    assert!(text.contains("scripts/eddy-container"), "{text}");
 }
 
 #[test]
@@ -218,10 +217,11 @@ fn binary_for_another_platform_is_rejected() {
         let path = dir.path().join("foreign");
         write_executable(&path, bytes);
         let error = run_eddy(&dir, "test 1 --bin foreign", 254);
-        assert!(
-            error.contains(&format!("a binary for {system}")) && error.contains("GOOS="),
-            "{error}"
-        );
+        assert!(error.contains(&format!("a binary for {system}")), "{error}");
+        if cfg!(target_os = "linux") {
+            assert!(error.contains("GOOS=linux GOARCH="), "{error}");
+            assert!(error.contains("-unknown-linux-musl"), "{error}");
+        }
     }
 }
 

@@ -161,3 +161,120 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     assert_succeeds(directory.path(), Path::new("sh"), &["-c", command]);
     assert!(path("target/wasm/book/deps").is_dir(), "the build is kept");
 }
+
+/// Stands in for Docker and Podman. It appends each call to the file `calls`, with every argument in brackets.
+const MOCK_ENGINE: &str = r#"#!/bin/sh
+cd "$(dirname "$0")"
+engine=$(basename "$0")
+{ printf '[%s]' "$engine" "$@"; echo; } >>calls
+case $1 in
+info) cat "$engine.info" ;;
+image) [ -f "built-${3##*:}" ] ;;
+build) touch "built-${3##*:}"; echo "build output" ;;
+run) exit 7 ;;
+esac
+"#;
+
+/// A clone that has only what `scripts/eddy-container` needs, a directory for a node, and mock engines.
+struct ContainerFixture {
+    root: PathBuf,
+    _directory: tempfile::TempDir,
+}
+
+impl ContainerFixture {
+    /// Creates the fixture. Only `engine` is running, and describes itself with `info`.
+    fn new(engine: &str, info: &str) -> ContainerFixture {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path().canonicalize().unwrap();
+        for name in ["bin", "clone/scripts", "my node"] {
+            std::fs::create_dir_all(root.join(name)).unwrap();
+        }
+        let script = include_str!("../../../scripts/eddy-container");
+        write_executable(&root.join("clone/scripts/eddy-container"), script);
+        symlink("../clone/scripts/eddy-container", root.join("bin/eddy")).unwrap();
+        std::fs::write(root.join("clone/Containerfile"), "").unwrap();
+        write_executable(&root.join("bin/docker"), MOCK_ENGINE);
+        write_executable(&root.join("bin/podman"), MOCK_ENGINE);
+        write_executable(&root.join("bin/id"), "#!/bin/sh\necho 501\n");
+        std::fs::write(root.join(format!("bin/{engine}.info")), info).unwrap();
+        let fixture = ContainerFixture {
+            root,
+            _directory: directory,
+        };
+        fixture.set_release("0.9.0");
+        fixture
+    }
+
+    fn set_release(&self, release: &str) {
+        let manifest = format!("[workspace.package]\nversion = \"{release}\"\n");
+        std::fs::write(self.root.join("clone/Cargo.toml"), manifest).unwrap();
+    }
+
+    /// Runs the script through a link on the `PATH`, and expects the exit code `code`. Returns the calls of the
+    /// engines, followed by the script's stderr. `ROOT` replaces the fixture's directory.
+    fn run(&self, arguments: &[&str], code: i32) -> String {
+        let root = self.root.to_str().unwrap();
+        let calls = self.root.join("bin/calls");
+        std::fs::write(&calls, "").unwrap();
+        let mut command = Command::new(self.root.join("bin/eddy"));
+        command
+            .args(arguments)
+            .current_dir(self.root.join("my node"))
+            .env_clear()
+            .env("PATH", format!("{root}/bin:/usr/bin:/bin"))
+            .env("EDDY_SHARD", "3/16");
+        let result = limited::run_with_timeout(&mut command, TIMEOUT);
+        assert_eq!(result.status.code(), Some(code), "{}", result.stderr);
+        assert_eq!(result.stdout, "", "stdout is reserved for Eddy");
+        (std::fs::read_to_string(calls).unwrap() + &result.stderr).replace(root, "ROOT")
+    }
+}
+
+#[test]
+fn container_script_builds_once_per_release_and_passes_arguments_on() {
+    let fixture = ContainerFixture::new("docker", "");
+    let calls = fixture.run(&["test", "--label", "Ann Lee", ""], 7);
+    for part in [
+        "[docker][build][--tag][localhost/eddy:0.9.0]",
+        "[--volume][ROOT/my node:ROOT/my node][--workdir][ROOT/my node]",
+        "[--env][EDDY_SHARD]",
+        "[eddy][test][--label][Ann Lee][]\n",
+    ] {
+        assert!(calls.contains(part), "{part}: {calls}");
+    }
+    assert!(!fixture.run(&[], 7).contains("[build]"));
+
+    fixture.set_release("0.10.0");
+    let calls = fixture.run(&["new", "--lang", "rust"], 7);
+    assert!(calls.contains("[--tag][localhost/eddy:0.10.0]"), "{calls}");
+    assert!(calls.contains("[--glomers][ROOT/clone]"), "{calls}");
+}
+
+#[test]
+fn container_script_runs_as_the_user_on_the_engine_that_responds() {
+    for (engine, info, user) in [
+        ("docker", "  seccomp\n", "501:501"),
+        ("docker", "  seccomp\n  rootless\n", "0:0"),
+        ("podman", "    rootless: false\n", "501:501"),
+        ("podman", "    rootless: true\n", "0:0"),
+    ] {
+        let calls = ContainerFixture::new(engine, info).run(&[], 7);
+        assert!(calls.contains(&format!("[{engine}][run]")), "{calls}");
+        assert!(calls.contains(&format!("[--user][{user}]")), "{calls}");
+    }
+    let error = ContainerFixture::new("neither", "").run(&[], 254);
+    assert!(error.contains("does not respond"), "{error}");
+}
+
+#[test]
+fn container_script_rejects_a_path_outside_the_working_directory() {
+    let fixture = ContainerFixture::new("podman", "");
+    std::fs::write(fixture.root.join("node"), "").unwrap();
+    symlink("../node", fixture.root.join("my node/link")).unwrap();
+    for argument in ["../node", "--bin=../node", "link"] {
+        let error = fixture.run(&["test", argument], 254);
+        let expected = "error: the container cannot see ROOT/node,";
+        assert!(error.starts_with(expected), "{error}");
+    }
+    fixture.run(&["test", "--bin", "../my node/new", "--", "../node"], 7);
+}

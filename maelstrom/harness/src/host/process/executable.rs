@@ -6,6 +6,8 @@ use std::io::Read;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use crate::text::shell_quote;
+
 /// The platform that a binary was built for. The values use the same names as [`std::env::consts`].
 #[derive(Debug, PartialEq, Eq)]
 struct Target {
@@ -31,13 +33,30 @@ pub(super) fn platform_mismatch(program: &Path) -> Option<String> {
     }
     let processor = arch.map(|arch| format!(" on {arch}")).unwrap_or_default();
     Some(format!(
-        "it is a binary for {}{processor}, and this is {} on {ARCH}. Build it on this system, or in Go with \
-         GOOS={} GOARCH={} go build",
+        "it is a binary for {}{processor}, and this is {} on {ARCH}. {}",
         os_name(os),
         os_name(OS),
-        if OS == "macos" { "darwin" } else { OS },
-        go_arch()
+        build_advice(program)
     ))
+}
+
+/// Explains how to build `program` for this machine. On Linux, Eddy may be in a container on a Mac, so the commands must
+/// work without a C toolchain for Linux. Rust's musl targets include their C library, and `rust-lld` comes with Rust.
+fn build_advice(program: &Path) -> String {
+    if OS != "linux" {
+        return "Build it for this system.".to_owned();
+    }
+    let target = format!("{}-unknown-linux-musl", native_arch().unwrap_or(ARCH));
+    format!(
+        "Build it for Linux.\n\
+         In Go:\n  \
+         GOOS=linux GOARCH={} go build -o {}\n\
+         In Rust, which then puts the program in target/{target}/debug/:\n  \
+         rustup target add {target}\n  \
+         RUSTFLAGS=-Clinker=rust-lld cargo build --target {target}",
+        go_arch(),
+        shell_quote(&program.to_string_lossy())
+    )
 }
 
 /// Returns the name that Go and Docker use for this machine's architecture. The result is the hardware's architecture
