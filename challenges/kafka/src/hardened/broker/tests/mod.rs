@@ -51,6 +51,9 @@ const JOIN_FAULTS: FaultRates = FaultRates {
 /// How long faults are injected, in simulated time.
 const FAULT_DURATION_MS: u64 = 20_000;
 
+/// The default and minimum number of seeds. Fewer runs have too few faults for the guard against a vacuous test.
+const MIN_SEEDS: u64 = 10;
+
 /// For each seed, runs the cluster with faults, then stops the faults and checks that the replicas converge.
 /// `request_probability` is the probability per millisecond that a node gets a client request. The environment variable
 /// `EDDY_SEEDS` sets the number of seeds.
@@ -63,8 +66,9 @@ fn assert_replicas_agree(
     let count_from_env = std::env::var("EDDY_SEEDS").map(|seed_count| seed_count.parse::<u64>());
     let mut total = EventCounts::default();
     let seed_count = count_from_env
-        .unwrap_or(Ok(10))
-        .expect("EDDY_SEEDS is a number");
+        .unwrap_or(Ok(MIN_SEEDS))
+        .expect("EDDY_SEEDS is a number")
+        .max(MIN_SEEDS);
     for seed in 0..seed_count {
         eprintln!("seed {seed}");
         let mut cluster = SimulatedCluster::new(seed, nodes, replicas, rates);
