@@ -21,7 +21,8 @@ FROM ${EDDY_RUST_IMAGE} AS seeds
 RUN apt-get update && apt-get install --yes --no-install-recommends make && rm -rf /var/lib/apt/lists/*
 WORKDIR /glomers
 COPY . .
-RUN make sim SEEDS=1
+# This compiles all simulated tests, and runs only a short one.
+RUN make sim SEEDS=1 FILTER=echoed_values
 
 # Docker's legacy builder runs every stage up to the target, so `seeds` comes after `eddy`. The last stage is the default.
 FROM eddy
