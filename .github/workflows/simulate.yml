@@ -1,6 +1,6 @@
 # Once a week: the simulated scenarios over many seeds and those of the adversary over ten times as many, each split
 # evenly over 16 machines, the use of all this from outside the repository, the searches that `make test` samples,
-# and an audit of the dependencies.
+# the container, and an audit of the dependencies.
 name: weekly
 on:
   schedule: [{ cron: "0 3 * * 0" }]
@@ -56,6 +56,18 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           cargo test --locked --workspace --test project -- --ignored lesson_commands::
+  container:
+    strategy:
+      fail-fast: false
+      matrix:
+        engine: [podman, docker]
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup target add x86_64-unknown-linux-musl
+      - run: scripts/test-container
+        env: { EDDY_ENGINE: "${{ matrix.engine }}" }
   audit:
     runs-on: ubuntu-latest
     timeout-minutes: 30
