@@ -7,6 +7,7 @@
 //! and one message. Heartbeats are the exception: they are sent and answered even during a sync.
 
 mod clients;
+mod leader_watch;
 mod replicated;
 
 use std::cell::{Cell, RefCell};
@@ -25,6 +26,7 @@ use tokio::task::yield_now;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::clients::{Attempt, PendingCommands, PendingReads, ProcessId};
+use self::leader_watch::LeaderWatch;
 use self::replicated::ReplicatedState;
 use crate::admission::{Admission, Outbound};
 use crate::disk::Disk;
@@ -240,6 +242,7 @@ impl<M: StateMachine> Replica<M> {
 
     /// Processes batches until the disk or the admission fails. Returns the reason for a failed admission.
     async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<String> {
+        let mut leader_watch = LeaderWatch::default();
         loop {
             if self.state.borrow().raft.deadline() <= self.now() {
                 // The server's timer has expired, perhaps only because this process was suspended. Yield, so that the
@@ -258,6 +261,9 @@ impl<M: StateMachine> Replica<M> {
                 return Ok(failure.to_owned());
             }
             self.state.borrow_mut().apply(&output)?;
+            if let Some(warning) = leader_watch.check(&self.state.borrow().raft, self.now()) {
+                cx.log(&warning);
+            }
             cx.show(|| {
                 let describe = |entry: &LogCommand<M>| M::describe(&entry.command);
                 self.state.borrow().raft.display_state(describe)

@@ -129,6 +129,18 @@ impl<C: Command> Raft<C> {
         }
     }
 
+    /// Returns the peers that have not granted this server's pre-vote. There are none unless the server is a candidate.
+    pub(crate) fn missing_pre_votes(&self) -> Vec<&str> {
+        let Role::Candidate(candidate) = &self.role else {
+            return Vec::new();
+        };
+        self.peers
+            .iter()
+            .filter(|peer| !candidate.pre_votes.contains(*peer))
+            .map(|peer| &**peer)
+            .collect()
+    }
+
     /// Starts an election once a majority has granted the pre-vote (Figure 2, rule 1 for candidates).
     fn start_election_if_pre_vote_won(&mut self) {
         match &self.role {

@@ -122,7 +122,7 @@ async fn assert_serves(cluster: &LiveCluster, nodes: &[usize], bound: Duration) 
 }
 
 /// Asserts that all nodes serve, unless a node has learned of entries that are now lost. In that case, asserts that a
-/// log says so, and that all nodes serve after the remedy that the log names.
+/// log says so, that every survivor's log points to the other nodes, and that all nodes serve after the remedy that the log names.
 async fn assert_serves_or_explains(
     cluster: &LiveCluster,
     restarted: &[usize],
@@ -139,6 +139,9 @@ async fn assert_serves_or_explains(
         "the nodes do not serve: {logs}"
     );
     assert!(logs.contains("no leader can be elected"), "{logs}");
+    for &node in nodes.iter().filter(|node| !restarted.contains(node)) {
+        assert!(cluster.log(node).contains("has no pre-vote from"), "{logs}");
+    }
     assert!(
         !nodes.iter().any(|&node| cluster.has_exited(node)),
         "{logs}"
