@@ -358,11 +358,12 @@ fn failover_past_many_dead_nodes() {
         let down = Vec::from_iter(0..cluster.rng.random_range(1..cluster.nodes.len() - 1));
         cluster.restart_and_disconnect(&[], &down);
         cluster.write_for(Duration::ZERO, 1, &down);
-        // The writer may not know a round trip yet, in which case each of its probes takes 2 s to time out.
+        // The writer may not know a round trip yet, in which case each of its probes takes 2 s to time out. The hub that
+        // it finds may know none either, and then repeats the whole search.
         let doublings = down.len().ilog2();
         cluster.assert_catches_up_within(
             trial,
-            cluster.windows.round + secs(12) + secs(4) * doublings,
+            cluster.windows.round + secs(11) + secs(8) * doublings,
             &down,
         );
     });
