@@ -207,6 +207,25 @@ fn quorum_restarts_and_the_writes_of_survivors_are_kept() {
 }
 
 #[test]
+fn survivor_without_a_quorum_logs_the_missing_nodes_once() {
+    for_seeds(2, |seed| {
+        LiveCluster::run(seed, async |cluster, _| {
+            let nodes = all_nodes(&cluster);
+            start_cluster(&cluster, &nodes).await;
+            for &node in &nodes[1..] {
+                cluster.kill(node);
+            }
+            sleep(secs(4)).await;
+            assert!(!cluster.log(0).contains("found no leader"));
+            sleep(secs(16)).await;
+            let log = cluster.log(0);
+            let count = log.matches("has no pre-vote from n1, n2").count();
+            assert_eq!(count, 1, "{log}");
+        });
+    });
+}
+
+#[test]
 fn all_nodes_restart_and_agree_on_one_history() {
     search(20, async |cluster, mut rng| {
         let size = cluster.conditions.size;
