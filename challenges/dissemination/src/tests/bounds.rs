@@ -348,7 +348,12 @@ fn latency_after_the_root_and_another_hub_die() {
         // The group of the second hub publishes nothing, so it can only notice that the rounds have stopped.
         let silent = Vec::from_iter((down[1]..down[1] + cluster.group_size()).chain([0]));
         cluster.write_for(secs(4), 200, &silent);
-        cluster.assert_latency(trial, start, ms(3500), &down);
+        // Soon after its start, the successor of a hub may not know a round trip yet.
+        let bound = match trial.conditions.start {
+            Start::Warm => ms(3500),
+            Start::Cold | Start::Restart(_) => ms(5500),
+        };
+        cluster.assert_latency(trial, start, bound, &down);
     });
 }
 
