@@ -9,7 +9,7 @@ use test_support::search::Bound;
 
 const NODE_COUNTS: [usize; 2] = [9, 25];
 
-fn assert_bounds(name: &str, bounds: &Bounds) {
+fn assert_bounds(name: &str, bounds: impl Fn(usize) -> Bounds) {
     eprintln!("{name}:");
     let challenge = || catalog::challenge(name).expect("the challenge exists");
     let cluster = |seed, &node_count: &usize| {
@@ -18,7 +18,9 @@ fn assert_bounds(name: &str, bounds: &Bounds) {
         Simulation::new(seed).nodes(node_count, move |cx: &Context| make_node(cx))
     };
     let load = |node_count: &usize| load(challenge()).concurrency(2 * node_count);
-    assert_recovers(bounds, &NODE_COUNTS, cluster, load);
+    for node_count in NODE_COUNTS {
+        assert_recovers(&bounds(node_count), &[node_count], cluster, load);
+    }
 }
 
 fn load(challenge: Challenge) -> Load {
@@ -32,25 +34,25 @@ fn load(challenge: Challenge) -> Load {
 #[ignore = "simulates large clusters for minutes"]
 fn solutions_without_leaders_recover_within_their_bounds() {
     for name in ["g-set", "pn-counter", "txn-rw-register"] {
-        assert_bounds(name, &Bounds::ALWAYS_AVAILABLE);
+        assert_bounds(name, |_| Bounds::ALWAYS_AVAILABLE);
     }
-    let bounds = Bounds {
+    let bounds = |_| Bounds {
         recovery: Bound::of(secs(4)).plus_round_trips(4),
         failover: Bound::of(ms(100)).plus_round_trips(2),
     };
-    assert_bounds("g-counter", &bounds);
+    assert_bounds("g-counter", bounds);
 }
 
 /// `orders` is missing, because a larger minority can hold two of a shard's three replicas.
 #[test]
 #[ignore = "simulates large clusters for minutes"]
 fn solutions_with_leaders_recover_within_their_bounds() {
-    let bounds = |fixed_recovery, round_trips| Bounds {
-        recovery: Bound::of(fixed_recovery).plus_round_trips(round_trips),
-        failover: Bound::of(secs(4)).plus_round_trips(10),
-    };
-    assert_bounds("leader-election", &bounds(secs(4), 10));
-    assert_bounds("lin-kv", &bounds(secs(3), 30));
-    assert_bounds("txn-list-append", &bounds(secs(3), 30));
-    assert_bounds("kafka", &bounds(secs(3), 10));
+    let bound = Bound::of(secs(4)).plus_round_trips(10);
+    assert_bounds("leader-election", |_| Bounds {
+        recovery: bound,
+        failover: bound,
+    });
+    assert_bounds("lin-kv", |count| Bounds::with_leader(count, 4));
+    assert_bounds("txn-list-append", |count| Bounds::with_leader(count, 7));
+    assert_bounds("kafka", |count| Bounds::with_leader(count, 4));
 }

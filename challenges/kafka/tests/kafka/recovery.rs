@@ -5,16 +5,16 @@ use eddy_harness::simulation::{Load, ms, secs};
 use eddy_harness::workload;
 
 use test_support::recovery::{Bounds, assert_recovers};
-use test_support::search::Bound;
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    let bounds = Bounds {
-        recovery: Bound::of(secs(3)).plus_round_trips(10),
-        failover: Bound::of(secs(4)).plus_round_trips(10),
-    };
     let cluster = |seed, &node_count: &usize| crate::cluster(seed, node_count);
-    assert_recovers(&bounds, &[3, 5, 7], cluster, |_| Load::of(workload::Kafka));
+    for node_count in [3, 5, 7] {
+        let bounds = Bounds::with_leader(node_count, 4);
+        assert_recovers(&bounds, &[node_count], cluster, |_| {
+            Load::of(workload::Kafka)
+        });
+    }
 }
 
 /// With a latency of 600 ms, a round trip takes 1.2 s. That exceeds the default RPC timeout of 1 s.

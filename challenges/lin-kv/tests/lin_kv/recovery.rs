@@ -15,7 +15,6 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::recovery::{Bounds, assert_recovers};
-use test_support::search::Bound;
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LinKv> {
     LinKv::new(cx, disk, options())
@@ -27,17 +26,16 @@ fn load() -> Load {
 
 #[test]
 fn cluster_recovers_from_every_outage_in_time() {
-    let bounds = Bounds {
-        recovery: Bound::of(secs(3)).plus_round_trips(30),
-        failover: Bound::of(secs(4)).plus_round_trips(10),
-    };
     let cluster = |seed, &node_count: &usize| {
         let disks = Disks::new(ms(1));
         Simulation::new(seed).nodes(node_count, move |cx: &Context| {
             node(cx, disks.open(cx.id(), &mut cx.rng()))
         })
     };
-    assert_recovers(&bounds, &[3, 5], cluster, |_| load());
+    for node_count in [3, 5] {
+        let bounds = Bounds::with_leader(node_count, 4);
+        assert_recovers(&bounds, &[node_count], cluster, |_| load());
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Tests recovery from lost disks and from *outages*. An outage is a fault such as a crash or a partition. It is
 //! injected while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
 
-use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
 use glomers::{Context, Result};
 use raft::{Disks, MemoryDisk, Options};
@@ -12,7 +12,6 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::recovery::{Bounds, assert_recovers};
-use test_support::search::Bound;
 
 fn make_node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
     RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
@@ -24,17 +23,16 @@ fn make_load() -> Load {
 
 #[test]
 fn cluster_recovers_from_every_outage_in_time() {
-    let bounds = Bounds {
-        recovery: Bound::of(secs(3)).plus_round_trips(30),
-        failover: Bound::of(secs(4)).plus_round_trips(10),
-    };
     let cluster = |seed, &node_count: &usize| {
         let disks = Disks::new(ms(1));
         Simulation::new(seed).nodes(node_count, move |cx: &Context| {
             make_node(cx, disks.open(cx.id(), &mut cx.rng()))
         })
     };
-    assert_recovers(&bounds, &[3, 5], cluster, |_| make_load());
+    for node_count in [3, 5] {
+        let bounds = Bounds::with_leader(node_count, 7);
+        assert_recovers(&bounds, &[node_count], cluster, |_| make_load());
+    }
 }
 
 #[test]
