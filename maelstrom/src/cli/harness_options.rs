@@ -8,7 +8,7 @@ use clap::Args;
 use crate::Workbench;
 use crate::results::Bench;
 use crate::scheduler::{RunPreferences, Task};
-use crate::spec::values::{parse_interval, parse_positive};
+use crate::spec::values::{parse_interval, parse_jobs};
 use crate::spec::{Seeds, TestConfig, has_option};
 use crate::workload::Topology;
 
@@ -27,8 +27,8 @@ pub(super) struct HarnessOptions {
     #[arg(long, value_name = "N|A..B", allow_hyphen_values = true)]
     pub seeds: Option<Seeds>,
 
-    /// Execute at most N runs in parallel [default: as many as the CPU cores allow]
-    #[arg(long, value_name = "N", value_parser = parse_positive)]
+    /// Perform at most N runs at once; a negative N leaves that many cores free [default: as many as the cores allow]
+    #[arg(long, short, value_name = "N", allow_negative_numbers = true, value_parser = parse_jobs)]
     jobs: Option<u64>,
 
     /// The topology for broadcast tests: grid, line, total, tree2, tree3 or tree4 [default: grid]

@@ -207,6 +207,7 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         "test_count",
         "shrink",
         "shrink_for",
+        "jobs",
         "junit",
         "seeds",
         "swarm",
@@ -264,10 +265,11 @@ fn reject_unsupported_options(
     }
     if config.test_count.is_some_and(|count| count > 1)
         || reporting.shrink
+        || reporting.jobs.is_some()
         || reporting.junit.is_some()
     {
         return Err(
-            "--test-count, --shrink and --junit are options of eddy test, not of eddy live",
+            "--test-count, --shrink, --jobs and --junit are options of eddy test, not of eddy live",
         );
     }
     Ok(())

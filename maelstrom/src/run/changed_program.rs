@@ -34,7 +34,7 @@ const RECENT_RUNS_TO_SEARCH: usize = 200;
 
 /// Checks whether a run passes only by luck. The check applies if the run with this `seed` passes now, but failed with
 /// an earlier build of the program or has the option `--vary`. In that case, this function prints a notice and tries
-/// variations of the run.
+/// variations of the run, at most `jobs` at once.
 ///
 /// Returns the reduction that selects the first variation that fails. Returns `None` if all variations pass, or if the
 /// check does not apply.
@@ -42,7 +42,11 @@ const RECENT_RUNS_TO_SEARCH: usize = 200;
 /// # Errors
 ///
 /// Returns an error if the search is canceled.
-pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Reduction>> {
+pub fn find_failing_variation(
+    spec: &TestSpec,
+    seed: Seed,
+    jobs: Option<u64>,
+) -> Result<Option<Reduction>> {
     let earlier_run = find_earlier_failure(spec, seed);
     if earlier_run.is_none() && !spec.config.vary {
         return Ok(None);
@@ -67,7 +71,7 @@ pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Redu
         "{notice}\nAny change can shift the nodes' random numbers and thread order, so Eddy tries the same requests \
          and faults with {VARIATION_COUNT} others."
     ));
-    let first_failing = find_on_all_cores(1..=VARIATION_COUNT, |number| {
+    let try_variation = |&number: &u64| {
         // The main purpose of a `Reduction` is to record how a failing run was minimized.
         let reduction = Reduction {
             variation: number,
@@ -75,7 +79,11 @@ pub fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Option<Redu
         };
         let passes = matches!(find_bug(&spec.reduced(&reduction), seed), Ok(None));
         (!passes).then_some(reduction)
-    });
+    };
+    let numbers = Vec::from_iter(1..=VARIATION_COUNT);
+    let first_failing = numbers
+        .chunks(jobs.unwrap_or(VARIATION_COUNT) as usize)
+        .find_map(|numbers| find_on_all_cores(numbers.iter(), try_variation));
     spec.session.cancellation.check()?;
     match &first_failing {
         Some(Reduction { variation, .. }) => print_above(format_args!(

@@ -31,7 +31,8 @@ pub fn run_and_print(
     // If this seed failed with an earlier build of the program, it may now pass by luck. To detect that, try
     // *variations* of the run, which have the same requests and faults but give the nodes different random numbers. If
     // a variation fails, run it in place of the original.
-    let variation = find_failing_variation(spec, seed)?.map(|reduction| spec.reduced(&reduction));
+    let variation = find_failing_variation(spec, seed, reporting.jobs)?
+        .map(|reduction| spec.reduced(&reduction));
     spec.monitor.restart();
     let spec = variation.as_ref().unwrap_or(spec);
     let checked_run =

@@ -125,7 +125,7 @@ impl Job {
                 monitor: board.start_replay((0, 0), self, seed),
                 ..self.test_for_seed(seed)
             };
-            run::find_failing_variation(&spec, seed)
+            run::find_failing_variation(&spec, seed, preferences.max_concurrent_runs)
         })
     }
 

@@ -76,6 +76,7 @@ impl TestConfig {
         let misplaced_options = [
             ("--bin", config.bin.is_some(), suite_advice),
             ("--junit", reporting.junit.is_some(), suite_advice),
+            ("--jobs", reporting.jobs.is_some(), suite_advice),
             ("--json", reporting.json, suite_advice),
             ("--shrink", reporting.shrink, single_test_advice),
             ("--verbose", reporting.verbose, single_test_advice),

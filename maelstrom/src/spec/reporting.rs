@@ -1,13 +1,13 @@
-//! Options that control how the results of a test are reported. These options do not change how the test runs.
+//! Options that control how the results of a test are obtained and reported. They change no run.
 
 use std::path::PathBuf;
 
 use clap::Args;
 
 use super::config::{OUTPUT_HEADING, RUNS_HEADING};
-use super::values::parse_positive;
+use super::values::{parse_jobs, parse_positive};
 
-/// The options for printing results, and for shrinking (minimizing) a failed run.
+/// The options for printing results, for parallel runs, and for shrinking (minimizing) a failed run.
 #[derive(Args, Clone, Debug)]
 pub struct Reporting {
     /// If a run fails, search for the smallest run that fails in the same way
@@ -17,6 +17,10 @@ pub struct Reporting {
     /// Time limit for --shrink, in seconds [default: 300 in real time, none in simulation]
     #[arg(long, help_heading = RUNS_HEADING, value_name = "S", allow_negative_numbers = true, value_parser = parse_positive, requires = "shrink")]
     pub shrink_for: Option<u64>,
+
+    /// Perform at most N runs at once; a negative N leaves that many cores free [default: as many as the cores allow]
+    #[arg(long, short, help_heading = RUNS_HEADING, value_name = "N", allow_negative_numbers = true, value_parser = parse_jobs)]
+    pub jobs: Option<u64>,
 
     /// Also print each seed's verdict. With -w and one seed, print all results as EDN
     #[arg(long, short = 'v', help_heading = OUTPUT_HEADING, conflicts_with = "json")]

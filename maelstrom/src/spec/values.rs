@@ -65,6 +65,15 @@ pub fn parse_positive(text: &str) -> Result<u64, String> {
     parse_positive_up_to(SECONDS_OR_RUNS, text)
 }
 
+/// Parses `--jobs` as Cargo does: a negative number leaves that many cores free.
+pub fn parse_jobs(text: &str) -> Result<u64, String> {
+    let Some(free_cores) = text.strip_prefix('-') else {
+        return parse_positive(text);
+    };
+    let cores = std::thread::available_parallelism().map_or(1, usize::from) as u64;
+    Ok(cores.saturating_sub(parse_positive(free_cores)?).max(1))
+}
+
 /// Parses a number of nodes.
 pub fn parse_node_count(text: &str) -> Result<u64, String> {
     parse_positive_up_to(NODES, text)

@@ -27,6 +27,24 @@ fn analysis_of_a_history_file_ignores_messages_in_the_current_directory() {
 }
 
 #[test]
+fn jobs_limits_the_parallel_runs_of_a_test_and_a_swarm() {
+    let tests = [
+        "1 --bench eddy --seeds 2 --jobs 1",
+        "1 --swarm --bench eddy --seeds 2 -j -4096",
+    ];
+    for_each_concurrently(tests, |test| {
+        let eddy = Eddy::new();
+        // The node exits if that of another run is alive.
+        let script =
+            "for pid in $(cat pids); do kill -0 $pid && exit 3; done; echo $$ >> pids; exec \"$1\"";
+        std::fs::write(eddy.path("node.sh"), script).unwrap();
+        let options = "--node-count 1 --time-limit 1 --bin /bin/sh -- node.sh NODE";
+        eddy.run(&format!("test {test} {options}"))
+            .expect(0, &["2 runs"]);
+    });
+}
+
+#[test]
 fn verdict_is_printed_even_if_the_disk_is_full() {
     let eddy = Eddy::new();
     let command =

@@ -91,6 +91,7 @@ pub(super) fn run(
     let preferences = RunPreferences {
         benches: Vec::from_iter(bench),
         is_quiet: reporting.quiet,
+        max_concurrent_runs: reporting.jobs,
         ..RunPreferences::default()
     };
     let mut harness = HarnessChoice::choose(&tasks, preferences, workbench)?;

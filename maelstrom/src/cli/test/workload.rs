@@ -56,6 +56,7 @@ pub(super) fn run(
             bench.or((!config.is_simulated() && !config.swarm).then_some(Bench::Eddy)),
         ),
         is_quiet: reporting.quiet || !has_seeds,
+        max_concurrent_runs: reporting.jobs,
         ..RunPreferences::default()
     };
     let task = Task {
