@@ -5,7 +5,7 @@ use std::thread;
 
 use anyhow::Result;
 use eddy_harness::ending::Ending;
-use eddy_harness::host::{CancelReason, Interrupted};
+use eddy_harness::host::{CancelReason, Interrupted, Interrupts};
 use eddy_harness::progress::print_above;
 
 use super::board::Board;
@@ -64,7 +64,8 @@ impl Job {
         let unfinished = status.unfinished.take();
         let mut line = status.interruption()?;
         if let Some(run) = &unfinished {
-            run.store();
+            // The run's own thread writes its verdict under the same lock.
+            let _ = Interrupts::watch().map(|it| it.run_uninterrupted(|| run.store()));
             let (eddy, path) = (own_program_name(), run.directory.display());
             line += &format!(" Finish it with: {eddy} analyze {path} --report {path}");
         }

@@ -156,7 +156,7 @@ impl Builds {
         let file = file.strip_prefix(directory).unwrap_or(file).display();
         match self.cancellation.reason() {
             None => Some(format!(
-                "note: the program has changed ({file}). This test continues with the build that it started with."
+                "note: the program has changed ({file}). The results will be those of the earlier build."
             )),
             Some(CancelReason::ProgramChanged) => Some(format!(
                 "The program has changed ({file}), so Eddy stops. The results are those of the earlier build."

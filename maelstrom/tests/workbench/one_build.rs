@@ -41,7 +41,7 @@ fn rust_program_keeps_its_build_while_it_is_absent_and_after_it_is_replaced() {
     wait_for_two_runs();
     wait_for_output(
         &eddy,
-        "note: the program has changed (node). This test continues",
+        "note: the program has changed (node). The results will be",
     );
     process.send_signal("-INT");
     process.wait().expect(255, &[]);

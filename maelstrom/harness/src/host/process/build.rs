@@ -8,6 +8,7 @@ use std::fs::{File, Metadata};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use anyhow::Result;
@@ -33,6 +34,8 @@ struct State {
     /// Set once the program has changed, to the copy of `original` if there is a usable one.
     copy: OnceLock<Option<(TempDir, PathBuf)>>,
     changed_file: OnceLock<PathBuf>,
+    /// Stays set even if the changed file comes back, because a node may have started meanwhile.
+    is_lost: AtomicBool,
 }
 
 impl From<Command> for Build {
@@ -65,6 +68,7 @@ impl Build {
             reason,
             copy: OnceLock::new(),
             changed_file: OnceLock::new(),
+            is_lost: AtomicBool::new(false),
         }))
     }
 
@@ -104,6 +108,7 @@ impl Build {
             }
         }
         match state.copy.get() {
+            _ if state.is_lost.load(Ordering::SeqCst) => Err(Interrupted),
             Some(Some((_, copy))) => Ok(copy),
             _ => Ok(&state.command.program),
         }
@@ -146,6 +151,7 @@ impl Build {
 
     fn give_up(&self) -> Interrupted {
         self.0.cancellation.cancel(self.0.reason);
+        self.0.is_lost.store(true, Ordering::SeqCst);
         Interrupted
     }
 
