@@ -63,7 +63,7 @@ fn describe_bug(result: &RunResult) -> Option<String> {
         Ending::DeniedWarning => "It has a warning, and --deny-warnings allows none.".to_owned(),
         // The recovery check reads only some keys back, so it has no totals.
         Ending::Stuck if result.warning(WarningKind::LostValues).is_some() => {
-            "The cluster lost acknowledged values.".to_owned()
+            "Acknowledged values could not be read back.".to_owned()
         }
         Ending::Stuck => "The cluster stopped making progress.".to_owned(),
         Ending::ProvenBug => {
@@ -88,7 +88,7 @@ fn why_not_solved(job: &Job, result: &RunResult) -> Option<String> {
         is_measured && !may_be_excused
     });
     match Assessment::from_runs(&suite, slice::from_ref(result)) {
-        Assessment::NotSolved(reason) => Some(format!("{reason}.")),
+        Assessment::NotSolved(reason) => Some(format!("It missed a limit: {reason}.")),
         Assessment::Solved | Assessment::Inconclusive(_) => None,
     }
 }

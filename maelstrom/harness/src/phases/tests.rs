@@ -195,7 +195,7 @@ fn init_timeout_error_describes_node_output() {
     let failure = init_error_message(output, |_| Vec::new());
     for part in [
         "n0 wrote 11 bytes without a line break: does it flush",
-        "Its last lines on stderr:\n  ready",
+        "Its last lines on stderr, apart from messages and states:\n  ready",
     ] {
         assert!(failure.contains(part), "{failure}");
     }
@@ -209,7 +209,7 @@ fn node_exit_is_reported_with_the_last_message_that_the_node_received() {
         vec!["EXIT It ended.".to_owned()]
     });
     assert!(
-        failure.starts_with("It ended.\nThe last message that it received, from c0:\n")
+        failure.starts_with("It ended.\nThe last message that Eddy delivered to it, from c0:\n")
             && failure.contains("\"type\":\"init\""),
         "{failure}"
     );

@@ -32,6 +32,8 @@ pub(super) struct Call {
     /// What the client received that looked like a reply to an earlier request. If no other reply comes, it was this
     /// request's reply with a wrong `in_reply_to`.
     stale_reply: Option<String>,
+    /// The network's ID of the request. A message with a lower one cannot be its reply.
+    message_id: u64,
 }
 
 impl Call {
@@ -284,6 +286,7 @@ impl Runner<'_> {
             replier: dest,
             broken_reply: None,
             stale_reply: None,
+            message_id: self.net.next_id(),
         };
         self.calls.open(client, call, purpose);
         self.send(operation, client, [client, dest], body);
@@ -349,7 +352,7 @@ impl Runner<'_> {
         match body["in_reply_to"].as_u64() {
             Some(id) if id == msg_id => {}
             Some(id) if (1..msg_id).contains(&id) => {
-                self.note_reply_to_earlier_request(client, id, &body);
+                self.note_reply_to_earlier_request(client, id, message, &body);
                 return Ok(());
             }
             _ => {
@@ -375,10 +378,19 @@ impl Runner<'_> {
     }
 
     /// Warns about a late reply, or about a second reply to the client's earlier request `id`.
-    fn note_reply_to_earlier_request(&mut self, client: EndpointId, id: u64, body: &Json) {
+    fn note_reply_to_earlier_request(
+        &mut self,
+        client: EndpointId,
+        id: u64,
+        message: &Message,
+        body: &Json,
+    ) {
         let is_late = self.calls.note_unexpected_reply(client, id);
         let call = self.calls.pending(client);
-        if !is_late && body["type"] == format!("{}_ok", call.request_type()) {
+        if !is_late
+            && message.id > call.message_id
+            && body["type"] == format!("{}_ok", call.request_type())
+        {
             call.stale_reply = Some(describe_unmatched(call, body));
         }
         let (kind, reason) = if is_late {

@@ -32,14 +32,14 @@ impl Symptoms {
         }
     }
 
-    /// Describes the last message that the node received.
+    /// Describes the last message that was written to the node, which may not have read it.
     pub fn describe_last_message(&self, net: &Net) -> String {
         match &self.last_delivered {
             None => "It had received no message.".to_owned(),
             Some(message) => {
                 let src = net.name(message.src);
                 let body = excerpt(&message.body);
-                format!("The last message that it received, from {src}:\n  {body}")
+                format!("The last message that Eddy delivered to it, from {src}:\n  {body}")
             }
         }
     }
@@ -106,7 +106,7 @@ impl Suspect<'_> {
             );
         }
         if !stderr.is_empty() {
-            text += "\nIts last lines on stderr:";
+            text += "\nIts last lines on stderr, apart from messages and states:";
             for line in &stderr {
                 text += &format!("\n  {}", excerpt(line));
             }

@@ -36,9 +36,9 @@ impl Dump {
                 &format!("gdb failed ({error}). During a run, try `gdb -p PID`.")
             }
             None if !self.has_begun => self.why_no_answer(),
-            None => self.omission(&[]).unwrap_or(
-                "at most idle loops wait in your code. Look for a handler or a loop that ended early.",
-            ),
+            None => self
+                .omission(&[])
+                .unwrap_or("nothing waits in your code, apart from any idle loops."),
         };
         format!("No stacks for {node}: {reason}")
     }

@@ -31,7 +31,7 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
             "\nIt logged only messages and states."
         };
     } else {
-        report += "\nIts last lines on stderr:";
+        report += "\nIts last lines on stderr, apart from messages and states:";
         report.extend(log.recent_lines.iter().map(|line| format!("\n  {line}")));
     }
     let stdout = &output.recent_stdout;

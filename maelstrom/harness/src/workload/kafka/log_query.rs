@@ -122,16 +122,19 @@ impl Query for LogQuery {
         let holder = holder.map(|(holder, _)| &node_names[*holder]);
         let (kind, _) = describe_holder(holder);
         // An earlier poll may have returned the message, and any poll may have returned it at another offset.
-        let others = holder.map_or(
-            "and neither did those on any other node".to_owned(),
-            |holder| format!("but one on {holder} did"),
-        );
+        let others = match holder {
+            Some(holder) => format!(", but one on {holder} did"),
+            None if self.progress_by_node.len() > 1 => {
+                ", and neither did those on any other node".to_owned()
+            }
+            None => String::new(),
+        };
         Some(Warning {
             kind,
             node: None,
             count: missing.len() as u64,
             first: format!(
-                "the final polls on {} did not return message {message} of key {} at its acknowledged offset {offset}, {others}",
+                "the final polls on {} did not return message {message} of key {} at its acknowledged offset {offset}{others}",
                 node_names[node], self.key
             ),
         })
