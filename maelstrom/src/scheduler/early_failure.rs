@@ -65,7 +65,13 @@ fn describe_bug(result: &RunResult) -> Option<String> {
         Ending::Stuck if result.warning(WarningKind::LostValues).is_some() => {
             "Acknowledged values could not be read back.".to_owned()
         }
-        Ending::Stuck => "The cluster stopped making progress.".to_owned(),
+        Ending::Stuck => match result.bug_warning().map(|it| it.kind) {
+            Some(WarningKind::DivergedReplicas | WarningKind::UnreplicatedOffset) => {
+                "The replicas did not converge."
+            }
+            _ => "The cluster stopped making progress.",
+        }
+        .to_owned(),
         Ending::ProvenBug => {
             let kind = result.bug_warning()?.kind;
             format!("Eddy found {}.", kind.counted(result.warning_count(kind)))

@@ -1,7 +1,9 @@
 //! Explains why a run failed, and stores the `Explanation` in the `diagnosis` field of the run's results.
 
+use super::finding::Cause;
 use super::records::Records;
 use super::{Evidence, Explanation, MISSING_VALUE_ANOMALIES, Replayer, commit, conflict, stall};
+use crate::check::set_full::SetAnalysis;
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::store::RunSummary;
@@ -72,6 +74,16 @@ impl Results {
     /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a lost commit or a
     /// request that hung. It replaces the explanation of missing values only if it alone has a cause.
     pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
+        // The history's messages cannot tell an element that never arrived from one that arrived after the final reads.
+        let late_arrival = self
+            .workload_as::<SetAnalysis>()
+            .and_then(|_| {
+                Explanation::explain(run.workload, self, run.history, whole.messages, None)
+            })
+            .filter(|it| it.cause_name == Some(Cause::ArrivedLate.name()));
+        if late_arrival.is_some() {
+            self.diagnosis = late_arrival;
+        }
         let records = Records::new(run.workload, self, whole.history, whole.messages);
         let has_cause = |explanation: &Explanation| explanation.cause_name.is_some();
         let is_refuted = self

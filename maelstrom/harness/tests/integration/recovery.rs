@@ -243,9 +243,16 @@ fn late_values_are_distinguished_from_lost_values() {
     // The values had arrived at some time before the final reads.
     assert_eq!(fast_run.recovery().measured_time, None);
 
-    let slow_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(25)))).run(g_set_load());
+    let slow_run = with_partition(g_set_cluster(SetBehavior::Gossip(secs(25))))
+        .record_all_messages()
+        .run(g_set_load());
     assert_eq!(slow_run.verdict(), Verdict::Invalid);
     assert_eq!(recovery_warning_kinds(&slow_run), [WarningKind::LateValues]);
+    let explained = slow_run.explained_results();
+    assert_eq!(
+        explained.diagnosis().unwrap().cause_name,
+        Some("arrived-late")
+    );
     assert!((secs(21)..secs(28)).contains(&slow_run.recovery().time));
 
     let lossy_run = with_partition(g_set_cluster(SetBehavior::DropsValue)).run(g_set_load());
