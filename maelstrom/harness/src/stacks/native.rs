@@ -20,6 +20,9 @@ pub(super) const FORMAT: Format = Format {
     may_read_input,
 };
 
+/// What gdb prints in place of a name that it does not know.
+const UNKNOWN: &str = "??";
+
 const BLOCK_ON: &str = "block_on";
 
 /// The system calls in which a thread can wait for input.
@@ -94,6 +97,18 @@ fn may_read_input(dump: &Dump, _: &mut Sources) -> bool {
 /// Returns whether the user's code has debug information.
 pub(super) fn has_lines(dump: &str) -> bool {
     Program::of(dump).has_lines
+}
+
+/// Returns whether gdb lost track of a thread in a C library that is linked statically and has no unwind tables. Such
+/// a backtrace begins with a named function, unlike that of a stripped program, and ends without one.
+pub(super) fn is_cut_short(dump: &str) -> bool {
+    let is_thread_cut_short = |thread: &str| {
+        let symbols: Vec<Symbol<'_>> = thread.lines().filter_map(parse_symbol).collect();
+        matches!(&symbols[..], [innermost, .., outermost]
+            if !innermost.is_in_shared_library && innermost.name != UNKNOWN && outermost.name == UNKNOWN)
+            && !symbols.iter().any(|symbol| symbol.name.contains("::"))
+    };
+    dump.split(FORMAT.start).any(is_thread_cut_short)
 }
 
 fn thread_id(heading: &str) -> Option<i32> {

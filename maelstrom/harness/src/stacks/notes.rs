@@ -66,6 +66,9 @@ impl Dump {
         let has_tokio = text.contains("tokio::runtime") || text.contains("/tokio-");
         let only_waits = groups.iter().all(|group| group.stack.state == State::Waits);
         match self.runtime {
+            Runtime::Native if native::is_cut_short(&text) => {
+                Some("gdb cannot unwind past this C library. Build for glibc instead of musl.")
+            }
             Runtime::Native if has_tokio && only_waits => {
                 Some("tokio's tasks have no stack while they await. Try tokio-console.")
             }

@@ -108,6 +108,29 @@ Thread 2 (Thread 0x7f2 (LWP 8) "kafka"):
 }
 
 #[test]
+fn stack_that_ends_in_musl_is_told_from_a_stripped_one() {
+    for (innermost, advice) in [
+        ("syscall ()", "instead of musl"),
+        ("?? ()", "don't strip"),
+        ("syscall () from /lib/libc.so.6", "don't strip"),
+    ] {
+        let dump = format!("Thread 1 (LWP 8 \"kafka\"):\n#0  {innermost}\n#1  ?? ()");
+        let lines = console(Runtime::Native, &dump);
+        assert!(lines.contains(advice), "{lines}");
+    }
+}
+
+#[test]
+fn musl_with_debug_information_is_not_the_users_code() {
+    let dump = r#"Thread 1 (LWP 8 "kafka"):
+#0  syscall () at /build/obj_musl/../src_musl/src/misc/syscall.c:20
+#1  std::sys::sync::mutex::futex::Mutex::lock_contended () at library/std/src/sys/sync/mutex/futex.rs:61
+#2  kafka::Log::append (self=...) at /nowhere/src/main.rs:12"#;
+    let lines = console(Runtime::Native, dump);
+    assert!(lines.contains("mutex  main.rs:12"), "{lines}");
+}
+
+#[test]
 fn cpp_thread_is_shown_without_the_frames_of_its_headers() {
     let dump = r#"Thread 2 (Thread 0x7f2 (LWP 8) "kafka"):
 #0  ?? () from /lib/x86_64-linux-gnu/libc.so.6

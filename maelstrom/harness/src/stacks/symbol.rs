@@ -12,12 +12,13 @@ const LIBRARIES: &str = "alloc core crossbeam_channel crossbeam_utils hashbrown 
     parking_lot parking_lot_core serde serde_core serde_json std tokio";
 
 /// The parts of a path that show that a file is not the user's.
-const LIBRARY_PATHS: [&str; 13] = [
+const LIBRARY_PATHS: [&str; 14] = [
     "/git/checkouts/",
     "/include/c++/",
     "/registry/src/",
     "/rust/deps/",
     "/rustc/",
+    "/src_musl/",
     "/sysdeps/",
     "/tokio/src/",
     "/usr/include/",
