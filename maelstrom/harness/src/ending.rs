@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::{Results, Verdict};
+use crate::check::{Breach, Results, Verdict};
 use crate::explanation::MISSING_VALUE_ANOMALIES;
 use crate::warning::{RecoveryObservation, Warning, WarningKind, Weight};
 
@@ -50,6 +50,8 @@ pub enum Ending {
     Unconfirmed,
     /// Maelstrom ignored a node that wrote to a peer or a service before Maelstrom had started it.
     LostStartRace,
+    /// A build tool may have written to the node's stdout or prevented its start. The run shows no bug of the node itself.
+    BuildTool,
     /// The run did not follow its schedule.
     ScheduleMismatch,
     /// The simulator could not run the program.
@@ -112,12 +114,15 @@ impl Ending {
     }
 
     /// Returns how a run ended that has no verdict, because a node crashed or did not answer during the setup.
-    pub fn of_aborted_run(warnings: &[Warning]) -> Ending {
+    /// `breach` is the run's error, if that is a breach.
+    pub fn of_aborted_run(warnings: &[Warning], breach: Option<&Breach>) -> Ending {
         if warnings
             .iter()
             .any(|warning| warning.kind == WarningKind::LostStartRace)
         {
             Ending::LostStartRace
+        } else if breach.is_some_and(|breach| breach.kind == WarningKind::BuildToolOutput) {
+            Ending::BuildTool
         } else {
             Ending::Aborted
         }
@@ -152,6 +157,7 @@ impl Ending {
             Ending::Unobserved
             | Ending::Unconfirmed
             | Ending::LostStartRace
+            | Ending::BuildTool
             | Ending::ScheduleMismatch
             | Ending::NotSimulated
             | Ending::HarnessError => Conclusion::Inconclusive,
@@ -197,6 +203,7 @@ impl Observations<'_> {
             }
             _ if is_unobserved => Ending::Unobserved,
             Verdict::Valid if self.has_denied_warnings => Ending::DeniedWarning,
+            Verdict::Valid if self.has_warning(WarningKind::BuildToolOutput) => Ending::BuildTool,
             _ if self.has_suspicion() => Ending::Unconfirmed,
             Verdict::Valid if self.recovery == RecoveryObservation::Worked => Ending::Worked,
             Verdict::Valid => Ending::ValidHistory,

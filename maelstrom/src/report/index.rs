@@ -83,7 +83,10 @@ pub(super) fn render_page(
     let has_stall = results.and_then(Results::stall_diagnosis).is_some();
     let ending = match results.filter(|_| verdict.is_some()) {
         Some(results) => Ending::of(results, summary.warnings),
-        None => Ending::of_aborted_run(summary.warnings),
+        None => Ending::of_aborted_run(
+            summary.warnings,
+            summary.failure.and_then(|error| error.downcast_ref()),
+        ),
     };
     let verdict_label = match (verdict, ending.conclusion()) {
         (None, _) => "aborted",

@@ -10,7 +10,6 @@ use eddy_harness::ending::Conclusion;
 use eddy_harness::text::counted;
 use eddy_harness::warning::WarningKind;
 
-use super::build_tool::explain_bad_line;
 use super::targets::missed_targets;
 use super::{MachineLoad, Metric, Outcome, RunResult};
 use crate::suite::Suite;
@@ -35,14 +34,6 @@ impl Assessment {
     pub fn from_runs(suite: &Suite, runs: &[RunResult]) -> Assessment {
         let bug_reasons: Vec<String> = runs.iter().filter_map(RunResult::bug_reason).collect();
         if let Some(first_reason) = bug_reasons.first() {
-            let excuses: Option<Vec<String>> = runs
-                .iter()
-                .filter(|run| run.bug_reason().is_some())
-                .map(explain_bad_line)
-                .collect();
-            if let Some(mut excuses) = excuses {
-                return Assessment::Inconclusive(excuses.swap_remove(0));
-            }
             return Assessment::NotSolved(match runs.len() {
                 1 => first_reason.clone(),
                 run_count => format!(

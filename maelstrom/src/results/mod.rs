@@ -9,7 +9,6 @@
 
 mod assessment;
 mod bench;
-mod build_tool;
 mod bytes;
 mod handler_problems;
 mod load;

@@ -29,6 +29,7 @@ impl RunResult {
             Ending::AbortedLater => warning.kind == WarningKind::AbortedCheck,
             Ending::ScheduleMismatch => warning.kind == WarningKind::ScheduleMismatch,
             Ending::LostStartRace => warning.kind == WarningKind::LostStartRace,
+            Ending::BuildTool => warning.kind == WarningKind::BuildToolOutput,
             Ending::Unconfirmed => warning.kind.weight() == Weight::Suspicion,
             Ending::Unobserved => matches!(
                 warning.kind,
@@ -105,6 +106,11 @@ impl RunResult {
             Ending::LostStartRace => (
                 "Lost a race with Maelstrom's start",
                 evidence(WarningKind::LostStartRace),
+            ),
+            Ending::BuildTool if self.verdict().is_none() => ("No reply to init", explanation),
+            Ending::BuildTool => (
+                "Valid, but Maelstrom would ignore the node",
+                evidence(WarningKind::BuildToolOutput),
             ),
             Ending::ScheduleMismatch => (
                 "The schedule no longer matches the run",

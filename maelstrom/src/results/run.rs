@@ -117,6 +117,7 @@ pub enum Outcome {
     /// - The recovery check ended before it saw the cluster work or fail.
     /// - No recovery check settled a suspicion.
     /// - A node lost the race with Maelstrom's start.
+    /// - A build tool may have written to the node's stdout or prevented its start.
     /// - The run did not follow its schedule.
     Inconclusive(String),
     /// The harness failed. This does not mean that the program is incorrect.
@@ -283,7 +284,7 @@ impl RunResult {
                 has_denied_warnings: self.denied_warnings.is_some(),
             }
             .ending(),
-            RunTermination::Aborted => Ending::of_aborted_run(&self.warnings),
+            RunTermination::Aborted => Ending::of_aborted_run(&self.warnings, self.breach.as_ref()),
             RunTermination::NotSimulated => Ending::NotSimulated,
             RunTermination::HarnessError => Ending::HarnessError,
             RunTermination::Overloaded => Ending::Overloaded,

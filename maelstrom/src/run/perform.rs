@@ -11,7 +11,7 @@ use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
 use super::{CheckedRun, Discarded, FinishedRun, Unfinished, housekeeping, is_fatal_to_all_runs};
-use crate::check::{Results, Verdict};
+use crate::check::{Breach, Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{MachineLoad, Metrics, RunResult, first_statement, format_against_limits};
@@ -44,6 +44,8 @@ pub struct Crashed {
     pub cause: String,
     /// Whether a node was alive but did not respond.
     pub has_hung: bool,
+    /// How the nodes broke the protocol, if that is the cause.
+    pub(super) breach: Option<Breach>,
     /// Where the nodes waited, if they were still alive.
     pub stacks: Stacks,
     /// The shell command that replays the run. Only a simulated run has such a command.
@@ -294,6 +296,7 @@ impl StartedRun<'_> {
             anyhow::Error::new(Crashed {
                 cause: format!("{failure:#}"),
                 has_hung: failure.is::<Hang>(),
+                breach: failure.downcast_ref().cloned(),
                 stacks,
                 replay: self.record.command.filter(|_| is_replayable),
                 directory: directory.path().to_owned(),

@@ -63,7 +63,7 @@ pub fn simulator_symptom(result: &RunResult) -> Option<&'static str> {
     match result.termination {
         // A storm is the nodes' doing, and takes seconds to simulate again.
         _ if result.warning(WarningKind::Storm).is_some() => None,
-        RunTermination::Aborted => Some("aborts"),
+        RunTermination::Aborted if result.ending() == Ending::Aborted => Some("aborts"),
         RunTermination::Checked(_) if has_stalled(result) => Some("stalls"),
         _ => None,
     }

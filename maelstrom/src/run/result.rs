@@ -121,6 +121,7 @@ pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> 
         termination,
         replay_command: Some(command_line(spec, seed)),
         has_hung: crash.is_some_and(|crash| crash.has_hung),
+        breach: crash.and_then(|crash| crash.breach.clone()),
         directory: crash.map(|crash| crash.directory.clone()),
         stacks: crash.map(|crash| crash.stacks.lines()).unwrap_or_default(),
         evidence: Vec::from_iter(crash.and_then(|crash| crash.stacks.note())),

@@ -9,7 +9,6 @@ use super::{Job, Purpose, RunPreferences, Storage};
 use crate::results::{Assessment, Bench, RunResult};
 use crate::run;
 use crate::seed::Seed;
-use crate::spec::command_line;
 
 /// Returns the announcement of a run that fails its job. `result` may still lack its explanation and some metrics.
 pub(super) fn failure_line(
@@ -23,11 +22,6 @@ pub(super) fn failure_line(
     if preferences.prints_each_result && job.bench != Bench::Simulated && ends_job {
         return None;
     }
-    let result = &RunResult {
-        // The assessment takes the program's name from this command.
-        replay_command: Some(command_line(&job.spec, seed)),
-        ..result.clone()
-    };
     let run = match job.bench {
         Bench::Maelstrom => "a run".to_owned(),
         _ => format!("seed {seed}"),

@@ -3,6 +3,7 @@
 
 use std::iter::repeat;
 
+use eddy_harness::ending::Ending;
 use eddy_harness::terminal::{print, print_in};
 use eddy_harness::text::counted;
 
@@ -190,7 +191,7 @@ impl ChallengeReport<'_> {
             Assessment::Inconclusive(_)
                 if result.is_incomplete()
                     || result.skip_reason.is_some()
-                    || !result.is_correct() =>
+                    || featured_run.is_some_and(|run| run.ending() == Ending::BuildTool) =>
             {
                 Vec::new()
             }

@@ -25,8 +25,8 @@ use anyhow::{Context, Result, bail};
 use eddy_supervisor::{Error, Guest};
 
 use eddy_harness::host::{
-    Build, Cancellation, Command, Debuggers, Event, Hang, Host, Interrupts, Outputs, RecentOutput,
-    SHELL_HINT, StderrLine, TooManyMessages, file_names, raise_file_limit,
+    Build, BuildTool, Cancellation, Command, Debuggers, Event, Hang, Host, Interrupts, Outputs,
+    RecentOutput, SHELL_HINT, StderrLine, TooManyMessages, file_names, raise_file_limit,
 };
 use eddy_harness::limits::BACKLOG_BYTES;
 use eddy_harness::net::parse_line;
@@ -218,7 +218,9 @@ impl SupervisedHost {
                 node: index,
                 report: format!("Node {} is in an endless loop: {error}.", node.name),
             }),
-            Err(error) => bail!(CannotSimulate::for_node(&node.name, error)),
+            Err(error) => {
+                bail!(CannotSimulate::for_node(&node.name, error).behind(self.build.tool()))
+            }
         }
         let exit_event = guest.exit_status().map(|status| {
             lines.extend(self.outputs.end_stdout(index));
@@ -300,6 +302,10 @@ impl Node {
 impl Host for SupervisedHost {
     fn now(&self) -> Duration {
         self.now
+    }
+
+    fn build_tool(&self) -> Option<BuildTool> {
+        self.build.tool()
     }
 
     fn is_own_limit(&self, error: &anyhow::Error) -> bool {

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use eddy_harness::host::BuildTool;
 use eddy_supervisor::Error;
 
 use super::container;
@@ -29,6 +30,17 @@ impl CannotSimulate {
             node: Some(name.to_owned()),
             cause: cause.to_string(),
         }
+    }
+
+    /// Adds how to start the node without its build tool, if it has one.
+    pub(super) fn behind(mut self, tool: Option<BuildTool>) -> CannotSimulate {
+        if let Some(BuildTool { name, advice, .. }) = tool {
+            self.cause += &format!(
+                ". The cause may be {name}. {}",
+                advice.trim_end_matches('.')
+            );
+        }
+        self
     }
 
     /// Returns only the cause of the error, without the advice that follows it in the full message.

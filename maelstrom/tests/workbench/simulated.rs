@@ -194,14 +194,48 @@ fn wrapper_builds_a_stale_node_exactly_once() {
 #[test]
 fn output_of_a_build_tool_is_not_called_a_bug() {
     let Some(eddy) = python_fixture() else { return };
-    let script = "#!/bin/sh\necho '[INFO] Scanning for projects'\nexec ./node retry\n";
-    for (name, expected) in [("mvn", "INCONCLUSIVE"), ("run", "NOT SOLVED")] {
-        write_executable(&eddy.path(name), script);
-        let mut command = eddy.command(&format!("test 3a --seed 1 --time-limit 1 --bin ./{name}"));
-        let output = String::from_utf8(command.output().unwrap().stdout).unwrap();
-        assert!(output.contains(expected), "{output}");
-        assert_eq!(output.contains("target/classes"), name == "mvn", "{output}");
+    write_executable(&eddy.path("run"), "#!/bin/sh\nexec ./mvn exec:java\n");
+    for (program, script) in [
+        ("mvn", "echo '[INFO] Scanning'; exec ./node retry"),
+        ("run", "echo '[INFO] Scanning'; exec ./node retry"),
+        // Maven's color code garbles the reply to `init`.
+        ("mvn", r"printf '\033[0m'; exec ./node retry"),
+        ("mvn", "echo '[ERROR] No such plugin'; exit 1"),
+    ] {
+        write_executable(&eddy.path("mvn"), &format!("#!/bin/sh\n{script}\n"));
+        eddy.run(&format!(
+            "test g-set --node-count 1 --seed 1 --time-limit 1 --bin ./{program}"
+        ))
+        .expect(1, &["INCONCLUSIVE", "target/classes"]);
     }
+}
+
+#[test]
+fn build_tool_excuses_only_what_precedes_the_reply_to_init() {
+    let Some(eddy) = python_fixture() else { return };
+    for (program, script, reason) in [
+        ("run", "echo starting; exec ./node retry", "`starting`"),
+        (
+            "mvn",
+            "echo '[INFO]'; ./node retry | sed -u '3i debugging'",
+            "`debugging`",
+        ),
+        ("mvn", "echo '[INFO]'; sed -u 3q | ./node retry", "exited"),
+    ] {
+        write_executable(&eddy.path(program), &format!("#!/bin/sh\n{script}\n"));
+        eddy.run(&format!(
+            "test g-set --node-count 1 --seed 1 --time-limit 1 --bin ./{program}"
+        ))
+        .expect(1, &["NOT SOLVED", reason]);
+    }
+}
+
+#[test]
+fn slow_start_of_a_build_tool_is_not_called_a_bug() {
+    let Some(eddy) = python_fixture() else { return };
+    write_executable(&eddy.path("gradlew"), "#!/bin/sh\nexec sleep 100\n");
+    eddy.run("test 1 --bench eddy --init-timeout 1 --bin ./gradlew")
+        .expect(1, &["INCONCLUSIVE", "--init-timeout", "installDist"]);
 }
 
 #[test]

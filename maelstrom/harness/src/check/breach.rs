@@ -42,6 +42,15 @@ impl Breach {
         }
     }
 
+    /// Creates the error for a missing `init_ok` that may be the fault of the node's build tool.
+    pub(crate) fn by_build_tool(headline: String) -> Breach {
+        Breach {
+            kind: WarningKind::BuildToolOutput,
+            headline,
+            explains_run: true,
+        }
+    }
+
     /// Returns the headline, followed by the run's `other_problem` unless that follows from the breach.
     pub fn introduce(&self, other_problem: &str) -> String {
         if self.explains_run {

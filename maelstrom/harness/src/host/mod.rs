@@ -6,6 +6,7 @@
 //! goes through [`Host::wait`]. The rest of the harness (the event loop, the network, the workloads and the nemesis)
 //! therefore works the same way with every host.
 
+mod build_tool;
 mod file_name;
 mod hang;
 mod message_limit;
@@ -23,6 +24,8 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::stacks::Dump;
+#[doc(hidden)]
+pub use build_tool::BuildTool;
 pub use file_name::file_names;
 #[doc(hidden)]
 pub use hang::Hang;
@@ -172,6 +175,12 @@ pub trait Host {
     #[doc(hidden)]
     fn is_own_limit(&self, _error: &anyhow::Error) -> bool {
         false
+    }
+
+    /// Returns the build tool that shares its stdout with the nodes, if any.
+    #[doc(hidden)]
+    fn build_tool(&self) -> Option<BuildTool> {
+        None
     }
 
     /// Sets the pace, which is the speed of the host's clock relative to real time. A pace of 0 stops the clock. Hosts

@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 
 use super::calls::{Call, CallOutcome};
 use crate::check::Breach;
-use crate::host::{Hang, Host, RecentOutput};
+use crate::host::{BuildTool, Hang, Host, RecentOutput};
 use crate::net::{Message, Net};
 use crate::warning::WarningKind;
 
@@ -19,6 +19,8 @@ const MAX_EXCERPT_CHARS: usize = 200;
 pub(super) struct Symptoms {
     /// A sentence about the first output that broke the protocol.
     breach: Option<String>,
+    /// A sentence about the first output that may be a build tool's.
+    tool_output: Option<String>,
     other_warnings: Vec<String>,
     pub last_delivered: Option<Message>,
 }
@@ -27,6 +29,8 @@ impl Symptoms {
     pub fn add(&mut self, kind: WarningKind, sentence: &str) {
         if WarningKind::BREACHES.contains(&kind) {
             self.breach.get_or_insert_with(|| sentence.to_owned());
+        } else if kind == WarningKind::BuildToolOutput {
+            self.tool_output.get_or_insert_with(|| sentence.to_owned());
         } else if self.other_warnings.len() < MAX_PRINTED_WARNINGS {
             self.other_warnings.push(sentence.to_owned());
         }
@@ -69,15 +73,38 @@ impl Suspect<'_> {
                 WarningKind::UnusableReplies,
                 &format!("{text}. Its {request_type} request got no usable reply")
             )),
-            (CallOutcome::Timeout, None) => bail!(Hang {
-                node: self.index,
-                report: format!(
-                    "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
+            (CallOutcome::Timeout, None) => {
+                let error = anyhow::Error::new(Hang {
+                    node: self.index,
+                    report: format!(
+                        "Node {name} did not answer {request_type} in time: expected a line on its stdout with \
                  \"type\":\"{reply_type}\" and the request's msg_id as \"in_reply_to\".{}",
-                    self.describe_symptoms()
-                )
-            }),
+                        self.describe_symptoms()
+                    ),
+                });
+                if request_type == "init" {
+                    Err(self.start_error(error))
+                } else {
+                    Err(error)
+                }
+            }
         }
+    }
+
+    /// Returns the error for a node that has exited or timed out before `init_ok`. Its build tool may have garbled the
+    /// reply, or not have started the node.
+    pub fn start_error(&self, error: anyhow::Error) -> anyhow::Error {
+        let doubt = match (&self.symptoms.tool_output, self.host.build_tool()) {
+            (Some(sentence), _) => sentence.clone(),
+            // A build takes no virtual time.
+            (None, Some(BuildTool { name, advice, .. }))
+                if error.is::<Hang>() && self.host.is_real_time() =>
+            {
+                format!("{name} may need more time than --init-timeout allows. {advice}")
+            }
+            (None, _) => return error,
+        };
+        anyhow::Error::new(Breach::by_build_tool(format!("{doubt}\n{error}")))
     }
 
     /// Describes the recent output of an unresponsive node, with one observation per line.

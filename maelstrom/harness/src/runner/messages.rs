@@ -7,6 +7,7 @@ use anyhow::Result;
 
 use super::Runner;
 use super::quote::{PROBLEM_CHARS_MAX, quote};
+use crate::host::BuildTool;
 use crate::net::{
     Body, EndpointId, Message, Role, SendError, body_text, is_reply, parse_line, with_escapes,
 };
@@ -132,8 +133,7 @@ impl Runner<'_> {
                 if let Some(escaped) = with_escapes(line) {
                     return self.handle_line(node, &escaped);
                 }
-                self.warn_about_line(node, WarningKind::MalformedLine, &problem, line);
-                return;
+                return self.warn_about_malformed_line(node, &problem, line);
             }
         };
         if !parsed.rest.is_empty() {
@@ -214,6 +214,22 @@ impl Runner<'_> {
         }
     }
 
+    /// Blames the node for a line that is not a message, unless its build tool may have written the line.
+    fn warn_about_malformed_line(&mut self, node: usize, problem: &str, line: &str) {
+        let is_starting = self.calls.init_client(node).is_some();
+        match self.host.build_tool() {
+            Some(BuildTool { name, advice, .. }) if is_starting && !line.starts_with('{') => {
+                let text = format!(
+                    "`{}` on stdout, which is not a message and may come from {name}. {advice}",
+                    quote(line)
+                );
+                let kind = WarningKind::BuildToolOutput;
+                self.warn_about(EndpointId::of_node(node), kind, &text);
+            }
+            _ => self.warn_about_line(node, WarningKind::MalformedLine, problem, line),
+        }
+    }
+
     fn warn_about_line(&mut self, node: usize, kind: WarningKind, problem: &str, line: &str) {
         let text = format!(
             "a bad line on stdout, `{}`: {}",
@@ -231,11 +247,12 @@ impl Runner<'_> {
         if let Some(node) = node {
             self.nodes.states[node].symptoms.add(kind, &sentence);
         }
-        // A breach may become the headline, which needs a subject.
-        let is_breach = WarningKind::BREACHES.contains(&kind);
+        // A headline needs a subject.
+        let may_be_headline =
+            WarningKind::BREACHES.contains(&kind) || kind == WarningKind::BuildToolOutput;
         let count = self
             .warnings
-            .add(kind, node, if is_breach { &sentence } else { text });
+            .add(kind, node, if may_be_headline { &sentence } else { text });
         if count <= MAX_PRINTED_WARNINGS {
             let suffix = match count {
                 MAX_PRINTED_WARNINGS => {

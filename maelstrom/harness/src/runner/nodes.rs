@@ -176,7 +176,11 @@ impl Runner<'_> {
     /// Returns the error for a node that exited unexpectedly. `report` describes the exit.
     pub fn exit_error(&self, node: usize, report: &str) -> anyhow::Error {
         let symptoms = &self.nodes.states[node].symptoms;
-        anyhow!("{report}\n{}", symptoms.describe_last_message(&self.net))
+        let error = anyhow!("{report}\n{}", symptoms.describe_last_message(&self.net));
+        match self.calls.init_client(node) {
+            Some(_) => self.suspect(node).start_error(error),
+            None => error,
+        }
     }
 
     /// If `error` is a [`Hang`], adds the last message that the node received.

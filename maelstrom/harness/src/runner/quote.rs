@@ -21,6 +21,8 @@ const CONTEXT_BYTES: usize = 60;
 /// Quotes a line or a body. A long object keeps its field names, and long text that is not JSON keeps the surroundings
 /// of its syntax error.
 pub(super) fn quote(text: &str) -> String {
+    // A terminal would hide a color code, which may be all that is wrong with the text.
+    let text = &text.replace('\x1b', "\\e");
     if text.chars().count() <= QUOTE_CHARS_MAX {
         return text.to_owned();
     }

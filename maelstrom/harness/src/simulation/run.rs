@@ -188,8 +188,8 @@ impl Run {
     /// Returns how the run ended.
     #[doc(hidden)]
     pub fn ending(&self) -> Ending {
-        if self.failure().is_some() {
-            return Ending::Aborted;
+        if let Some(failure) = self.failure() {
+            return Ending::of_aborted_run(self.warnings(), failure.downcast_ref());
         }
         Ending::of(&self.results, self.warnings())
     }

@@ -246,6 +246,8 @@ warning_kinds! {
     /// Replies that break the protocol, and because of which a kind of request never succeeded, the recovery check failed,
     /// or the history cannot be checked.
     UnusableReplies => Proof("unusable-replies", "unusable reply", "unusable replies"),
+    /// A line on standard output that may come from the build tool that starts the node, because it precedes `init_ok`.
+    BuildToolOutput => Note("build-tool-output", "line that may be a build tool's", "lines that may be a build tool's"),
 }
 
 impl WarningKind {
@@ -352,6 +354,7 @@ impl WarningKind {
                 | WarningKind::ReplyToGoneClient
                 | WarningKind::RepeatedInitOk
                 | WarningKind::LostStartRace
+                | WarningKind::BuildToolOutput
         )
     }
 
@@ -368,6 +371,7 @@ impl WarningKind {
                 | WarningKind::TextAfterMessage
                 | WarningKind::MalformedReply
                 | WarningKind::MessageBeforeInit
+                | WarningKind::BuildToolOutput
         )
     }
 }

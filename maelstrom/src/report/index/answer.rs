@@ -90,6 +90,9 @@ fn run_result(
         };
         return RunResult {
             termination,
+            breach: summary
+                .failure
+                .and_then(|error| error.downcast_ref().cloned()),
             ..RunResult::default()
         };
     };

@@ -16,7 +16,7 @@ use tempfile::TempDir;
 
 use super::target::is_self_contained;
 use super::{CancelReason, Cancellation, Command};
-use crate::host::{Interrupted, scratch_directory};
+use crate::host::{BuildTool, Interrupted, scratch_directory};
 
 /// A shared handle to one build of a program.
 #[derive(Clone, Debug)]
@@ -25,6 +25,7 @@ pub struct Build(Arc<State>);
 #[derive(Debug)]
 struct State {
     command: Command,
+    tool: Option<BuildTool>,
     /// The files whose changes count, each with its [stamp](file_stamp) at the start.
     files: Vec<(PathBuf, Option<String>)>,
     cancellation: Cancellation,
@@ -62,6 +63,7 @@ impl Build {
         };
         Build(Arc::new(State {
             original: File::open(&command.program).ok().filter(|_| may_continue),
+            tool: BuildTool::of_command(&command.program, &command.arguments),
             command,
             files: files.into_iter().map(with_stamp).collect(),
             cancellation,
@@ -75,6 +77,11 @@ impl Build {
     /// Returns the command as the user gave it.
     pub fn command(&self) -> &Command {
         &self.0.command
+    }
+
+    /// Returns the build tool that the command runs, if any.
+    pub fn tool(&self) -> Option<BuildTool> {
+        self.0.tool
     }
 
     /// Returns a text that differs between any two builds.

@@ -34,7 +34,7 @@ use rustix::process::{Resource, Signal};
 use tempfile::TempDir;
 
 use super::output::Outputs;
-use super::{Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
+use super::{BuildTool, Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
 use crate::clock::Clock;
 use crate::limits::BACKLOG_BYTES;
 use crate::stacks::Dump;
@@ -390,6 +390,10 @@ impl ProcessHost {
 impl Host for ProcessHost {
     fn now(&self) -> Duration {
         self.clock.reading_at(self.created_at.elapsed())
+    }
+
+    fn build_tool(&self) -> Option<BuildTool> {
+        self.build.tool()
     }
 
     fn is_real_time(&self) -> bool {
