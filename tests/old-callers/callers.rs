@@ -10,3 +10,5 @@ mod v0_1;
 mod v0_2;
 mod v0_2_1;
 mod v0_2_2;
+mod v0_2_3;
+mod v0_2_4;
