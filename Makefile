@@ -56,7 +56,7 @@ test: ## Runs the tests; with NO_SKIPS=1 a missing tool is a failure
 	@$(LIST_SKIPS)
 
 .PHONY: ci
-ci: lint ## Checks format, lints and generated files, and runs the tests that need a browser or WebAssembly
+ci: lint ## Checks format, lints and generated files, and runs the tests that are slow or need a browser or WebAssembly
 	@mkdir -p target && : > $(SKIPS)
 	$(CARGO) test --workspace --no-fail-fast --locked --tests -- --ignored $(CI_TESTS)
 	@$(LIST_SKIPS)

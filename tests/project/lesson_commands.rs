@@ -189,6 +189,7 @@ fn each_step_shows_a_test_and_each_fix_one_that_rejects_the_step_before() {
 
 /// Only the first seed runs, so a command has to reject a step with that seed.
 #[test]
+#[ignore = "compiles and simulates most steps of every lesson; `make ci` runs it"]
 fn test_of_each_fix_rejects_the_step_before_and_accepts_the_step() {
     run_pages("fixes", |steps| {
         let fixes = steps
