@@ -37,13 +37,13 @@ impl Uplink {
         });
     }
 
-    /// Replaces the timetable, and reschedules the held items unless they have waited for a whole interval.
+    /// Replaces the timetable, and reschedules the held items. However the schedule shifts, they wait for at most one interval.
     pub(crate) fn set_timetable(&mut self, timetable: Option<Timetable>, now: Instant) {
         self.timetable = timetable;
         if let Some(held) = self.held.as_mut().filter(|held| held.send_at > now) {
-            held.send_at = timetable
-                .filter(|timetable| now < held.since + timetable.interval)
-                .map_or(now, |timetable| timetable.send_at(now));
+            held.send_at = timetable.map_or(now, |timetable| {
+                (held.since + timetable.interval).clamp(now, timetable.send_at(now))
+            });
         }
     }
 

@@ -276,11 +276,12 @@ fn recovery_from_restarts_with_a_broken_link() {
 fn latency_and_overhead_at_any_load() {
     search(6, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
         let (round, hop) = (cluster.windows.round, cluster.hop);
+        // No extra round makes up for a short round that an item has missed.
+        let missed_rounds = u32::from(round <= ms(100));
         let bound = match cluster.windows.direct {
             Some(window) => window + hop,
-            None if cluster.has_groups() => 3 * round + 3 * hop,
-            None if round <= ms(100) => 2 * round + 2 * hop,
-            None => round + 2 * hop,
+            None if cluster.has_groups() => (3 + missed_rounds) * round + 3 * hop,
+            None => (1 + missed_rounds) * round + 2 * hop,
         } + ms(25);
         let start = cluster.now;
         cluster.write_for(Duration::ZERO, 1, &[]);

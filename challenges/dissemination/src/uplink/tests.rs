@@ -59,3 +59,15 @@ fn held_items_move_with_the_timetable_and_report_their_wait() {
     assert_eq!(uplink.release(now + ms(592)), ms(292));
     assert_eq!(uplink.send_at(), None);
 }
+
+#[test]
+fn later_timetable_holds_an_item_for_at_most_one_interval() {
+    let now = Instant::now();
+    let mut uplink = Uplink::default();
+    uplink.set_timetable(Some(timetable(400, 0, now)), now);
+    uplink.hold(now + ms(200));
+    for arrival in [now + ms(400), now + ms(550)] {
+        uplink.set_timetable(Some(timetable(400, 0, arrival)), arrival);
+    }
+    assert_eq!(uplink.send_at(), Some(now + ms(600)));
+}
