@@ -191,12 +191,13 @@ impl Cluster<i64> {
     }
 
     /// Returns the bound on the time from the end of a partition of up to 16 s until all nodes agree. Until an item has been
-    /// delivered, a hub knows no round trips.
+    /// delivered, a hub knows no round trips. A follower knows none until the hub has echoed one of its messages.
     fn recovery_bound(&self, start: Start) -> Duration {
         let bound = secs(2).max(2 * self.windows.round + ms(1200)) + 4 * self.hop;
-        match start {
-            Start::Warm => bound,
-            Start::Cold | Start::Restart(_) => bound + secs(2),
+        if start == Start::Warm && !self.knows_round_trip.contains(&false) {
+            bound
+        } else {
+            bound + secs(2)
         }
     }
 
@@ -243,6 +244,13 @@ fn recovery_from_restarts() {
         restarted.retain(|&node| node != survivor);
         down.retain(|&node| node != survivor);
         down.dedup();
+        // An idle group whose hub is dead depends on anti-entropy, so the bound needs a survivor in another group.
+        let hubs_of_survivors_are_down = (0..cluster.nodes.len())
+            .filter(|node| !restarted.contains(node) && !down.contains(node))
+            .all(|node| down.contains(&(node - node % cluster.group_size())));
+        if cluster.has_groups() && hubs_of_survivors_are_down {
+            return;
+        }
         cluster.restart_and_disconnect(&restarted, &down);
         // Either clients read from the restarted nodes at once, or the nodes wait for their cluster.
         let wait = if cluster.rng.random() {
