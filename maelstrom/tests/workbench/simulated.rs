@@ -202,7 +202,7 @@ fn output_of_a_build_tool_is_not_called_a_bug() {
         ("mvn", r"printf '\033[0m'; exec ./node retry"),
         ("mvn", "echo '[ERROR] No such plugin'; exit 1"),
     ] {
-        write_executable(&eddy.path("mvn"), &format!("#!/bin/sh\n{script}\n"));
+        write_executable(&eddy.path("mvn"), format!("#!/bin/sh\n{script}\n"));
         eddy.run(&format!(
             "test g-set --node-count 1 --seed 1 --time-limit 1 --bin ./{program}"
         ))
@@ -222,7 +222,7 @@ fn build_tool_excuses_only_what_precedes_the_reply_to_init() {
         ),
         ("mvn", "echo '[INFO]'; sed -u 3q | ./node retry", "exited"),
     ] {
-        write_executable(&eddy.path(program), &format!("#!/bin/sh\n{script}\n"));
+        write_executable(&eddy.path(program), format!("#!/bin/sh\n{script}\n"));
         eddy.run(&format!(
             "test g-set --node-count 1 --seed 1 --time-limit 1 --bin ./{program}"
         ))
