@@ -54,6 +54,15 @@ fn write_count(trial: &Trial, duration: Duration) -> usize {
     (trial.conditions.rate / 2.0 * duration.as_secs_f64()).round() as usize
 }
 
+/// Returns the time that an item loses if it misses its round. An extra round makes up for that, unless rounds are short.
+fn missed_round(round: Duration) -> Duration {
+    if round <= ms(100) {
+        round
+    } else {
+        Duration::ZERO
+    }
+}
+
 impl Cluster<i64> {
     fn go_through_start(&mut self, conditions: &Conditions) {
         self.hop = conditions.latency;
@@ -284,12 +293,10 @@ fn recovery_from_restarts_with_a_broken_link() {
 fn latency_and_overhead_at_any_load() {
     search(6, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
         let (round, hop) = (cluster.windows.round, cluster.hop);
-        // No extra round makes up for a short round that an item has missed.
-        let missed_rounds = u32::from(round <= ms(100));
         let bound = match cluster.windows.direct {
             Some(window) => window + hop,
-            None if cluster.has_groups() => (3 + missed_rounds) * round + 3 * hop,
-            None => (1 + missed_rounds) * round + 2 * hop,
+            None if cluster.has_groups() => 3 * round + missed_round(round) + 3 * hop,
+            None => round + missed_round(round) + 2 * hop,
         } + ms(25);
         let start = cluster.now;
         cluster.write_for(Duration::ZERO, 1, &[]);
@@ -343,7 +350,8 @@ fn latency_and_load_of_busy_groups() {
             *busiest as usize / 10 <= 4 * cluster.group_size(),
             "{busiest} messages in ten rounds: {trial}"
         );
-        cluster.assert_latency(trial, start, round + 3 * cluster.hop + ms(20), &[]);
+        let bound = round + missed_round(round) + 3 * cluster.hop + ms(20);
+        cluster.assert_latency(trial, start, bound, &[]);
     });
 }
 
