@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 
 use crate::program::Program;
 
+/// The challenges whose steps are not programs for the Rust starter.
+const NOT_TYPED_ALONG: [&str; 4] = ["echo", "jobs", "leader-election", "orders"];
+
 /// A numbered section with code, or "The one-file solution" if the reader can type and test it.
 pub struct Step {
     /// The challenge and the heading, such as `broadcast: 2. Retry`.
@@ -50,6 +53,7 @@ pub fn all_pages() -> Vec<Vec<Step>> {
     files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges"))
         .iter()
         .filter(|folder| folder.join("src/programs").is_dir())
+        .filter(|folder| !NOT_TYPED_ALONG.iter().any(|name| folder.ends_with(name)))
         .flat_map(|folder| follow_lesson(folder))
         .collect()
 }

@@ -196,8 +196,7 @@ fn raft_step() -> Step {
 }
 
 fn lin_kv_steps() -> Vec<Step> {
-    use lin_kv::steps::watched::Watched;
-    use lin_kv::{REQUEST_TIMEOUT, Strategy};
+    use lin_kv::{REQUEST_TIMEOUT, Strategy, Watched};
 
     let mut steps = steps_with_disks(THREE_NODES, |step: Strategy, cx, disk| {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);

@@ -10,7 +10,6 @@
 
 pub mod hardened;
 
-mod compat;
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
@@ -20,13 +19,8 @@ mod watched;
 pub use hardened::{Broadcast, Reply, Request, Windows};
 pub use strategy::Variant;
 
-// Kept only for backward compatibility.
+#[path = "../compat/mod.rs"]
+mod compat;
 #[doc(hidden)]
 #[deprecated]
-pub use compat::{Strategy, steps};
-#[doc(hidden)]
-#[deprecated(since = "0.2.0")]
-pub use compat::{batches, flood};
-#[doc(hidden)]
-#[deprecated]
-pub use steps::node;
+pub use compat::{Strategy, batches, flood, steps, steps::node};

@@ -1,9 +1,13 @@
 //! The `echo` binary, which runs either the final solution or the first step of the lesson.
 
+mod strategy;
+
 use std::process::ExitCode;
 
-use clap::{Parser, ValueEnum};
+use clap::Parser;
 use echo::Echo;
+
+use crate::strategy::Strategy;
 
 /// Challenge 1: a node that echoes each request.
 #[derive(Parser)]
@@ -15,16 +19,6 @@ struct Args {
     /// Any remaining arguments are accepted and ignored.
     #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
     ignored: Vec<String>,
-}
-
-/// The steps of the lesson, in order.
-#[derive(Clone, Copy, ValueEnum)]
-enum Strategy {
-    /// Read and write JSON lines by hand. Wrong, because unknown request types get no reply.
-    ByHand,
-    /// The final solution, which uses the glomers runtime. Alias: `simple`.
-    #[value(alias = "simple")]
-    Runtime,
 }
 
 fn main() -> ExitCode {

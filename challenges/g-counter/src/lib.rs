@@ -10,22 +10,18 @@
 
 pub mod hardened;
 
-mod compat;
 mod programs;
-mod protocol;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
 
+pub use hardened::protocol::{Reply, Request};
 pub use hardened::share;
 pub use hardened::{Ack, GCounter};
-pub use protocol::{Reply, Request};
 pub use strategy::Variant;
 
-// Kept only for backward compatibility.
+#[path = "../compat/mod.rs"]
+mod compat;
 #[doc(hidden)]
 #[deprecated]
-pub use compat::{Strategy, steps};
-#[doc(hidden)]
-#[deprecated]
-pub use steps::node;
+pub use compat::{Strategy, steps, steps::node};

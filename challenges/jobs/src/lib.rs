@@ -10,15 +10,11 @@
 //!
 //! `simple.rs` is a complete load balancer in one file, which shares no code with the policies. Read it first.
 
-mod compat;
 mod hardened;
-#[allow(
-    dead_code,
-    reason = "its `main` is used only when the file is built as a standalone program"
-)]
+mod programs;
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
-pub mod steps;
-mod variant;
+mod strategy;
 
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -28,12 +24,24 @@ use glomers::prelude::*;
 use self::hardened::balancer::Balancer;
 use self::hardened::message::{Answer, Capacity, JobId, Outcome, Report, Run, StatusQuery};
 use self::hardened::{delivery, polling};
-use self::steps::Kind as PolicyKind;
+use self::strategy::Kind as PolicyKind;
 
 pub use hardened::message;
-pub use steps as policy;
 #[doc(hidden)]
-pub use variant::Variant;
+pub use strategy::Variant;
+
+#[path = "../compat/mod.rs"]
+mod compat;
+#[doc(hidden)]
+#[deprecated]
+pub use compat::steps;
+
+/// The policies that choose a worker for each job. A policy uses only its node's local view, and sends no messages.
+pub mod policy {
+    pub use crate::hardened::policy::*;
+    pub use crate::programs::*;
+    pub use crate::strategy::Kind;
+}
 
 /// The slots that a worker may have. Every load report lists all of them. Eddy has the same limit.
 const SLOTS: RangeInclusive<u64> = 1..=10_000;

@@ -10,7 +10,6 @@
 
 pub mod hardened;
 
-mod compat;
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
@@ -21,13 +20,8 @@ pub use hardened::settings::Settings;
 pub use hardened::{Kafka, Reply, Request};
 pub use strategy::Variant;
 
-// Kept only for backward compatibility.
+#[path = "../compat/mod.rs"]
+mod compat;
 #[doc(hidden)]
 #[deprecated]
-pub use compat::{Strategy, steps};
-#[doc(hidden)]
-#[deprecated]
-pub use steps::logs;
-#[doc(hidden)]
-#[deprecated]
-pub use steps::node;
+pub use compat::{Strategy, steps, steps::logs, steps::node};

@@ -12,16 +12,13 @@
 //!
 //! `simple.rs` is a complete lease-based solution in one file. It needs no disk, and shares no code with the strategies.
 
+#[path = "../compat/mod.rs"]
 mod compat;
 mod hardened;
-#[allow(
-    dead_code,
-    reason = "its `main` is used only when the file is built as a standalone program"
-)]
+mod programs;
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
-mod steps;
 mod strategy;
-mod variant;
 
 use std::collections::BTreeMap;
 
@@ -30,12 +27,12 @@ use raft::Disk;
 
 pub use hardened::clock::Clock;
 pub use hardened::{CLOCK_RATE_ERROR, Elector, Lease, Output, Timing, message};
-pub use steps::bully;
-pub use steps::bully::Bully;
-pub use steps::first_live::FirstLive;
+pub use programs::step1_first_live::FirstLive;
+pub use programs::step2_bully as bully;
+pub use programs::step2_bully::Bully;
 pub use strategy::Strategy;
 #[doc(hidden)]
-pub use variant::Variant;
+pub use strategy::Variant;
 
 /// A number that identifies a period of leadership. Each term should have at most one leader, and a new leader should
 /// have a higher term than all earlier leaders.
@@ -50,7 +47,7 @@ pub enum Request {
     /// A message between nodes that use the [`Bully`] strategy.
     Bully(bully::Message),
     /// A message between nodes that use the [`FirstLive`] strategy.
-    FirstLive(steps::first_live::Heartbeat),
+    FirstLive(programs::step1_first_live::Heartbeat),
     /// A message between nodes that use the [`Lease`] strategy.
     Lease(message::Envelope),
 }

@@ -1,10 +1,11 @@
 //! Selects one of the election strategies that the lesson in `README.md` presents.
 
 use clap::ValueEnum;
-use glomers::{Context, Result};
+use clap::builder::PossibleValue;
+use glomers::{AnyNode, Context, Result};
 use raft::Disk;
 
-use crate::{Clock, LeaderElection, Timing};
+use crate::{Clock, LeaderElection, Timing, simple};
 
 /// How a leader is chosen. The variants appear in the same order as in the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -37,6 +38,54 @@ impl Strategy {
             Self::Bully => Ok(LeaderElection::bully(cx)),
             Self::Majority => Ok(LeaderElection::majority(cx)),
             Self::Lease => LeaderElection::lease(cx, disk()?, timing, clock),
+        }
+    }
+}
+
+/// A value of `--strategy`. Callers may match on [`Strategy`] exhaustively, so the one-file solution cannot be added there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Variant {
+    /// A step of the lesson. The last step is the hardened solution.
+    Step(Strategy),
+    /// The one-file solution.
+    Simple,
+}
+
+impl ValueEnum for Variant {
+    /// The hardened solution comes last, where the book expects it.
+    fn value_variants<'a>() -> &'a [Self] {
+        &[
+            Self::Step(Strategy::FirstLive),
+            Self::Step(Strategy::Bully),
+            Self::Step(Strategy::Majority),
+            Self::Simple,
+            Self::Step(Strategy::Lease),
+        ]
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        match self {
+            Self::Step(step) => step.to_possible_value(),
+            Self::Simple => Some(
+                PossibleValue::new("simple").help("The one-file solution: a lease, without a disk"),
+            ),
+        }
+    }
+}
+
+impl Variant {
+    /// Creates a node of this variant. The arguments and errors are those of [`Strategy::node`].
+    pub fn node<D: Disk>(
+        self,
+        cx: &Context,
+        disk: impl FnOnce() -> Result<D>,
+        timing: Timing,
+        clock: Clock,
+    ) -> Result<AnyNode> {
+        match self {
+            Self::Step(strategy) => strategy.node(cx, disk, timing, clock).map(AnyNode::new),
+            Self::Simple => Ok(AnyNode::new(simple::Election::new(cx))),
         }
     }
 }

@@ -7,11 +7,9 @@
 //! 3. [`hardened`] contains [`LinKv`], the default solution, which builds on the [`raft`] crate.
 
 pub mod hardened;
-pub mod steps;
 
-mod compat;
 mod programs;
-#[allow(dead_code, reason = "only a standalone build calls its `main`")]
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
 mod watched;
@@ -20,9 +18,12 @@ pub use hardened::registers;
 pub use hardened::registers::{Change, Refusal, Registers};
 pub use hardened::{LinKv, REQUEST_TIMEOUT, Reply, Request};
 pub use strategy::Strategy;
+#[doc(hidden)]
+pub use watched::Watched;
 
-// Kept only for backward compatibility.
+#[path = "../compat/mod.rs"]
+mod compat;
 #[doc(hidden)]
 #[deprecated]
-#[allow(deprecated, reason = "this path is deprecated too")]
-pub use steps::node;
+#[allow(deprecated, reason = "these paths are deprecated too")]
+pub use compat::{steps, steps::node};

@@ -7,8 +7,7 @@ use raft::{Disk, Options};
 
 use crate::LinKv;
 use crate::programs::{step1_copies, step2_primary, step3_successor, step4_majority};
-use crate::steps::watched::Watched;
-use crate::watched::{show_replica, watched};
+use crate::watched::{Watched, show_replica, watched};
 
 /// How the store is replicated: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -11,21 +11,17 @@
 //! - Module `node` routes requests to shard leaders.
 //! - Module `orders` coordinates each order across shards, using two-phase commit.
 //!
-//! The README builds up to this solution in steps. [`Strategy`] lists the steps, and module `steps` implements them.
+//! The README builds up to this solution in steps. [`Strategy`] lists the steps, and module `programs` implements them.
 //! The steps reuse as much of the final solution's code as possible. Some steps use primary-backup replication (module
-//! `steps::primary`) instead of Raft groups.
+//! `programs::primary`) instead of Raft groups.
 //!
 //! `simple.rs` is a complete shop in one file, which keeps a single log in lin-kv. Read it first.
 
 mod hardened;
-#[allow(
-    dead_code,
-    reason = "its `main` is used only when the file is built as a standalone program"
-)]
+mod programs;
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
-mod steps;
 mod strategy;
-mod variant;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,7 +35,7 @@ pub use hardened::ring::{POINTS, Ring};
 pub use hardened::shop;
 pub use strategy::Strategy;
 #[doc(hidden)]
-pub use variant::Variant;
+pub use strategy::Variant;
 
 use crate::hardened::archive::Files;
 use crate::hardened::consensus::Groups;
@@ -49,10 +45,10 @@ use crate::hardened::registration::Registration;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{PaymentStatus, ShardId};
 use crate::hardened::{batching, consensus, registration, statistics};
-use crate::steps::bully::HighestId;
-use crate::steps::one_node::OneNode;
-use crate::steps::primary::{self, PrimaryBackup};
-use crate::steps::ring::FirstLive;
+use crate::programs::primary::{self, PrimaryBackup};
+use crate::programs::step1_one_node::OneNode;
+use crate::programs::step2_bully::HighestId;
+use crate::programs::variant_ring::FirstLive;
 
 /// The default request timeout. It is shorter than the five-second timeout of the workload's clients.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);

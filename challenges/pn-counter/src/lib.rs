@@ -10,18 +10,20 @@
 //! [`Strategy`] creates a node of any of them.
 
 pub mod hardened;
-pub mod node;
-#[doc(hidden)]
-#[deprecated(note = "use `Strategy`")]
-pub mod steps;
 
-mod compat;
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
 mod watched;
 
-pub use hardened::{PnCounter, ROUND, Total};
+pub use hardened::{PnCounter, ROUND, Total, node};
 pub use node::{Reply, Request};
 pub use strategy::Strategy;
+
+#[path = "../compat/mod.rs"]
+mod compat;
+#[doc(hidden)]
+#[deprecated]
+#[allow(deprecated, reason = "these paths are deprecated too")]
+pub use compat::steps;

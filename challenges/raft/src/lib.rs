@@ -92,6 +92,7 @@
 //! ```
 
 mod admission;
+#[path = "../compat/mod.rs"]
 mod compat;
 mod disk;
 mod envelope;

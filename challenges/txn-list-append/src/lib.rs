@@ -10,13 +10,9 @@
 //! [`Variant`] creates a node of any of them.
 
 pub mod hardened;
-#[doc(hidden)]
-#[deprecated(note = "use `Variant`")]
-pub mod steps;
 
-mod compat;
 mod programs;
-#[allow(dead_code, reason = "only a standalone build calls its `main`")]
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
 
@@ -25,20 +21,9 @@ pub use hardened::lists::{Function, Lists, MicroOp, Transaction};
 pub use hardened::{REQUEST_TIMEOUT, RaftNode, Reply, Request};
 pub use strategy::Variant;
 
-// Kept only for backward compatibility.
+#[path = "../compat/mod.rs"]
+mod compat;
 #[doc(hidden)]
 #[deprecated]
-pub use compat::Database;
-#[doc(hidden)]
-#[deprecated]
-pub use compat::Strategy;
-#[doc(hidden)]
-#[deprecated]
-pub use compat::hardened::*;
-#[doc(hidden)]
-#[deprecated]
-pub use compat::root::*;
-#[doc(hidden)]
-#[deprecated]
-#[allow(deprecated, reason = "this path is deprecated too")]
-pub use steps::node;
+#[allow(deprecated, reason = "these paths are deprecated too")]
+pub use compat::{Database, Strategy, hardened::OnLog, root::OnRoot, steps, steps::node};

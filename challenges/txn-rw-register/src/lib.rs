@@ -9,16 +9,9 @@
 //! [`Variant`] creates a node of any of them.
 
 pub mod hardened;
-#[doc(hidden)]
-#[deprecated(note = "use `Variant`")]
-pub mod steps;
 
-mod compat;
 mod programs;
-#[allow(
-    dead_code,
-    reason = "its `main` is used only when the file is built as a standalone program"
-)]
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
 mod watched;
@@ -30,17 +23,15 @@ pub use hardened::store;
 pub use hardened::{ROUND_INTERVAL, Registers, Reply, Request, WriteSet};
 pub use strategy::Variant;
 
-// Kept only for backward compatibility.
-#[doc(hidden)]
-#[deprecated]
-pub use compat::Strategy;
-#[doc(hidden)]
-#[deprecated]
-#[allow(deprecated, reason = "this path is deprecated too")]
-pub use steps::node;
-
 /// The key that identifies a register.
 pub type Key = Integer;
 
 /// A register's key and its new value.
 pub type Write = (Key, Integer);
+
+#[path = "../compat/mod.rs"]
+mod compat;
+#[doc(hidden)]
+#[deprecated]
+#[allow(deprecated, reason = "these paths are deprecated too")]
+pub use compat::{Strategy, steps, steps::node};

@@ -5,11 +5,7 @@
 //! - [`hardened`] has [`UniqueIds`], the default solution.
 
 pub mod hardened;
-#[doc(hidden)]
-#[deprecated(note = "use `Strategy`")]
-pub mod steps;
 
-mod compat;
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
@@ -19,8 +15,9 @@ mod watched;
 pub use hardened::{Reply, Request, UniqueIds};
 pub use strategy::Strategy;
 
-// Kept only for backward compatibility.
+#[path = "../compat/mod.rs"]
+mod compat;
 #[doc(hidden)]
 #[deprecated]
-#[allow(deprecated, reason = "this path is deprecated too")]
-pub use steps::node;
+#[allow(deprecated, reason = "these paths are deprecated too")]
+pub use compat::{steps, steps::node};

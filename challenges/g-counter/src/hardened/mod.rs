@@ -15,6 +15,7 @@
 //!
 //! Start with module `share`. In this file, `add` and `read` serve clients, and `sync_with_store` talks to seq-kv.
 
+pub(crate) mod protocol;
 pub mod share;
 
 use std::collections::BTreeMap;
@@ -24,8 +25,8 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::sleep_until;
 
+use crate::hardened::protocol::{Reply, Request};
 use crate::hardened::share::Share;
-use crate::protocol::{Reply, Request};
 
 /// The point at which an add is acknowledged to the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

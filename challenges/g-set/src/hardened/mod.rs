@@ -5,6 +5,8 @@
 //! and replicate them later, and all replicas converge. The [`dissemination`] crate sends the elements in batches, once
 //! per gossip round. One node, the *hub*, relays the batches to all other nodes.
 
+pub mod node;
+
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 

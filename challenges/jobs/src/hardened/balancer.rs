@@ -17,8 +17,8 @@ use crate::PeerRequest;
 use crate::hardened::intake::{Intake, WorkerIndex};
 use crate::hardened::message::{Answer, Attempt, Capacity, JobId, Mode, Outcome, Report, Run};
 use crate::hardened::peer::{DecayingCount, Peer};
+use crate::hardened::policy::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 use crate::hardened::worker::Worker;
-use crate::steps::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 
 /// The maximum interval between scheduling passes while jobs are waiting.
 const MAX_PASS_INTERVAL: Duration = Duration::from_millis(10);

@@ -18,9 +18,9 @@ use tokio::time::Instant;
 use crate::PeerRequest;
 use crate::hardened::balancer::{Assignment, Balancer};
 use crate::hardened::message::{Answer, Attempt, Mode, Outcome, Run, StatusQuery};
+use crate::hardened::policy::Job;
 use crate::hardened::polling::{AttemptResult, OVERDUE_AFTER, poll_job_status};
 use crate::hardened::worker::{JobStatus, Refusal};
-use crate::steps::Job;
 
 /// The interval between status queries for a forwarded job.
 const FORWARDED_QUERY_INTERVAL: Duration = Duration::from_millis(500);

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use crate::hardened::expiring::ExpiringMap;
 use crate::hardened::message::{Attempt, JobId};
-use crate::steps::Job;
+use crate::hardened::policy::Job;
 
 /// A job that has not completed yet.
 struct OpenJob {

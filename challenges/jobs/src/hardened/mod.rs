@@ -10,5 +10,6 @@ pub(crate) mod health;
 pub(crate) mod intake;
 pub mod message;
 pub(crate) mod peer;
+pub(crate) mod policy;
 pub(crate) mod polling;
 pub(crate) mod worker;

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::hardened::health::Health;
 use crate::hardened::message::{Capacity, Mode, Report};
-use crate::steps::Candidate;
+use crate::hardened::policy::Candidate;
 
 /// The half-life of the exponential decay in `DecayingCount` and in the average response time.
 const HALF_LIFE: Duration = Duration::from_secs(1);

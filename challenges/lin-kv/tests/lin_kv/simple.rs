@@ -7,7 +7,7 @@ use clap::ValueEnum;
 use eddy_harness::simulation::{Configuration, FaultKind, Run, Swarm, ms};
 use glomers::Context;
 use lin_kv::Strategy;
-use lin_kv::steps::watched::Watched;
+use lin_kv::Watched;
 use serde_json::{Value, json};
 
 use test_support::attack::{Traffic, assert_survives};

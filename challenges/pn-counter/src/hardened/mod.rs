@@ -8,6 +8,7 @@
 //!
 //! The [`dissemination`] crate spreads the totals in periodic gossip rounds. One node acts as a hub and relays them.
 
+pub mod node;
 mod wide;
 
 use std::collections::BTreeMap;

@@ -1,3 +1,0 @@
-//! The lesson's first step: a node that does not use the `glomers` runtime.
-
-pub mod by_hand;

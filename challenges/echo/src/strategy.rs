@@ -1,0 +1,11 @@
+//! The values of `--strategy`.
+
+/// The steps of the lesson, in order.
+#[derive(Clone, Copy, clap::ValueEnum)]
+pub enum Strategy {
+    /// Read and write JSON lines by hand. Wrong, because unknown request types get no reply.
+    ByHand,
+    /// The final solution, which uses the glomers runtime. Alias: `simple`.
+    #[value(alias = "simple")]
+    Runtime,
+}

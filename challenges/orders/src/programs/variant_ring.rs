@@ -1,0 +1,41 @@
+//! Not a step of the lesson: sharding without consensus, which `DESIGN.md` compares with the steps.
+//!
+//! A variant of the lesson's step 2 (primary-backup replication). A consistent-hash ring assigns products to shards.
+//! Each shard has an ordered list of member nodes, and the first live member is the primary.
+//!
+//! **Wrong**, like step 2: during a partition, each side has its own primary, so the same item can be sold twice. A
+//! crash can also lose an order, because the primary replies without waiting for the backups.
+
+use glomers::prelude::*;
+
+use crate::programs::primary::{ExecutedCommand, PrimaryBackup, Step};
+
+/// Chooses a shard's first live member to be the primary.
+pub(crate) struct FirstLive;
+
+impl Step for FirstLive {
+    fn primary(
+        &self,
+        replicas: &PrimaryBackup,
+        members: &[NodeId],
+        cx: &Context,
+    ) -> Option<NodeId> {
+        let is_live = |node: &&NodeId| ***node == *cx.id() || replicas.is_live(node);
+        members.iter().find(is_live).cloned()
+    }
+
+    fn replicate_and_reply(
+        &self,
+        replicas: &PrimaryBackup,
+        executed: ExecutedCommand,
+        cx: &Context,
+    ) {
+        replicas.send_to_backups(cx, &executed);
+        // The output is discarded if the request has timed out.
+        let _ = executed.reply_sender.send(executed.output);
+    }
+
+    fn join_cluster(&self, replicas: &PrimaryBackup, _: &Context) {
+        replicas.set_ready();
+    }
+}

@@ -1,0 +1,14 @@
+//! Kept only for backward compatibility. The lesson and `--strategy` use the programs in `src/programs/`.
+
+pub mod keys;
+pub mod node;
+pub mod whole;
+
+// `replicated` and `root` are old module paths, which are kept for backward compatibility.
+#[doc(hidden)]
+#[deprecated(since = "0.2.0")]
+pub use crate::hardened as replicated;
+
+#[doc(hidden)]
+#[deprecated(since = "0.2.0")]
+pub use crate::compat::root;
