@@ -44,12 +44,3 @@ impl Strategy {
         }
     }
 }
-
-/// The deprecated names that `steps::logs` re-exports.
-pub mod logs {
-    use crate::logs::MessagesByKey;
-
-    /// Deprecated name of [`MessagesByKey`].
-    #[deprecated(since = "0.2.0", note = "renamed to `MessagesByKey`")]
-    pub type Found = MessagesByKey;
-}

@@ -6,8 +6,6 @@ use std::rc::Rc;
 
 use glomers::prelude::*;
 
-pub use crate::compat::logs::*;
-
 /// The name of a log.
 pub type Key = Rc<str>;
 
@@ -105,3 +103,7 @@ mod tests {
         assert_eq!(logs.tail(&key, 1), [11, 12]);
     }
 }
+
+/// Deprecated name of [`MessagesByKey`].
+#[deprecated(since = "0.2.0", note = "renamed to `MessagesByKey`")]
+pub type Found = MessagesByKey;

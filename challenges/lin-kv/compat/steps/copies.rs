@@ -11,8 +11,6 @@ use raft::ExactJson;
 use crate::hardened::registers::Registers;
 use crate::steps::node::{Operation, Step, deliver};
 
-pub use crate::compat::copies::*;
-
 /// One node's replica of the store. The node applies each operation locally, and replicates changes in the background.
 #[derive(Default)]
 pub struct Copies(RefCell<Registers>);
@@ -49,3 +47,11 @@ impl Step for Copies {
         ReplicateOk {}
     }
 }
+
+/// Deprecated name of [`Replicate`].
+#[deprecated(since = "0.2.0", note = "renamed to `Replicate`")]
+pub type Copy = Replicate;
+
+/// Deprecated name of [`ReplicateOk`].
+#[deprecated(since = "0.2.0", note = "renamed to `ReplicateOk`")]
+pub type Copied = ReplicateOk;

@@ -8,8 +8,6 @@ use serde::de::DeserializeOwned;
 
 use crate::hardened::registers::{Change, Registers};
 
-pub use crate::compat::node::*;
-
 /// The replication protocol of one lesson step. The protocol decides which node executes an operation, and when that
 /// node may reply.
 #[allow(
@@ -175,4 +173,15 @@ impl<S: Step> Node for StepNode<S> {
     async fn background(&self, cx: &Context) {
         self.0.background(cx).await;
     }
+}
+
+/// Deprecated name of [`call_peer`].
+#[deprecated(since = "0.2.0", note = "renamed to `call_peer`")]
+pub fn ask<A: DeserializeOwned>(
+    node: &str,
+    message: &impl Serialize,
+    timeout: Duration,
+    cx: &Context,
+) -> Call<A> {
+    call_peer(node, message, timeout, cx)
 }

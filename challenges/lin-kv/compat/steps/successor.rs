@@ -21,8 +21,6 @@ use tokio::time::Instant;
 use crate::hardened::registers::Registers;
 use crate::steps::node::{Operation, Step, call_peer, forward};
 
-pub use crate::compat::successor::*;
-
 /// The interval between the primary's heartbeats.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -244,3 +242,7 @@ impl Step for Successor {
         }
     }
 }
+
+/// Deprecated name of [`Replica`].
+#[deprecated(since = "0.2.0", note = "renamed to `Replica`")]
+pub type Copy = Replica;
