@@ -26,6 +26,7 @@ fn challenge_folders() -> Vec<PathBuf> {
     let folders = root.read_dir().expect("the folder of challenges exists");
     let mut folders: Vec<PathBuf> = folders
         .map(|entry| entry.expect("the folder can be read").path())
+        .filter(|path| path.is_dir())
         .collect();
     if let Ok(lesson) = std::env::var("LESSON") {
         folders.retain(|folder| folder.ends_with(&lesson));
@@ -228,11 +229,41 @@ fn false_or_unchecked_claim_is_an_error() {
 }
 
 #[test]
+fn hardened_solution_is_the_last_step_and_keeps_its_other_name() {
+    let catalog = book::catalog::all();
+    let other_names: Vec<Json> = catalog
+        .iter()
+        .filter(|challenge| !["echo", "raft"].contains(&challenge.name))
+        .map(|challenge| {
+            let step = challenge.steps.last().unwrap();
+            assert_eq!(step.name, "hardened", "{}", challenge.name);
+            json!([challenge.name, json!(step)["aliases"][0]])
+        })
+        .collect();
+    for released in [
+        ["unique-ids", "incarnation"],
+        ["broadcast", "rounds"],
+        ["g-counter", "versions"],
+        ["kafka", "in-sync"],
+        ["txn-rw-register", "rounds"],
+        ["g-set", "rounds"],
+        ["pn-counter", "rounds"],
+        ["lin-kv", "raft"],
+        ["txn-list-append", "raft"],
+        ["leader-election", "lease"],
+        ["orders", "sharded"],
+        ["jobs", "best"],
+    ] {
+        assert!(other_names.contains(&json!(released)), "{released:?}");
+    }
+}
+
+#[test]
 fn run_list_shows_names_and_settings() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/lin-kv");
     let runs = list_runs(&folder).unwrap();
     assert!(runs.starts_with("RUN=copies "), "{runs}");
-    assert!(runs.contains("step raft: 5 nodes"), "{runs}");
+    assert!(runs.contains("step hardened: 5 nodes"), "{runs}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
  * @typedef {{ nodes: number, rate: number, latency_ms: number, seconds: number }} Setting
  */
 
-/** @typedef {{ name: string, summary: string, setting: Setting }} Step */
+/** @typedef {{ name: string, aliases: string[], summary: string, setting: Setting }} Step */
 /**
  * A request that clients send, with an example.
  * @typedef {{ request: Record<string, unknown>, fields: { name: string, about: string, new: boolean }[] }} Spec

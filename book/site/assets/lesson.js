@@ -69,8 +69,11 @@ export class Lesson {
   /** Runs the step and the scenario that the address names, or the first step. */
   open() {
     const query = new URLSearchParams(location.search);
-    const step = this.challenge.steps.find(({ name }) => name === query.get('step'))?.name ?? this.step;
-    const run = Object.keys(this.about.runs).find((name) => name === query.get('run'));
+    /** @param {string} key */
+    const stepIn = (key) => this.challenge.steps.find((step) => [step.name, ...step.aliases].includes(query.get(key) ?? ''))?.name;
+    const step = stepIn('step') ?? this.step;
+    // A scenario that is named after a step has that step's aliases too.
+    const run = [query.get('run'), stepIn('run')].find((name) => name && Object.keys(this.about.runs).includes(name));
     return run ? this.selectScenario(run, step) : this.selectStep(step);
   }
 

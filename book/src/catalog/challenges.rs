@@ -255,6 +255,7 @@ fn orders_steps() -> Vec<Step> {
                 strategy.node(cx, open_storage, &Options::default())
             })
         })
+        .with_aliases_of(strategy)
     });
     steps.collect()
 }

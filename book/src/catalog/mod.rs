@@ -39,7 +39,6 @@ pub struct Step {
     /// The step's name. On the command line, `--strategy NAME` selects the step.
     pub name: String,
     /// The other names that `--strategy` accepts for this step.
-    #[serde(skip)]
     aliases: Vec<String>,
     /// A one-line description.
     pub summary: String,

@@ -29,7 +29,7 @@ pub fn solutions() -> Vec<Solution> {
 }
 
 impl Solution {
-    /// Returns the names of the challenge and the strategy, such as `lin-kv raft`.
+    /// Returns the names of the challenge and the strategy, such as `lin-kv hardened`.
     pub fn name(&self) -> String {
         format!("{} {}", self.challenge.name, self.step.name)
     }

@@ -1,4 +1,4 @@
-//! The `broadcast` binary. It runs an intermediate step of the lesson in `README.md`, or a complete solution.
+//! The `broadcast` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::process::ExitCode;
 
@@ -9,10 +9,10 @@ use glomers::run;
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
 #[derive(Parser)]
 struct Arguments {
-    /// Which lesson step or solution to run. The default, `rounds`, is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
-    /// The trade-off between message count and latency. Applies only to --strategy rounds.
+    /// The trade-off between message count and latency. Applies only to --strategy hardened.
     #[arg(long, value_enum, default_value = "balanced")]
     profile: Profile,
 }

@@ -1,4 +1,4 @@
-//! The choices for the `--strategy` option, in the order in which the lesson presents them.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -9,7 +9,7 @@ use crate::programs::{
 use crate::watched::watched;
 use crate::{Broadcast, Windows, simple};
 
-/// A choice for `--strategy`: a step of the lesson, or one of the two solutions (`simple` and `rounds`).
+/// A choice for `--strategy`: a step of the lesson, or one of the two solutions (`simple` and `hardened`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Variant {
@@ -30,6 +30,7 @@ pub enum Variant {
     /// Schedule each batch to reach the hub just before the hub's next batch leaves.
     Timed,
     /// The hardened solution: scheduled batches, in a star whose hub can be replaced.
+    #[value(name = "hardened", alias = "rounds")]
     Rounds,
 }
 

@@ -13,7 +13,7 @@ use crate::strategy::Strategy;
 #[derive(Parser)]
 struct Args {
     /// Which step of the lesson to run. The default is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "runtime")]
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "simple")]
     strategy: Strategy,
 
     /// Any remaining arguments are accepted and ignored.
@@ -23,7 +23,7 @@ struct Args {
 
 fn main() -> ExitCode {
     match Args::parse().strategy {
-        Strategy::Runtime => glomers::run(|_| Echo),
+        Strategy::Simple => glomers::run(|_| Echo),
         Strategy::ByHand => match echo::by_hand::run() {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {

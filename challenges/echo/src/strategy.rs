@@ -5,7 +5,7 @@
 pub enum Strategy {
     /// Read and write JSON lines by hand. Wrong, because unknown request types get no reply.
     ByHand,
-    /// The final solution, which uses the glomers runtime. Alias: `simple`.
-    #[value(alias = "simple")]
-    Runtime,
+    /// The one-file solution, which uses the glomers runtime. Echo needs no other, so `hardened` selects it too.
+    #[value(aliases = ["runtime", "hardened"])]
+    Simple,
 }

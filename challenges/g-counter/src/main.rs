@@ -1,5 +1,4 @@
-//! The `g-counter` binary. It runs an intermediate step of the lesson in `README.md`, or one of the two complete
-//! solutions.
+//! The `g-counter` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -10,13 +9,13 @@ use g_counter::{Ack, GCounter, Variant};
 /// Challenge 4: a grow-only counter on top of seq-kv.
 #[derive(Parser)]
 struct Args {
-    /// The implementation to run: a step of the lesson, or a complete solution. The default is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "versions")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
-    /// When to acknowledge an add. Applies only to --strategy versions.
+    /// When to acknowledge an add. Applies only to --strategy hardened.
     #[arg(long, value_enum, default_value_t = AckArg::SeqKv)]
     ack: AckArg,
-    /// Milliseconds between reads of the other nodes' counts. Applies only to --strategy versions. [default: 1500, or
+    /// Milliseconds between reads of the other nodes' counts. Applies only to --strategy hardened. [default: 1500, or
     /// 3000 with --ack local]
     #[arg(long, value_name = "MS")]
     period: Option<u64>,

@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order in which the lesson (`README.md`) presents them.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -25,6 +25,7 @@ pub enum Variant {
     /// The one-file solution: cache every node's total, and update this node's total with compare-and-set.
     Simple,
     /// The hardened solution: versioned keys, group commit, and a cache that is refreshed on demand.
+    #[value(name = "hardened", alias = "versions")]
     Versions,
 }
 

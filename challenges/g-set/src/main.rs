@@ -1,4 +1,4 @@
-//! The `g-set` binary. The lesson in the README builds a solution in several *steps*, and this binary can run any step.
+//! The `g-set` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -10,11 +10,11 @@ use g_set::{GSet, ROUND, Strategy};
 /// A grow-only set, replicated as a CRDT, for Maelstrom's g-set workload.
 #[derive(Parser)]
 struct Args {
-    /// Which step of the lesson to run. The default is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
     /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by
-    /// --strategy rounds.
+    /// --strategy hardened.
     #[arg(long, visible_alias = "round-ms", value_name = "MS", default_value_t = ROUND.as_millis() as u64)]
     round: u64,
 }

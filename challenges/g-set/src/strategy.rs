@@ -1,4 +1,4 @@
-//! The values of the `--strategy` option.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use dissemination::Windows;
@@ -18,7 +18,8 @@ pub enum Strategy {
     /// The one-file solution: gossip the whole set periodically.
     #[value(alias = "whole")]
     Simple,
-    /// Gossip in periodic rounds, but send only the elements that the receiver lacks.
+    /// The hardened solution: gossip in periodic rounds, but send only the elements that the receiver lacks.
+    #[value(name = "hardened", alias = "rounds")]
     Rounds,
 }
 

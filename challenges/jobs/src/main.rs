@@ -1,4 +1,4 @@
-//! The entry point of the `jobs` binary.
+//! The `jobs` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::process::ExitCode;
 
@@ -9,11 +9,11 @@ use jobs::Variant;
 #[derive(Parser)]
 struct Arguments {
     /// How to choose the worker for a job.
-    #[arg(long, visible_alias = "strategy", value_enum, default_value = "best")]
-    policy: Variant,
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
+    strategy: Variant,
 }
 
 fn main() -> ExitCode {
-    let policy = Arguments::parse().policy;
-    glomers::run(move |cx| policy.node(cx))
+    let strategy = Arguments::parse().strategy;
+    glomers::run(move |cx| strategy.node(cx))
 }

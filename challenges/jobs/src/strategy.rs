@@ -1,4 +1,4 @@
-//! The values of `--strategy`.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
@@ -25,7 +25,8 @@ pub enum Kind {
     LeastResponseTime,
     /// Choose the less loaded of two random workers.
     TwoChoices,
-    /// Hold each job until a worker has a free slot, and send short jobs first.
+    /// The hardened solution: hold each job until a worker has a free slot, and send short jobs first.
+    #[value(name = "hardened", alias = "best")]
     Best,
 }
 

@@ -1,5 +1,4 @@
-//! The `kafka` binary. It runs one of the implementations: a step from the lesson (README.md), the one-file solution,
-//! or the hardened (fault-tolerant) solution.
+//! The `kafka` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,14 +10,14 @@ use kafka::{Kafka, Settings, Variant};
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
 struct Options {
-    /// The implementation to run: a lesson step or a full solution. The default, in-sync, is the hardened solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "in-sync")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
-    /// Number of nodes that must store a message before it is acknowledged. Used by --strategy in-sync.
+    /// Number of nodes that must store a message before it is acknowledged. Used by --strategy hardened.
     /// [default: half of the nodes, rounded up, and at least 3]
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", value_parser = value_parser!(u32).range(1..))]
     replicas: Option<u32>,
-    /// Maximum time that a `send` request is delayed for batching. Used by --strategy in-sync.
+    /// Maximum time that a `send` request is delayed for batching. Used by --strategy hardened.
     #[arg(long, allow_negative_numbers = true, value_name = "MILLISECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=500))]
     budget_ms: u64,
 }

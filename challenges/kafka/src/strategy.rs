@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order in which the lesson (this challenge's `README.md`) introduces them.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -26,7 +26,8 @@ pub enum Variant {
     Simple,
     /// Replicate each message to all nodes. If any node is down, `send` requests have to wait.
     Copies,
-    /// The fault-tolerant solution: in-sync replicas, with failover of leaders and followers.
+    /// The hardened solution: in-sync replicas, with failover of leaders and followers.
+    #[value(name = "hardened", alias = "in-sync")]
     InSync,
 }
 

@@ -1,4 +1,4 @@
-//! The `leader-election` binary: runs the solution or an earlier step of the lesson.
+//! The `leader-election` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -12,21 +12,21 @@ use raft::{Disk, FileDisk, StartMode};
 /// A node that takes part in leader election.
 #[derive(Parser)]
 struct Arguments {
-    /// Which step of the lesson to run. `simple` is the one-file solution, and the default is the hardened one.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "lease")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
 
     /// Directory that stores election terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
-    /// set. Otherwise the data is temporary and does not survive a restart. Used by --strategy lease.
+    /// set. Otherwise the data is temporary and does not survive a restart. Used by --strategy hardened.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
     /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
-    /// Used by --strategy lease.
+    /// Used by --strategy hardened.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
 
-    /// Lease duration in milliseconds. The other timeouts are derived from it. Used by --strategy lease.
+    /// Lease duration in milliseconds. The other timeouts are derived from it. Used by --strategy hardened.
     #[arg(long, value_name = "MS", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(10..))]
     lease: u64,
 
@@ -48,7 +48,7 @@ fn parse_clock_rate(text: &str) -> Result<f64, String> {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     if arguments.start.is_some() && arguments.strategy != Variant::Step(Strategy::Lease) {
-        let text = "--start needs a strategy that stores its data: lease";
+        let text = "--start needs a strategy that stores its data: hardened";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)
             .exit();

@@ -1,4 +1,4 @@
-//! Selects one of the election strategies that the lesson in `README.md` presents.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
@@ -16,7 +16,8 @@ pub enum Strategy {
     Bully,
     /// Like `first-live`, but the leader must hear from a majority. Wrong: a one-way partition causes split brain.
     Majority,
-    /// A majority grants the leader a lease.
+    /// The hardened solution: a majority grants the leader a lease.
+    #[value(name = "hardened", alias = "lease")]
     Lease,
 }
 

@@ -1,4 +1,4 @@
-//! The `lin-kv` binary: runs the final solution or one of the lesson's earlier steps.
+//! The `lin-kv` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -12,21 +12,21 @@ use raft::{Disk, FileDisk, Options, StartMode};
 /// A linearizable key-value store for Maelstrom's lin-kv workload.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson to run. The default is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "raft")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
     /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if set. Otherwise a node
-    /// creates a new temporary directory at startup, so a restart loses the log. Used by --strategy raft.
+    /// creates a new temporary directory at startup, so a restart loses the log. Used by --strategy hardened.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
     /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
-    /// Used by --strategy raft.
+    /// Used by --strategy hardened.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
 
-    /// Milliseconds after which a request times out. Used by --strategy raft.
+    /// Milliseconds after which a request times out. Used by --strategy hardened.
     #[arg(long, value_name = "MS", default_value_t = REQUEST_TIMEOUT.as_millis() as u64)]
     request_timeout: u64,
 }
@@ -34,7 +34,7 @@ struct Arguments {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     if arguments.start.is_some() && arguments.strategy != Strategy::Raft {
-        let text = "--start needs a strategy that stores its data: raft";
+        let text = "--start needs a strategy that stores its data: hardened";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)
             .exit();

@@ -1,5 +1,4 @@
-//! Selects an implementation of the key-value store by name. The lesson in `README.md` develops these implementations
-//! step by step.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -23,7 +22,8 @@ pub enum Strategy {
     /// The one-file solution: Raft, with its log in memory.
     #[value(alias = "small-raft")]
     Simple,
-    /// Raft from the `raft` crate, with its log on disk.
+    /// The hardened solution: Raft from the `raft` crate, with its log on disk.
+    #[value(name = "hardened", alias = "raft")]
     Raft,
 }
 

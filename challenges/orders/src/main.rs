@@ -1,4 +1,4 @@
-//! The `orders` binary, which runs the final solution or any earlier step of the lesson.
+//! The `orders` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -13,28 +13,28 @@ use raft::{Disk, FileDisk, StartMode};
 /// A sharded order service that never oversells its stock.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson to run. `simple` is the one-file solution, and the default is the hardened one.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "sharded")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
 
     /// Directory for the Raft logs and order archives, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
     /// that is set. Otherwise, each start uses a new temporary directory. Used by the strategies `one-log`, `parts` and
-    /// `sharded`.
+    /// `hardened`.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
     /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
-    /// Used by the strategies `one-log`, `parts` and `sharded`.
+    /// Used by the strategies `one-log`, `parts` and `hardened`.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
 
     /// Number of shards, which must be the same on all nodes and across restarts. Used by the strategies `ring`,
-    /// `parts` and `sharded`.
+    /// `parts` and `hardened`.
     #[arg(long, default_value_t = Options::default().shards, value_parser = clap::value_parser!(u32).range(1..=1024))]
     shards: u32,
 
     /// Number of spares: nodes that start without shards and join later. The spares are the last nodes in the node
-    /// list. The number must be the same on all nodes. Used by the strategy `sharded`.
+    /// list. The number must be the same on all nodes. Used by the strategy `hardened`.
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     spares: usize,
 
@@ -44,12 +44,12 @@ struct Arguments {
     join_interval: Duration,
 
     /// Seconds that a node may be unresponsive before its replicas move to other nodes. By default, no node is
-    /// replaced. Used by the strategy `sharded`.
+    /// replaced. Used by the strategy `hardened`.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     replace_after: Option<u64>,
 
     /// Seconds that an order must be idle (get no requests) before it can move from memory to the archive. Used by the
-    /// strategy `sharded`.
+    /// strategy `hardened`.
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = parse_seconds)]
     idle: Duration,
 
@@ -72,7 +72,7 @@ fn main() -> ExitCode {
             Variant::Step(Strategy::OneLog | Strategy::Parts | Strategy::Sharded)
         )
     {
-        let text = "--start needs a strategy that stores its data: one-log, parts or sharded";
+        let text = "--start needs a strategy that stores its data: one-log, parts or hardened";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)
             .exit();

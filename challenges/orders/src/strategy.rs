@@ -1,7 +1,4 @@
-//! The ways to implement a shop that sells products from a limited stock. The lesson
-//! (`README.md`) presents these strategies one after another.
-//!
-//! Some strategies divide the products into groups, called *shards*, which are replicated separately.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
@@ -24,7 +21,8 @@ pub enum Strategy {
     OneLog,
     /// Each shard has a Raft log and sells its products independently. Wrong: an order can be partly filled.
     Parts,
-    /// Each shard first reserves its products. An order is filled only if all reservations succeed.
+    /// The hardened solution: each shard reserves its products, and an order needs all of its reservations.
+    #[value(name = "hardened", alias = "sharded")]
     Sharded,
 }
 

@@ -1,5 +1,4 @@
-//! The `pn-counter` binary. The crate's README is a lesson that develops the counter in several steps. The binary can
-//! run the final solution or any earlier step.
+//! The `pn-counter` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,11 +10,11 @@ use pn_counter::{PnCounter, ROUND, Strategy};
 /// A counter with increments and decrements, replicated as a CRDT, for Maelstrom's pn-counter workload.
 #[derive(Parser)]
 struct Args {
-    /// The step of the lesson to run. The default is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
     /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Applies only to
-    /// `--strategy rounds`.
+    /// `--strategy hardened`.
     #[arg(long, visible_alias = "round-ms", value_name = "MS", default_value_t = ROUND.as_millis() as u64)]
     round: u64,
 }

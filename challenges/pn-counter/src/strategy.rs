@@ -1,5 +1,4 @@
-//! Defines the values of `--strategy`. Each is a way to replicate the counter. They appear in the same order as in the
-//! lesson (`README.md`).
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use dissemination::Windows;
@@ -21,7 +20,8 @@ pub enum Strategy {
     /// The one-file solution: each node gossips all totals, and starts a new total of its own after a restart.
     #[value(alias = "merge")]
     Simple,
-    /// Gossip in periodic batches (rounds), and send only the totals that the receiver lacks.
+    /// The hardened solution: gossip in periodic batches (rounds), and send only the totals that the receiver lacks.
+    #[value(name = "hardened", alias = "rounds")]
     Rounds,
 }
 

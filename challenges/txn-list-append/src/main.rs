@@ -1,4 +1,4 @@
-//! The `txn-list-append` binary: runs the final solution or one of the lesson's earlier steps.
+//! The `txn-list-append` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -12,21 +12,21 @@ use txn_list_append::{REQUEST_TIMEOUT, Variant};
 /// Strictly serializable transactions for Maelstrom's txn-list-append workload.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson to run. The default is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "raft")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
 
     /// Directory for the Raft logs, with one subdirectory per node. Defaults to $EDDY_DATA_DIR. If that is unset, each
-    /// start uses a new temporary directory, so a restart loses the logs. Used by --strategy raft.
+    /// start uses a new temporary directory, so a restart loses the logs. Used by --strategy hardened.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
     /// What a node does if it has no data. The default is `infer` with --data-dir, and `optimistic` without it.
-    /// Used by --strategy raft.
+    /// Used by --strategy hardened.
     #[arg(long, value_name = "MODE", value_enum)]
     start: Option<StartMode>,
 
-    /// Milliseconds after which a transaction times out. Used by --strategy raft.
+    /// Milliseconds after which a transaction times out. Used by --strategy hardened.
     #[arg(long, value_name = "MS", default_value_t = REQUEST_TIMEOUT.as_millis() as u64)]
     request_timeout: u64,
 }
@@ -34,7 +34,7 @@ struct Arguments {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     if arguments.start.is_some() && arguments.strategy != Variant::Raft {
-        let text = "--start needs a strategy that stores its data: raft";
+        let text = "--start needs a strategy that stores its data: hardened";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)
             .exit();

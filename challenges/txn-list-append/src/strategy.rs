@@ -1,5 +1,4 @@
-//! The values of the `--strategy` option. Each value selects one of the solutions from this challenge's lesson
-//! (`README.md`). Several solutions store their data in lin-kv, Maelstrom's linearizable key-value service.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -21,7 +20,8 @@ pub enum Variant {
     /// The one-file solution: commit batches of transactions to the tree, and cache its leaves.
     #[value(alias = "root")]
     Simple,
-    /// Replicate a log of transactions with Raft.
+    /// The hardened solution: replicate a log of transactions with Raft.
+    #[value(name = "hardened", alias = "raft")]
     Raft,
 }
 

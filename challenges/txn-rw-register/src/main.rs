@@ -1,5 +1,4 @@
-//! The `txn-rw-register` binary. It runs one of the implementations that the lesson (`README.md`) develops: an
-//! intermediate step, the one-file solution or the fault-tolerant solution.
+//! The `txn-rw-register` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,11 +10,11 @@ use txn_rw_register::{ROUND_INTERVAL, Registers, Variant};
 /// Challenges 6a to 6c: totally available transactions over registers.
 #[derive(Parser)]
 struct Options {
-    /// The implementation to run. The default is the fault-tolerant solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
     /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used only with
-    /// `--strategy rounds`.
+    /// `--strategy hardened`.
     #[arg(long, visible_alias = "round", value_name = "MS", default_value_t = ROUND_INTERVAL.as_millis() as u64, value_parser = clap::value_parser!(u64).range(1..))]
     round_ms: u64,
 }

@@ -1,4 +1,4 @@
-//! The values of `--strategy`. They are listed in the order in which the lesson (`README.md`) introduces them.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -24,6 +24,7 @@ pub enum Variant {
     /// The one-file solution: the last write wins, and writes are replicated in batches.
     Simple,
     /// The hardened solution: replicate periodically, and restore a restarted node's data.
+    #[value(name = "hardened", alias = "rounds")]
     Rounds,
 }
 

@@ -1,5 +1,4 @@
-//! The `unique-ids` binary. The lesson in this challenge's README builds the solution in steps. The binary runs the
-//! final solution by default, and `--strategy` selects an earlier step.
+//! The `unique-ids` binary. It runs the hardened solution, unless `--strategy` selects another program.
 
 use clap::Parser;
 use unique_ids::Strategy;
@@ -7,13 +6,8 @@ use unique_ids::Strategy;
 /// Challenge 2: a node that generates globally unique ids.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson to run. The default is the final solution.
-    #[arg(
-        long,
-        visible_alias = "policy",
-        value_enum,
-        default_value = "incarnation"
-    )]
+    /// The step of the lesson, or the solution, to run.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 }
 

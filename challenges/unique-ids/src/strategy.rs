@@ -1,5 +1,4 @@
-//! The values of `--strategy`. Each value selects one of the implementations (*steps*) that the lesson in `README.md`
-//! presents.
+//! The values of `--strategy`, in the order of the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -21,7 +20,8 @@ pub enum Strategy {
     /// The node's name and an increasing timestamp. Wrong: timestamps can repeat if the clock jumps back and the node
     /// restarts.
     Timestamp,
-    /// The node's name, an increasing timestamp, and a random number that the node picks each time it starts.
+    /// The hardened solution: the node's name, an increasing timestamp, and a random number for each start.
+    #[value(name = "hardened", alias = "incarnation")]
     Incarnation,
 }
 

@@ -28,7 +28,7 @@ fn assert_strategy_survives(strategy: Variant) {
     });
 }
 
-/// `versions` is the default strategy. The function `crate::swarm::run` always uses it.
+/// `hardened` is the default strategy. The function `crate::swarm::run` always uses it.
 #[test]
 fn versions_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, crate::swarm::run);

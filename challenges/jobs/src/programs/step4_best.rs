@@ -1,4 +1,4 @@
-//! Step 4 of the lesson, `best`: jobs stay unassigned until a slot is free, and short jobs go first. Every node is also
+//! Step 4 of the lesson, `hardened`: jobs stay unassigned until a slot is free, and short jobs go first. Every node is also
 //! a worker. A worker has one or more *slots*, and each slot runs one job at a time.
 //!
 //! - *Late binding*: a waiting job is not tied to a worker, so it can take a slot that becomes free anywhere. The node

@@ -1,4 +1,4 @@
-//! Tests the message cost of the load-balancing policy named `best` (`Kind::Best`).
+//! Tests the message cost of the load-balancing policy named `hardened` (`Kind::Best`).
 
 use eddy_harness::simulation::{Load, for_seeds, secs};
 use eddy_harness::workload;

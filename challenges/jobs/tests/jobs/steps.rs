@@ -26,7 +26,7 @@ fn p99_slowdown(policy: Kind, scenario: Scenario) -> f64 {
 /// Compares each step's slowdown with the slowdown of a central scheduler, which has one queue for all workers.
 ///
 /// The `two-choices` policy assigns each job to one worker's queue as soon as the job arrives. A job can then wait
-/// there while another worker is idle, so this policy is much slower than the central scheduler. The `best` policy is
+/// there while another worker is idle, so this policy is much slower than the central scheduler. The `hardened` policy is
 /// nearly as fast as the central scheduler.
 #[test]
 fn each_step_lowers_p99_slowdown() {

@@ -1,4 +1,4 @@
-//! Swarm tests of the load-balancing policy named `best`. A *swarm* consists of many short runs, and each run generates
+//! Swarm tests of the load-balancing policy named `hardened`. A *swarm* consists of many short runs, and each run generates
 //! its cluster and its faults from a seed.
 
 use eddy_harness::check::Verdict;

@@ -7,7 +7,7 @@
 //!
 //! [`Elector`] implements the algorithm. A node wraps the elector, sends the elector's messages, and persists the term
 //! and the vote in the `raft` crate's write-ahead log. The node type is named [`Lease`], after the command-line option
-//! `--strategy lease`.
+//! `--strategy hardened`.
 
 pub(crate) mod clock;
 mod elector;
@@ -31,7 +31,7 @@ use message::{Envelope, Packet};
 /// this size after about a thousand elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
 
-/// A node that takes part in lease-based leader election (`--strategy lease`).
+/// A node that takes part in lease-based leader election (`--strategy hardened`).
 pub struct Lease {
     elector: RefCell<Elector>,
     /// A filter on the elector's messages. A node with an empty disk may have forgotten an earlier vote, so the filter

@@ -28,7 +28,7 @@ const STRATEGIES: [(&str, Strategy); 4] = [
     ("bully", Strategy::Bully),
     ("first-live", Strategy::FirstLive),
     ("majority", Strategy::Majority),
-    ("lease", Strategy::Lease),
+    ("hardened", Strategy::Lease),
 ];
 
 /// The metrics in one row of the table. Each metric except `failovers` holds the worst value among the row's runs.

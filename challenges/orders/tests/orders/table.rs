@@ -24,7 +24,7 @@ const STRATEGIES: [(&str, Strategy); 6] = [
     ("ring", Strategy::Ring),
     ("one-log", Strategy::OneLog),
     ("parts", Strategy::Parts),
-    ("sharded", Strategy::Sharded),
+    ("hardened", Strategy::Sharded),
 ];
 
 /// How long clients generate load in each run.
@@ -35,7 +35,7 @@ struct Scenario {
     name: &'static str,
     nodes: usize,
     /// Number of *spares*. A spare initially stores no data, and can replace a dead node. The spares are the last nodes
-    /// in the node list. Only the `sharded` strategy supports spares, and the other strategies treat them as ordinary
+    /// in the node list. Only the `hardened` strategy supports spares, and the other strategies treat them as ordinary
     /// nodes.
     spares: usize,
     faults: fn() -> Vec<Schedule>,

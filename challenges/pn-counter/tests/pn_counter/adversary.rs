@@ -28,7 +28,6 @@ fn assert_step_survives(step: Strategy) {
     });
 }
 
-/// The final solution's strategy is called `rounds`, because it gossips in rounds.
 #[test]
 fn rounds_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);

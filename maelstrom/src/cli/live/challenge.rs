@@ -47,12 +47,27 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
             names.join(", ")
         );
     };
+    // The page's menu lists each step under its main name.
+    let step = options.node_args.get(1).map(|name| {
+        let name = json!(name);
+        let has_alias = |step: &&Json| {
+            step["aliases"]
+                .as_array()
+                .is_some_and(|aliases| aliases.contains(&name))
+        };
+        let step = challenge["steps"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(has_alias);
+        step.map_or(name, |step| step["name"].clone())
+    });
     let latency = options.latency.filter(|latency| *latency > 0);
     // The page sends these simulation parameters with every request, and the user can change them.
     let parameters = json!({
         "challenge": name,
         "latency_ms": latency.unwrap_or(DEFAULT_LATENCY_MS),
-        "step": options.node_args.get(1),
+        "step": step,
         "seed": options.seed,
         "nodes": options.node_count,
     });
