@@ -1,12 +1,7 @@
 //! Challenges 3a to 3e: a client sends a value to one node, and that value must reach all nodes.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
-//! 3. [`hardened`] contains the default solution, [`Broadcast`]. It builds on the [`dissemination`] crate.
-//!
-//! [`Variant`] creates a node of any of them.
+//! Read `simple.rs`, the one-file solution. [`Variant`] creates a node of it, of a step in `programs/`, or of the
+//! [`hardened`] solution, [`Broadcast`], which builds on the [`dissemination`] crate.
 
 pub mod hardened;
 

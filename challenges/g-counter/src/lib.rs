@@ -1,12 +1,7 @@
 //! Challenge 4: a grow-only counter on top of seq-kv, a key-value service whose reads may be stale.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
-//! 3. [`hardened`] contains the default solution, [`GCounter`].
-//!
-//! [`Variant`] creates a node of any of them.
+//! Read `simple.rs`, the one-file solution. [`Variant`] creates a node of it, of a step in `programs/`, or of the
+//! [`hardened`] solution, [`GCounter`].
 
 pub mod hardened;
 

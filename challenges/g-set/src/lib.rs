@@ -1,13 +1,7 @@
 //! A replicated grow-only set that needs no coordination.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
-//! 3. [`hardened`] contains the default solution, [`GSet`]. It is a [`node::StepNode`] that builds on the
-//!    [`dissemination`] crate.
-//!
-//! [`Strategy`] creates a node of any of them.
+//! Read `simple.rs`, the one-file solution. [`Strategy`] creates a node of it, of a step in `programs/`, or of the
+//! [`hardened`] solution, [`GSet`], which builds on the [`dissemination`] crate.
 
 pub mod hardened;
 

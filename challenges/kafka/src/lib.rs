@@ -1,12 +1,7 @@
 //! Kafka-style logs, for Fly.io's challenges 5a to 5c. Clients append messages to a log and read them back by offset.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
-//! 3. [`hardened`] contains the default solution, [`Kafka`].
-//!
-//! [`Variant`] creates a node of any of them.
+//! Read `simple.rs`, the one-file solution. [`Variant`] creates a node of it, of a step in `programs/`, or of the
+//! [`hardened`] solution, [`Kafka`].
 
 pub mod hardened;
 

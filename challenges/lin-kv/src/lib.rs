@@ -1,10 +1,7 @@
 //! A replicated, linearizable key-value store. To clients, each key behaves like a single register.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md` and `RAFT.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
-//! 3. [`hardened`] contains [`LinKv`], the default solution, which builds on the [`raft`] crate.
+//! Read `simple.rs`, the one-file solution. [`Strategy`] creates a node of it, of a step in `programs/`, or of the
+//! [`hardened`] solution, [`LinKv`], which builds on the [`raft`] crate.
 
 pub mod hardened;
 

@@ -4,6 +4,17 @@
 pub mod steps;
 
 use crate::Strategy;
+use crate::node::try_into_i64;
+
+/// Returns the sum of `numbers`.
+///
+/// # Panics
+///
+/// Panics if the sum does not fit in 64 bits. A plain `+` would wrap in a release build.
+fn sum_or_panic(numbers: impl IntoIterator<Item = i64>) -> i64 {
+    let sum = numbers.into_iter().map(i128::from).sum();
+    try_into_i64(sum).unwrap_or_else(|error| panic!("{}", error.text))
+}
 
 /// The algorithm of `simple.rs` as a `Step`, with 64-bit totals and a message type that callers can build and read.
 pub mod merge {
@@ -11,7 +22,8 @@ pub mod merge {
 
     use glomers::prelude::*;
 
-    use crate::node::{Step, sum_or_panic};
+    use crate::compat::sum_or_panic;
+    use crate::node::Step;
 
     /// The time between gossip rounds.
     const GOSSIP_INTERVAL: Duration = Duration::from_millis(400);

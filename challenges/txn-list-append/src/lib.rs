@@ -1,13 +1,8 @@
 //! Strictly serializable transactions over lists. Each transaction takes effect at a single instant between its request
 //! and its reply.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
-//! 3. [`hardened`] contains the default solution, [`RaftNode`]. It builds on the [`raft`] crate.
-//!
-//! [`Variant`] creates a node of any of them.
+//! Read `simple.rs`, the one-file solution. [`Variant`] creates a node of it, of a step in `programs/`, or of the
+//! [`hardened`] solution, [`RaftNode`], which builds on the [`raft`] crate.
 
 pub mod hardened;
 

@@ -7,9 +7,12 @@
 pub mod steps;
 
 use clap::ValueEnum;
+use dissemination::Origin;
 use glomers::{AnyNode, Context};
 
-use crate::Variant;
+use crate::hardened::store::Store;
+use crate::hardened::timestamp::Timestamp;
+use crate::{Variant, Write};
 
 /// A replication strategy. [`Variant`] offers the same choices, plus the one-file solution in `simple.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -40,5 +43,27 @@ impl Strategy {
             Self::Rounds => Variant::Rounds,
         };
         variant.node(cx)
+    }
+}
+
+impl Store {
+    /// Overwrites registers unconditionally, so the last write to arrive wins. The stored timestamp is a placeholder.
+    fn overwrite(&mut self, writes: &[Write]) {
+        let writes = writes.iter();
+        self.0
+            .extend(writes.map(|&(key, value)| (key, (Timestamp::default(), value))));
+    }
+}
+
+impl Timestamp {
+    /// Returns the timestamp of a transaction that `node` executed at `time`. This constructor always sets the
+    /// incarnation to 0, so its timestamps may repeat if a node restarts.
+    fn for_node(time: u64, node: &str, cx: &Context) -> Self {
+        let node = cx.nodes().iter().position(|id| **id == *node);
+        let origin = Origin {
+            node: node.unwrap_or(usize::MAX),
+            incarnation: 0,
+        };
+        Self { time, origin }
     }
 }

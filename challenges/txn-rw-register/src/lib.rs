@@ -1,12 +1,7 @@
 //! Fly.io's challenges 6a to 6c: totally available transactions over registers.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
-//! 3. [`hardened`] contains the default solution, [`Registers`]. It builds on the [`dissemination`] crate.
-//!
-//! [`Variant`] creates a node of any of them.
+//! Read `simple.rs`, the one-file solution. [`Variant`] creates a node of it, of a step in `programs/`, or of the
+//! [`hardened`] solution, [`Registers`], which builds on the [`dissemination`] crate.
 
 pub mod hardened;
 

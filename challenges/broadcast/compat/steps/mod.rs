@@ -10,7 +10,6 @@ pub mod star;
 pub mod timed;
 pub mod tree;
 
-// The former name of the `hardened` module, kept for compatibility.
 #[doc(hidden)]
 #[deprecated(since = "0.2.0")]
 pub use crate::hardened as rounds;

@@ -5,8 +5,9 @@ use std::cell::Cell;
 use glomers::prelude::*;
 use tokio::time::Instant;
 
+use crate::programs::variant_timed::measure_hub_latency;
 use crate::steps::batches::PendingBatches;
-use crate::steps::node::{Forward, Step};
+use crate::steps::node::Step;
 use crate::steps::star::{is_hub, star};
 
 /// The time between two rounds. A value waits for up to this long, and then takes two hops of 100 ms each. It thus
@@ -69,16 +70,4 @@ impl Step for Timed {
             self.pending.deliver(cx);
         }
     }
-}
-
-/// Estimates the one-way latency to the hub as half of a round trip.
-async fn measure_hub_latency(cx: &Context) -> Duration {
-    let empty_batch = Forward { values: Vec::new() };
-    let attempt = async || {
-        let sent_at = Instant::now();
-        cx.call::<Value>(&cx.nodes()[0], &empty_batch).await?;
-        Ok(sent_at.elapsed() / 2)
-    };
-    let latency = cx.retry(Backoff::default(), attempt).await;
-    latency.unwrap_or_default()
 }

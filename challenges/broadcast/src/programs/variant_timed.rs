@@ -137,7 +137,7 @@ impl MyNode {
 }
 
 /// Estimates the one-way latency to the hub as half of a round trip.
-async fn measure_hub_latency(cx: &Context) -> Duration {
+pub async fn measure_hub_latency(cx: &Context) -> Duration {
     let empty_batch = Request::Forward { values: Vec::new() };
     let attempt = async || {
         let sent_at = Instant::now();

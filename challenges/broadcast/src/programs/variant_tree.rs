@@ -87,7 +87,7 @@ impl MyNode {
     }
 
     /// Returns this node's parent and children in a tree whose root is the first node.
-    fn neighbors(&self, cx: &Context) -> Vec<NodeId> {
+    pub fn neighbors(&self, cx: &Context) -> Vec<NodeId> {
         let nodes = cx.nodes();
         let own_index = nodes
             .iter()

@@ -11,7 +11,6 @@ pub mod memory;
 pub mod node;
 pub mod read_write;
 
-// The `hardened` module used to be `steps::in_sync`. This alias keeps the old path working.
 #[doc(hidden)]
 #[deprecated(since = "0.2.0")]
 pub use crate::hardened as in_sync;

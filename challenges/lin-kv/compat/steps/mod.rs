@@ -20,7 +20,6 @@ pub mod watched {
     pub use crate::watched::Watched;
 }
 
-// These two re-exports keep old module paths working.
 #[doc(hidden)]
 #[deprecated(since = "0.2.0")]
 pub use crate::hardened as replicated;

@@ -2,7 +2,8 @@
 
 use glomers::prelude::*;
 
-use crate::node::{Step, sum_or_panic};
+use crate::compat::sum_or_panic;
+use crate::node::Step;
 
 /// A gossip message with a single delta.
 #[derive(Deserialize, Serialize)]

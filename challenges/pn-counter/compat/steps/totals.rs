@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::node::{Step, sum_or_panic};
+use crate::compat::sum_or_panic;
+use crate::node::Step;
 
 /// The interval at which a node sends its total to each peer.
 const GOSSIP_INTERVAL: Duration = Duration::from_millis(400);

@@ -41,16 +41,6 @@ pub trait Step: 'static {
     async fn background(&self, _cx: &Context) {}
 }
 
-/// Returns the sum of `numbers`.
-///
-/// # Panics
-///
-/// Panics if the sum does not fit in 64 bits. A plain `+` would wrap in a release build.
-pub(crate) fn sum_or_panic(numbers: impl IntoIterator<Item = i64>) -> i64 {
-    let sum = numbers.into_iter().map(i128::from).sum();
-    try_into_i64(sum).unwrap_or_else(|error| panic!("{}", error.text))
-}
-
 /// Converts `sum` to the 64-bit integer type that the protocol uses. Returns an error if `sum` is out of range.
 pub(crate) fn try_into_i64(sum: i128) -> Result<i64> {
     i64::try_from(sum).map_err(|_| Error::abort(format!("the sum {sum} does not fit in 64 bits")))

@@ -4,7 +4,6 @@ pub mod keys;
 pub mod node;
 pub mod whole;
 
-// `replicated` and `root` are old module paths, which are kept for backward compatibility.
 #[doc(hidden)]
 #[deprecated(since = "0.2.0")]
 pub use crate::hardened as replicated;

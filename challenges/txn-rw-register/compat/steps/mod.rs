@@ -9,7 +9,6 @@ pub mod node;
 pub mod write_sets;
 pub mod writes;
 
-// The former path of the `hardened` module, kept for backward compatibility.
 #[doc(hidden)]
 #[deprecated(since = "0.2.0")]
 pub use crate::hardened as rounds;

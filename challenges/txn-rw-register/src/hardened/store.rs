@@ -13,7 +13,7 @@ pub(crate) const MAX_DISPLAYED_REGISTERS: usize = 12;
 
 /// The latest value of each register, with its timestamp.
 #[derive(Debug, Default, PartialEq)]
-pub struct Store(BTreeMap<Key, (Timestamp, Integer)>);
+pub struct Store(pub(crate) BTreeMap<Key, (Timestamp, Integer)>);
 
 impl Store {
     /// Returns the value of a register, or `None` if it was never written.
@@ -42,14 +42,6 @@ impl Store {
                 *stored = (timestamp, value);
             }
         }
-    }
-
-    /// Overwrites registers unconditionally, so the last write to arrive wins. Only the deprecated module `steps` uses
-    /// this method. The stored timestamp is a placeholder.
-    pub(crate) fn overwrite(&mut self, writes: &[Write]) {
-        let writes = writes.iter();
-        self.0
-            .extend(writes.map(|&(key, value)| (key, (Timestamp::default(), value))));
     }
 
     /// Reports the most recently written registers to the test harness, which displays them.

@@ -4,7 +4,6 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use dissemination::Origin;
-use glomers::Context;
 
 /// The timestamp of a transaction. Timestamps are unique.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,19 +25,6 @@ impl Default for Timestamp {
                 incarnation: 0,
             },
         }
-    }
-}
-
-impl Timestamp {
-    /// Returns the timestamp of a transaction that `node` executed at `time`. This constructor always sets the
-    /// incarnation to 0, so its timestamps may repeat if a node restarts.
-    pub(crate) fn for_node(time: u64, node: &str, cx: &Context) -> Self {
-        let node = cx.nodes().iter().position(|id| **id == *node);
-        let origin = Origin {
-            node: node.unwrap_or(usize::MAX),
-            incarnation: 0,
-        };
-        Self { time, origin }
     }
 }
 

@@ -2,6 +2,7 @@
 
 use glomers::prelude::*;
 
+use crate::programs::step3_clock::MyNode;
 use crate::steps::node::Step;
 
 /// Builds each ID from the node's name and the wall-clock time in milliseconds.
@@ -9,7 +10,6 @@ pub struct Clock;
 
 impl Step for Clock {
     fn generate(&self, cx: &Context) -> String {
-        let now = cx.wall_clock().as_millis();
-        format!("{}-{now}", cx.id())
+        MyNode::new(cx).next_id(cx)
     }
 }

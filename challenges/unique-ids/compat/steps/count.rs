@@ -2,16 +2,15 @@
 
 use glomers::prelude::*;
 
+use crate::programs::step1_count::MyNode;
 use crate::steps::node::Step;
 
 /// Issues 1, 2, 3 and so on.
 #[derive(Default)]
-pub struct Count(Cell<u64>);
+pub struct Count(MyNode);
 
 impl Step for Count {
-    fn generate(&self, _: &Context) -> String {
-        let count = self.0.get() + 1;
-        self.0.set(count);
-        count.to_string()
+    fn generate(&self, cx: &Context) -> String {
+        self.0.next_id(cx)
     }
 }

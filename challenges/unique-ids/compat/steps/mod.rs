@@ -5,7 +5,6 @@ pub mod count;
 pub mod node;
 pub mod timestamp;
 
-// The two re-exports below keep old import paths working.
 #[doc(hidden)]
 #[deprecated(since = "0.2.0")]
 pub use crate::hardened as incarnation;

@@ -27,7 +27,7 @@ impl MyNode {
     }
 
     /// Returns 1, 2, 3 and so on.
-    fn next_id(&self, _cx: &Context) -> String {
+    pub fn next_id(&self, _cx: &Context) -> String {
         self.count.set(self.count.get() + 1);
         self.count.get().to_string()
     }

@@ -25,7 +25,7 @@ impl MyNode {
     }
 
     /// Returns the node's name and the time in milliseconds.
-    fn next_id(&self, cx: &Context) -> String {
+    pub fn next_id(&self, cx: &Context) -> String {
         let now = cx.wall_clock().as_millis();
         format!("{}-{now}", cx.id())
     }

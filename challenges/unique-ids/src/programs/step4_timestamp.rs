@@ -27,7 +27,7 @@ impl MyNode {
     }
 
     /// Returns the node's name and a timestamp that is greater than the previous one.
-    fn next_id(&self, cx: &Context) -> String {
+    pub fn next_id(&self, cx: &Context) -> String {
         let now = cx.wall_clock().as_millis();
         let timestamp = now.max(self.last_timestamp.get() + 1);
         self.last_timestamp.set(timestamp);
