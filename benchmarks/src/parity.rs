@@ -13,14 +13,14 @@ use glomers::Context;
 use crate::metrics::{Table, Target};
 use crate::program_path;
 
-/// Measures two broadcast strategies, `tree` and `rounds`, and adds one table row for each. Timing affects the message
-/// count of `rounds`, but not the message count of `tree`.
+/// Measures two broadcast strategies, `tree` and `hardened`, and adds one table row for each. Timing affects the message
+/// count of `hardened`, but not the message count of `tree`.
 ///
 /// # Errors
 ///
 /// Returns an error if the `broadcast` binary is missing, or if a run is not valid.
 pub fn measure(table: &mut Table, seed_count: u32) -> Result<()> {
-    for (name, variant) in [("tree", Variant::Tree), ("rounds", Variant::Rounds)] {
+    for (name, variant) in [("tree", Variant::Tree), ("hardened", Variant::Rounds)] {
         let mut percent_differences = Vec::new();
         for seed in 0..u64::from(seed_count) {
             let real_time_test =

@@ -35,7 +35,7 @@ Without --seeds, each program runs with the seeds of the shipped results.";
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct RankOptions {
-    /// A workload (broadcast, g-counter, kafka or txn-rw-register), or a challenge number such as 3d
+    /// One of Maelstrom's workloads other than echo and unique-ids, or a test such as 3d or lin-kv-partition
     challenge: String,
 
     /// Your program; may be repeated
@@ -173,7 +173,7 @@ fn build_tasks(
             );
         }
         for step in steps {
-            tasks.push(build_task(&program, &step.args, step.name.clone())?);
+            tasks.push(build_task(&program, &step.args, step.display_name())?);
         }
     }
     options.harness.apply(tasks, workbench)

@@ -311,6 +311,17 @@ mod tests {
     }
 
     #[test]
+    fn hardened_strategy_keeps_the_suites_arguments_and_goals() {
+        for option in ["--strategy hardened", "-- --policy=hardened"] {
+            let tasks = tasks_of(&format!("broadcast {option}"));
+            assert_eq!(tasks.len(), tasks_of("broadcast").len());
+            let suite = &tasks[4].suite;
+            assert_eq!(suite.args[..2], ["--profile", "frugal"]);
+            assert!(suite.goal_policy.is_enforced() && suite.is_final_or_simple_solution);
+        }
+    }
+
+    #[test]
     fn simple_strategy_is_recognized_as_a_solution_and_replaces_suite_arguments() {
         let simple_suite = tasks_of("3e --strategy simple").remove(0).suite;
         assert_eq!(simple_suite.args, SIMPLE_STRATEGY_ARGS);

@@ -17,16 +17,17 @@ use serde::{Deserialize, Serialize};
 
 use super::{Bench, Metric, Metrics, RunResult, SuiteResult, bytes_per_op};
 use crate::check::Verdict;
-use crate::suite::{SIMPLE_STRATEGY_ARGS, Suite, selects_step};
+use crate::suite::{HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, Suite, selects_step};
 
 const REFERENCE_JSON: &str = include_str!("../../reference.json");
 
-/// The results of one of our programs in the official test of a challenge.
+/// The results of one of our programs in a built-in test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Reference {
-    /// The challenges that use this test. For example, 3d and 3e share the same test.
+    /// The suites that run this test, by challenge number or else by name. For example, 3d and 3e share a test.
     pub challenges: Vec<String>,
-    /// The name of the lesson step that the program implements.
+    /// The name of the lesson step that the program implements. Scripts read it, so the hardened solution has its alias
+    /// here, such as `rounds`.
     pub name: String,
     /// The program's command-line arguments, such as `--strategy simple`. If they select no step, the program runs the
     /// hardened solution.
@@ -59,25 +60,25 @@ impl Reference {
         references
     }
 
-    /// Returns the title and the first `seed_count` runs of our one-file and hardened solutions, if `suite` is an
-    /// official test for which Eddy has them.
+    /// Returns the title and the first `seed_count` runs of our one-file and hardened solutions, if `suite` is a
+    /// built-in test for which Eddy has them.
     pub(crate) fn solutions(suite: &Suite, seed_count: usize) -> Vec<(&'static str, SuiteResult)> {
         let is_same_test =
-            |official: &Suite| official.name == suite.name && official.options == suite.options;
-        let Some(official) = Suite::official().into_iter().find(is_same_test) else {
+            |built_in: &Suite| built_in.name == suite.name && built_in.options == suite.options;
+        let Some(built_in) = Suite::built_in().into_iter().find(is_same_test) else {
             return Vec::new();
         };
-        let references = Reference::for_suite(&official);
+        let references = Reference::for_suite(&built_in);
         let one_file = references
             .iter()
             .find(|reference| reference.is_one_file_solution());
         let hardened = references
             .iter()
-            .find(|reference| reference.args == official.args);
+            .find(|reference| reference.args == built_in.args);
         [("our one-file", one_file), ("our hardened", hardened)]
             .into_iter()
             .filter_map(|(title, reference)| {
-                Some((title, reference?.to_result(&official, seed_count)))
+                Some((title, reference?.to_result(&built_in, seed_count)))
             })
             .collect()
     }
@@ -88,7 +89,7 @@ impl Reference {
         let mut rankable_suites = Suite::named("all")?;
         // A ranking needs steps besides our two solutions.
         rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 2);
-        let Ok(selected_suites) = Suite::select(rankable_suites.clone(), name) else {
+        let Ok(mut selected_suites) = Suite::select(rankable_suites.clone(), name) else {
             let known_names: Vec<&str> = rankable_suites.iter().map(|suite| &*suite.name).collect();
             bail!(
                 "there is no ranking for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
@@ -96,6 +97,10 @@ impl Reference {
                 known_names.join(", ")
             );
         };
+        // A name such as `lin-kv` is both a suite and a group of suites.
+        if let Some(suite) = rankable_suites.iter().find(|suite| suite.has_name(name)) {
+            selected_suites = vec![suite.clone()];
+        }
         if selected_suites
             .iter()
             .any(|suite| suite.options != selected_suites[0].options)
@@ -104,6 +109,15 @@ impl Reference {
         }
         rankable_suites.retain(|suite| suite.options == selected_suites[0].options);
         Ok(rankable_suites)
+    }
+
+    /// Returns the name that tables show, such as `star`, `hardened` or `hardened, frugal`.
+    pub(crate) fn display_name(&self) -> String {
+        match self.args.last() {
+            _ if !self.is_hardened_solution() => self.name.clone(),
+            Some(profile) => format!("{HARDENED_STRATEGY}, {profile}"),
+            None => HARDENED_STRATEGY.to_owned(),
+        }
     }
 
     /// Returns whether this is our hardened solution, in any of its configurations.
@@ -165,6 +179,23 @@ impl ReferenceRun {
                 .filter_map(|(metric, value)| Some((metric, value?)))
                 .collect(),
             unmeasured: BTreeSet::new(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn built_in_tests_have_both_solutions_unless_their_options_differ() {
+        for name in ["3d", "g-set", "pn-counter", "lin-kv", "txn-list-append"] {
+            let mut suite = Suite::named(name).unwrap().remove(0);
+            let solutions = Reference::solutions(&suite, usize::MAX);
+            assert_eq!(solutions.len(), 2, "{name}");
+            assert!(solutions.iter().all(|(_, result)| result.is_correct()));
+            suite.options.push("--rate=1".to_owned());
+            assert!(Reference::solutions(&suite, usize::MAX).is_empty());
         }
     }
 }

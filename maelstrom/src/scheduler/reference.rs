@@ -21,27 +21,28 @@ use crate::simulation::Run;
 use crate::spec::RunPlan;
 use crate::suite::Suite;
 
-/// Returns a job (a test with its list of seeds) that simulates the official test of a challenge. The job has the same
-/// settings that Eddy's commands use by default.
-fn official_job(challenge: &str) -> Job {
+/// Returns a job (a test with its list of seeds) that simulates a built-in suite. The job has the same
+/// settings that Eddy's commands use by default for a user's program.
+fn default_job(challenge: &str) -> Job {
     let suite = Suite::named(challenge)
         .expect("the challenge exists")
-        .remove(0);
+        .remove(0)
+        .adapt_to_program(&[]);
     Task::new(suite, Path::new("node"), &Workbench::new())
         .and_then(|task| Job::simulated(&task))
         .expect("the official options fit together")
 }
 
-/// Returns the seeds that the reference results use for `challenge`, which is a name such as `3d`.
+/// Returns the seeds that the reference results use for `challenge`, which is a name such as `3d` or `lin-kv`.
 ///
 /// # Panics
 ///
 /// Panics if there is no such challenge.
 pub fn reference_seeds(challenge: &str) -> Vec<u64> {
-    official_job(challenge).seeds().map(|seed| seed.0).collect()
+    default_job(challenge).seeds().map(|seed| seed.0).collect()
 }
 
-/// Simulates the official test of a challenge.
+/// Simulates a built-in suite.
 ///
 /// The nodes are created by `make_node` and run inside this process, not as separate binaries. The result of simulating
 /// a separate binary can depend on the compiler, the C library and the operating system, but this result does not.
@@ -54,7 +55,7 @@ pub fn reference_run<M: IntoNode + 'static>(
     seed: u64,
     make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> ReferenceRun {
-    let spec = official_job(challenge).spec;
+    let spec = default_job(challenge).spec;
     let run_plan = RunPlan::new(&spec, Seed(seed)).expect("the official options fit together");
     let host = SimulatedHost::new(
         NodeFactory::new(make_node),

@@ -28,7 +28,8 @@ use serde::{Deserialize, Deserializer};
 
 use eddy_harness::metrics::Metric;
 pub use programs::{
-    BUNDLED_PROGRAMS_ADVICE, SIMPLE_STRATEGY_ARGS, directory_of_eddy, selects_step,
+    BUNDLED_PROGRAMS_ADVICE, HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, directory_of_eddy,
+    selects_step,
 };
 pub use swarm::{Requirements, Strategy};
 

@@ -16,6 +16,9 @@ const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 /// The arguments that make a bundled program run the simple solution, which fits in one file.
 pub const SIMPLE_STRATEGY_ARGS: [&str; 2] = ["--strategy", "simple"];
 
+/// The step that a bundled program runs by default.
+pub const HARDENED_STRATEGY: &str = "hardened";
+
 /// Where to get the bundled programs. The advice is not to install them, because their names, such as `echo`, would
 /// shadow other programs on the `PATH`.
 pub const BUNDLED_PROGRAMS_ADVICE: &str = "Our programs do not come with `cargo install` or the container. In a clone of \
@@ -25,6 +28,21 @@ pub const BUNDLED_PROGRAMS_ADVICE: &str = "Our programs do not come with `cargo 
 pub fn selects_step(arg: &str) -> bool {
     let name = arg.split_once('=').map_or(arg, |(name, _)| name);
     STEP_OPTIONS.contains(&name)
+}
+
+/// Returns the node arguments without `--strategy hardened`, which changes nothing.
+fn without_default_step(node_args: &[String]) -> Vec<String> {
+    let mut rest = node_args.to_vec();
+    if let Some(index) = rest.iter().position(|arg| selects_step(arg)) {
+        let (step, last_index) = match rest[index].split_once('=') {
+            Some((_, step)) => (Some(step), index),
+            None => (rest.get(index + 1).map(String::as_str), index + 1),
+        };
+        if step == Some(HARDENED_STRATEGY) {
+            rest.drain(index..=last_index);
+        }
+    }
+    rest
 }
 
 impl Suite {
@@ -37,6 +55,7 @@ impl Suite {
         bin_dir: Option<&Path>,
         node_args: &[String],
     ) -> Vec<Suite> {
+        let node_args = without_default_step(node_args);
         let is_other_program = bin.is_some() || node_args.iter().any(|arg| selects_step(arg));
         let is_bundled = bin.is_none() && bin_dir.is_none();
         if is_other_program {

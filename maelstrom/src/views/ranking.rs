@@ -1,5 +1,5 @@
-//! Formats a *ranking* as a table, a chart or JSON. A ranking compares how several programs perform in the test that
-//! Fly.io specifies for a challenge.
+//! Formats a *ranking* as a table, a chart or JSON. A ranking compares how several programs perform in one built-in
+//! test.
 //!
 //! The programs are the user's own programs and this project's reference programs. The reference programs come from the
 //! challenge's *lesson*, a tutorial that builds a solution in *steps*. Each step is a complete program. The lesson ends
@@ -33,7 +33,9 @@ pub struct Ranking {
 
 /// The runs of one program.
 struct Entry {
-    /// The program's name in the table and in the JSON.
+    /// The name by which scripts know the program.
+    id: String,
+    /// The program's name in the table.
     name: String,
     /// The program's name in the chart.
     label: String,
@@ -57,7 +59,8 @@ impl Entry {
             (Kind::Solution, format!("hardened ({flags})"))
         };
         Entry {
-            name: step.name.clone(),
+            id: step.name.clone(),
+            name: step.display_name(),
             label,
             kind,
             result,
@@ -113,6 +116,7 @@ impl Ranking {
         for (program, result) in programs.iter().zip(&mut results) {
             let name = distinct_name(program, programs);
             entries.push(Entry {
+                id: name.clone(),
                 label: shortened(&name, NAME_CHARS_MAX),
                 name,
                 kind: Kind::Own,
@@ -133,6 +137,9 @@ impl Ranking {
     }
 
     fn title(&self) -> String {
+        if self.suites[0].challenge.is_none() {
+            return format!("{}: {}", self.suites[0].name, self.conditions);
+        }
         let challenges: Vec<&str> = self.suites.iter().map(Suite::short_name).collect();
         let plural = if challenges.len() > 1 { "s" } else { "" };
         let (workload, challenges) = (&self.suites[0].bin, challenges.join(" and "));
@@ -269,6 +276,11 @@ impl Ranking {
                 && entry.metric_range(&bytes_per_op()).is_none()
         });
         notes.extend(lacks_bytes.then(|| MISSING_BYTES_NOTE.to_owned()));
+        // Without faults and latency, even a step with stale reads passes.
+        notes.extend(self.suites[0].challenge.is_none().then(|| {
+            let lesson = self.suites[0].lesson();
+            format!("✓ covers only this test. {lesson} shows where each step fails.")
+        }));
         notes
     }
 
@@ -311,7 +323,8 @@ impl Ranking {
     pub fn to_json(&self) -> Json {
         let entry = |entry: &Entry| {
             let mut json = json!({
-                "program": entry.name,
+                "program": entry.id,
+                "name": entry.name,
                 "yours": entry.kind == Kind::Own,
                 "bench": entry.result.bench.name(),
                 "caveat": entry.result.joined_caveats(),

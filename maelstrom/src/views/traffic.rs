@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::report::RunRecord;
 use crate::results::{MachineLoad, Metric, Reference};
 use crate::spec::SuiteTag;
-use crate::suite::Suite;
+use crate::suite::{HARDENED_STRATEGY, Suite};
 use crate::table::{Table, align_columns, wrap_text};
 
 /// The maximum number of message types that get their own row in the table.
@@ -159,10 +159,14 @@ impl Report<'_> {
             )),
         };
         let advice = self.advice().map(|advice| {
+            // The advice has the name that scripts read.
+            let step = match advice.step {
+                "rounds" => HARDENED_STRATEGY,
+                step => step,
+            };
             format!(
-                "{}\nNext step: \"{}\" in challenges/{}/README.md",
+                "{}\nNext step: \"{step}\" in challenges/{}/README.md",
                 wrap_text(&format!("{} {}", advice.finding, advice.remedy), ""),
-                advice.step,
                 self.record.workload
             )
         });
@@ -183,7 +187,7 @@ impl Report<'_> {
         }
     }
 
-    /// Returns a sentence with the cost of our one-file solution, if the run is of an official test.
+    /// Returns a sentence with the cost of our one-file solution, if the run is of a built-in test.
     fn one_file_comparison(&self) -> Option<String> {
         let suite = self.suites().next()?;
         let msgs_per_op = Reference::for_suite(suite)

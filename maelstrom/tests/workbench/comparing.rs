@@ -326,6 +326,32 @@ fn scorecard_and_ranking_enforce_limits_for_maelstrom_runs() {
 }
 
 #[test]
+fn every_workload_with_messages_ranks_both_solutions() {
+    let dir = create_test_directory();
+    for (name, hardened_id) in [
+        ("broadcast", "rounds"),
+        ("g-counter", "versions"),
+        ("kafka", "in-sync"),
+        ("txn-rw-register", "rounds"),
+        ("g-set", "rounds"),
+        ("pn-counter", "rounds"),
+        ("lin-kv", "raft"),
+        ("lin-kv-partition", "raft"),
+        ("txn-list-append", "raft"),
+    ] {
+        let table = run_eddy(&dir, &format!("rank {name}"), 0);
+        for solution in ["  simple ", "  hardened "] {
+            let row = table.lines().find(|line| line.starts_with(solution));
+            assert!(row.is_some_and(|row| row.contains('✓')), "{table}");
+        }
+        let json = parse_json(&run_eddy(&dir, &format!("rank {name} --json"), 0));
+        let programs = json.as_array().unwrap();
+        let hardened = programs.iter().find(|it| it["name"] == "hardened");
+        assert_eq!(hardened.unwrap()["program"], hardened_id);
+    }
+}
+
+#[test]
 fn missing_bytes_have_a_reason() {
     let test = "test 3d --bin maelstrom-broadcast --bench maelstrom";
     let output = run_eddy(&create_test_directory(), test, 0);

@@ -3,13 +3,16 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::rc::Rc;
+use std::time::Duration;
 
 use clap::ValueEnum;
 use eddy::internal::{Reference, ReferenceRun, reference_run, reference_seeds};
 use expect_test::expect_file;
 use glomers::{AnyNode, Context, IntoNode};
+use raft::{Disks, MemoryDisk, Options, StartMode};
 
-/// One of this repository's programs, and the Fly.io challenges on which it is measured.
+/// One of this repository's programs, and the suites on which it is measured.
 struct Program {
     challenges: &'static [&'static str],
     name: String,
@@ -22,13 +25,16 @@ impl Program {
         challenges: &'static [&'static str],
         name: &str,
         args: &[&str],
-        make_node: impl Fn(&Context) -> M + Clone + 'static,
+        make_node: impl Fn(&Context, &Disks) -> M + Copy + 'static,
     ) -> Program {
         Program {
             challenges,
             name: name.to_owned(),
             args: args.iter().map(|&word| word.to_owned()).collect(),
-            simulate: Box::new(move |seed| reference_run(challenges[0], seed, make_node.clone())),
+            simulate: Box::new(move |seed| {
+                let disks = Rc::new(Disks::new(Duration::ZERO));
+                reference_run(challenges[0], seed, move |cx| make_node(cx, &disks))
+            }),
         }
     }
 
@@ -52,16 +58,46 @@ fn lesson_steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
     challenges: &'static [&'static str],
     make_node: fn(S, &Context) -> M,
 ) -> Vec<Program> {
+    steps_with_disks(challenges, move |strategy, cx, _| make_node(strategy, cx))
+}
+
+/// Like [`lesson_steps`], with disks that survive the restarts of one run.
+fn steps_with_disks<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
+    challenges: &'static [&'static str],
+    make_node: impl Fn(S, &Context, &Disks) -> M + Copy + 'static,
+) -> Vec<Program> {
     let to_program = |&strategy: &S| {
         let value = strategy.to_possible_value().expect("no step is hidden");
-        let name = value.get_name();
-        Program::new(challenges, name, &["--strategy", name], move |cx| {
-            make_node(strategy, cx)
+        let (name, args) = match value.get_name() {
+            "hardened" => (value.get_name_and_aliases().last().unwrap(), vec![]),
+            name => (name, vec!["--strategy", name]),
+        };
+        Program::new(challenges, name, &args, move |cx, disks| {
+            make_node(strategy, cx, disks)
         })
     };
-    let mut steps: Vec<Program> = S::value_variants().iter().map(to_program).collect();
-    steps.last_mut().expect("a lesson has steps").args.clear();
-    steps
+    S::value_variants().iter().map(to_program).collect()
+}
+
+/// Opens a node's disk, with the start mode of a program that gets no options.
+fn open_disk(disks: &Disks, cx: &Context) -> MemoryDisk {
+    disks
+        .open(cx.id(), &mut cx.rng())
+        .with_start_mode(StartMode::Optimistic)
+}
+
+fn lin_kv_steps(suites: &'static [&'static str]) -> Vec<Program> {
+    steps_with_disks(suites, |step: lin_kv::Strategy, cx, disks| {
+        let options = Options::with_request_timeout(lin_kv::REQUEST_TIMEOUT);
+        step.node(cx, || Ok(open_disk(disks, cx)), options)
+    })
+}
+
+fn list_append_steps(suites: &'static [&'static str]) -> Vec<Program> {
+    steps_with_disks(suites, |step: txn_list_append::Variant, cx, disks| {
+        let options = Options::with_request_timeout(txn_list_append::REQUEST_TIMEOUT);
+        step.node(cx, || Ok(open_disk(disks, cx)), options)
+    })
 }
 
 /// Keeps the one-file and the hardened solution.
@@ -76,7 +112,7 @@ fn reference_programs() -> Vec<Program> {
     // A *profile* is a preset for the broadcast node's batching windows (`Windows`).
     use broadcast::{Broadcast, Windows};
     let profile = |name: &str, windows: Windows| {
-        let make_node = move |cx: &Context| AnyNode::new(Broadcast::new(cx, windows));
+        let make_node = move |cx: &Context, _: &Disks| AnyNode::new(Broadcast::new(cx, windows));
         Program::new(
             &["3d", "3e"],
             &format!("rounds, {name}"),
@@ -87,6 +123,9 @@ fn reference_programs() -> Vec<Program> {
     // Omit the `read-write` step. It is incorrect, and it is too slow to simulate at the challenges' request rate.
     let mut kafka_steps = lesson_steps(&["5b", "5c"], kafka::Variant::node);
     kafka_steps.retain(|step| step.name != "read-write");
+    // Only the hardened solution has a disk, so the others can lose writes when nodes are killed.
+    let mut durable_steps = lin_kv_steps(&["lin-kv-kill"]);
+    durable_steps.retain(|step| step.args.is_empty());
     let lists = [
         solutions_only(lesson_steps(&["2"], unique_ids::Strategy::node)),
         solutions_only(lesson_steps(&["3b"], broadcast::Variant::node)),
@@ -100,14 +139,22 @@ fn reference_programs() -> Vec<Program> {
         kafka_steps,
         solutions_only(lesson_steps(&["6b"], txn_rw_register::Variant::node)),
         lesson_steps(&["6c"], txn_rw_register::Variant::node),
+        lesson_steps(&["g-set"], g_set::Strategy::node),
+        lesson_steps(&["g-set-partition"], g_set::Strategy::node),
+        lesson_steps(&["pn-counter"], pn_counter::Strategy::node),
+        lin_kv_steps(&["lin-kv"]),
+        lin_kv_steps(&["lin-kv-partition"]),
+        durable_steps,
+        list_append_steps(&["txn-list-append"]),
+        solutions_only(list_append_steps(&["txn-list-append-partition"])),
     ];
     lists.into_iter().flatten().collect()
 }
 
-/// The challenges with 20,000 operations per run. Simulating all of their lesson steps would make `make ci` too slow.
+/// The challenges with many operations or large messages. Simulating all of their steps would make `make ci` too slow.
 /// For these challenges, `make ci` simulates only two steps: the final solution and the one-file solution
 /// (`--strategy simple`).
-const LARGE_CHALLENGES: [&str; 4] = ["2", "5b", "6b", "6c"];
+const LARGE_CHALLENGES: [&str; 6] = ["2", "5b", "6b", "6c", "lin-kv-partition", "txn-list-append"];
 
 #[test]
 #[ignore = "regenerates stored results; `make ci` runs it"]
