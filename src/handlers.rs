@@ -5,8 +5,7 @@
 //!
 //! A handler is polled once in place. Most handlers finish there, so they need no task, and their
 //! replies keep the order of the requests. A handler that is not ready moves to a task of its own and
-//! does not delay others. With a task for every handler, an echo over an in-memory link takes 3.6 µs
-//! instead of 1.2 µs (medians of four runs of a million requests).
+//! does not delay others. A task for every handler would triple the cost of an in-memory echo.
 
 use std::any::Any;
 use std::future::Future;

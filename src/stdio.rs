@@ -26,8 +26,8 @@ use crate::{Context, IntoNode};
 /// The size of the reader's buffer, and of the largest batch apart from longer lines.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// The number of batches that may await processing before the reader waits. Sixteen gave the same
-/// throughput of echo; one would leave the node idle while the reader is woken.
+/// The number of batches that may await processing before the reader waits. More do not raise the
+/// throughput of echo, and one would leave the node idle while the reader is woken.
 const READ_AHEAD: usize = 4;
 
 /// The longest time that the reader waits for the node to process a batch. A node that is blocked, on

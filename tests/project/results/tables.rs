@@ -77,6 +77,16 @@ impl<T> Row<T> {
         &self.suites[0]
     }
 
+    /// Returns the lowest of Fly.io's limits for each metric.
+    fn limits(&self) -> BTreeMap<String, f64> {
+        let mut limits = BTreeMap::new();
+        for (metric, &limit) in self.suites.iter().flat_map(|suite| &suite.fly) {
+            let lowest = limits.entry(metric.clone()).or_insert(limit);
+            *lowest = limit.min(*lowest);
+        }
+        limits
+    }
+
     fn names(&self) -> String {
         let names: Vec<String> = self
             .suites
@@ -116,9 +126,14 @@ impl Row<SuiteResult> {
 
     /// Returns the targets that the run had to meet and whether it did, or nothing if it had none.
     fn outcome(&self, enforced: &BTreeMap<String, f64>) -> String {
+        // `met` covers only the row's first suite, and 3e allows fewer messages than 3d.
+        let is_met = self.result.met
+            && enforced
+                .get("msgs_per_op")
+                .is_none_or(|&limit| self.result.metric("msgs/op") <= limit);
         match targets(enforced) {
             text if text.is_empty() => text,
-            text if self.result.met => format!("met: {text}"),
+            text if is_met => format!("met: {text}"),
             text => format!("**missed**: {text}"),
         }
     }
@@ -152,7 +167,7 @@ pub fn reference() -> String {
             format!("{:.2}", row.result.msgs_per_op()),
             format!("{:.0}", row.result.median_ms()),
             format!("{:.0}", row.result.max_ms()),
-            targets(&row.suite().fly),
+            targets(&row.limits()),
         ]
     };
     table(header, Row::merge(results).iter().map(cells).collect())
@@ -210,7 +225,7 @@ pub fn maelstrom() -> String {
         } else {
             row.latencies()
         };
-        let (msgs_per_op, limit) = (row.msgs_per_op(), row.outcome(&row.suite().fly));
+        let (msgs_per_op, limit) = (row.msgs_per_op(), row.outcome(&row.limits()));
         [
             row.names(),
             row.solution(),
