@@ -2,6 +2,7 @@
 
 mod build;
 mod compile;
+mod layout;
 mod lesson_commands;
 mod lesson_steps;
 mod links;

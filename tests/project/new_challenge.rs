@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use crate::layout::assert_layout;
 use crate::lesson_steps::follow_lesson;
 
 /// Creates a workspace for one test, with the files that the script reads.
@@ -74,7 +75,7 @@ fn new_challenge_is_complete_and_has_its_name_everywhere() {
     assert!(main.contains("use two_words::Strategy;"), "{main}");
     let folder = place.join("challenges/two-words");
     assert!(folder.join("pictures").is_dir());
-    assert!(folder.join("src/strategy.rs").is_file());
+    assert_layout(&folder);
     follow_lesson(&folder);
 
     let suites = read(&place, "maelstrom/suites.toml");

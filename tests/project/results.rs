@@ -61,7 +61,7 @@ fn challenge_row(line: &str) -> Option<String> {
     let (_, lesson) = cells.get(2)?.split_once("](challenges/")?;
     let challenge = lesson.trim().strip_suffix("/README.md)")?;
     let cell = format!(" {} ", tables::one_file_cell(challenge)?);
-    cells[3] = &cell;
+    cells[4] = &cell;
     Some(cells.join("|"))
 }
 

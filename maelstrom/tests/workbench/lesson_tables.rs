@@ -1,5 +1,5 @@
-//! Checks the table that opens each lesson of challenges 3 to 6. For each part of the challenge, it names the first
-//! step that solves the part, and its cost. `make reference` regenerates the tables.
+//! Checks the table that opens each lesson of challenges 3 to 6. It has the one-file solution, and then the first
+//! step that solves each part. `make reference` regenerates the tables.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,8 +10,7 @@ use expect_test::expect_file;
 use glomers::{AnyNode, Context};
 use serde_json::{Value, json};
 
-const HEADER: &str =
-    "| part | simplest program that solves it | lines | msgs/op |\n|---|---|--:|--:|\n";
+const HEADER: &str = "| part | program | lines | msgs/op |\n|---|---|--:|--:|\n";
 
 /// The parts that have 20,000 operations per run, and for whose steps `reference.json` has no results.
 const SLOW_PARTS: [&str; 3] = ["5a", "6a", "6b"];
@@ -93,17 +92,17 @@ impl Lesson {
     }
 
     /// Returns the runs of a step in a part's official test, from `reference.json` if it has them.
-    fn runs(&self, part: &str, step: &Step) -> Vec<Value> {
+    fn runs(&self, part: &str, strategy: &str) -> Vec<Value> {
         let references: Vec<Reference> =
             serde_json::from_str(include_str!("../../reference.json")).unwrap();
         let stored = references.iter().find(|reference| {
-            reference.name == step.strategy && reference.challenges.iter().any(|name| name == part)
+            reference.name == strategy && reference.challenges.iter().any(|name| name == part)
         });
         if let Some(reference) = stored {
             return reference.runs.iter().map(|run| json!(run)).collect();
         }
         let simulate = |seed| {
-            let (make_node, strategy) = (self.make_node, step.strategy.clone());
+            let (make_node, strategy) = (self.make_node, strategy.to_owned());
             json!(reference_run(part, seed, move |cx| make_node(
                 &strategy, cx
             )))
@@ -134,12 +133,23 @@ impl Lesson {
                     .all(|(metric, limit)| run[metric].as_f64().unwrap() < *limit)
         };
         for step in self.steps() {
-            let runs = self.runs(part, &step);
+            let runs = self.runs(part, &step.strategy);
             if runs.iter().all(passes) {
                 return (step, runs[0]["msgs-per-op"].as_f64().unwrap());
             }
         }
         panic!("no step solves {part}");
+    }
+
+    /// Returns the row of the one-file solution, with its cost in the last part.
+    fn one_file_row(&self) -> String {
+        let source = fs::read_to_string(self.path("src/simple.rs")).unwrap();
+        let lines = source.lines().count();
+        let runs = self.runs(self.parts.last().unwrap(), "simple");
+        let cost = runs[0]["msgs-per-op"].as_f64().unwrap();
+        format!(
+            "| all | [`simple.rs`](src/simple.rs), the **one-file solution** | {lines} | {cost:.1} |\n"
+        )
     }
 
     fn row(&self, part: &str) -> String {
@@ -152,6 +162,8 @@ impl Lesson {
 fn rows_that_are_quick_to_check_match_the_programs() {
     for lesson in LESSONS {
         let readme = fs::read_to_string(lesson.path("README.md")).unwrap();
+        let row = lesson.one_file_row();
+        assert!(readme.contains(&row), "expected {row}run `make reference`");
         for part in lesson.parts {
             let is_current = if SLOW_PARTS.contains(part) {
                 lesson
@@ -173,7 +185,8 @@ fn rows_that_are_quick_to_check_match_the_programs() {
 #[ignore = "simulates long tests; `make reference` runs it"]
 fn all_rows_match_the_programs() {
     for lesson in LESSONS {
-        let rows: String = lesson.parts.iter().map(|part| lesson.row(part)).collect();
+        let mut rows = lesson.one_file_row();
+        rows.extend(lesson.parts.iter().map(|part| lesson.row(part)));
         let readme = fs::read_to_string(lesson.path("README.md")).unwrap();
         let (before, rest) = readme.split_once(HEADER).expect("the lesson has a table");
         let after: String = rest

@@ -1,10 +1,9 @@
 //! Challenge: @NAME@.
 //!
-//! Read the code in this order:
-//!
-//! 1. `programs/` has a complete program for each step of the lesson (`README.md`).
-//! 2. `simple.rs` is the one-file solution, to which those steps lead.
+//! Read `simple.rs`, the one-file solution. [`Strategy`] creates a node of it, of a step in `programs/`, or of the
+//! solution in `hardened/`.
 
+mod hardened;
 mod programs;
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;

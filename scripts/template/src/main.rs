@@ -9,7 +9,7 @@ use clap::Parser;
 #[derive(Parser)]
 struct Arguments {
     /// The step of the lesson.
-    #[arg(long, value_enum, default_value = "simple")]
+    #[arg(long, value_enum, default_value = "hardened")]
     strategy: Strategy,
 }
 

@@ -4,9 +4,9 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use crate::programs::step1_first;
-use crate::simple;
+use crate::{hardened, simple};
 
-/// The steps, in the order of the lesson. The last one is the solution.
+/// The steps, in the order of the lesson. The last one is the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Strategy {
@@ -14,6 +14,8 @@ pub enum Strategy {
     First,
     /// The one-file solution.
     Simple,
+    /// The hardened solution.
+    Hardened,
 }
 
 impl Strategy {
@@ -22,6 +24,7 @@ impl Strategy {
         match self {
             Self::First => AnyNode::new(step1_first::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
+            Self::Hardened => AnyNode::new(hardened::MyNode::new(cx)),
         }
     }
 }

@@ -26,6 +26,7 @@ fn first_answers_requests_during_partitions() {
 }
 
 #[test]
-fn simple_answers_requests_during_partitions() {
+fn both_solutions_answer_requests_during_partitions() {
     assert_answers_during_partitions(Strategy::Simple);
+    assert_answers_during_partitions(Strategy::Hardened);
 }
