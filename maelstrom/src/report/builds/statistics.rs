@@ -48,6 +48,11 @@ impl Interval {
         // the other sample, so the minimum is the 2 degrees of Student's test on two values each. It also replaces the
         // NaN of samples without spread.
         let degrees = (variance.powi(2) / (term(before) + term(after))).max(2.0);
+        // A few runs often agree by chance, and Welch's test then trusts them more than the other build's many runs.
+        // Student's pooled variance prevents that. For equal counts, the two variances are the same.
+        let [m, n] = [before.len() as f64, after.len() as f64];
+        let pooled = (sum_of_squares(before) + sum_of_squares(after)) / (m + n - 2.0);
+        let variance = variance.max(pooled / m + pooled / n);
         Interval::with(variance, critical_value(&WELCH_CRITICAL_VALUES, degrees))
     }
 
@@ -74,9 +79,13 @@ pub fn mean(values: &[f64]) -> f64 {
 }
 
 fn variance_of_mean(values: &[f64]) -> f64 {
-    let (mean, count) = (mean(values), values.len() as f64);
-    let squares: f64 = values.iter().map(|value| (value - mean).powi(2)).sum();
-    squares / (count - 1.0) / count
+    let count = values.len() as f64;
+    sum_of_squares(values) / (count - 1.0) / count
+}
+
+fn sum_of_squares(values: &[f64]) -> f64 {
+    let mean = mean(values);
+    values.iter().map(|value| (value - mean).powi(2)).sum()
 }
 
 /// Interpolates a table. The logarithm of a value is almost linear in the reciprocal of the degrees of freedom.

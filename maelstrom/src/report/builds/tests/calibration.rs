@@ -7,8 +7,10 @@ use rand_distr::StandardNormal;
 
 use super::*;
 
-/// The number of synthetic pairs for each kind of noise and each number of runs.
+/// The number of synthetic pairs for each kind of noise and each two numbers of runs.
 const PAIR_COUNT: usize = 1000;
+
+const RUN_COUNTS: [usize; 3] = [2, 3, 10];
 
 /// The number of parts of a synthetic run, each of which has noise of its own.
 const PART_COUNT: usize = 10;
@@ -70,19 +72,23 @@ struct Rates {
 }
 
 /// Compares pairs of builds whose five metrics vary independently, which is the worst case for false changes.
-fn measure_rates(bench: Bench, noise: Noise, run_count: usize) -> Rates {
+fn measure_rates(bench: Bench, noise: Noise, run_counts: [usize; 2]) -> Rates {
     const TRUE_DIFFERENCE: f64 = 30.0;
     let metrics = [&Metric::MAIN[..], &[bytes_per_op(), Metric::Ok]].concat();
-    let rng = &mut Seed(1).stream(&format!("{noise:?} {run_count}"));
-    let mut pair = compare(&["old", "new"].map(|stamp| runs(bench, stamp, &vec![1.0; run_count])));
+    let rng = &mut Seed(1).stream(&format!("{noise:?} {run_counts:?}"));
+    let [old, new] = run_counts.map(|count| vec![1.0; count]);
+    let mut pair = compare(&[runs(bench, "old", &old), runs(bench, "new", &new)]);
     let (mut false_changes, mut intervals, mut hits) = (0, 0, 0);
     for _ in 0..PAIR_COUNT {
         let mut has_change = false;
         for metric in &metrics {
-            for index in 0..run_count {
+            for index in 0..old.len().max(new.len()) {
                 let level = 100.0 * log_normal(noise.seed, rng);
-                for build in &mut pair.builds {
-                    let run = &mut build.sample[index];
+                for run in pair
+                    .builds
+                    .iter_mut()
+                    .filter_map(|it| it.sample.get_mut(index))
+                {
                     let value = noise.sample(metric, level, rng);
                     run.metrics.insert(metric.name().to_owned(), value);
                 }
@@ -110,12 +116,17 @@ fn measure_rates(bench: Bench, noise: Noise, run_count: usize) -> Rates {
 fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
     let mut failures = Vec::new();
     for (bench, noise) in SCENARIOS {
-        for run_count in [2, 3, 10] {
-            let rates = measure_rates(bench, noise, run_count);
+        // Simulated builds are compared on the seeds that they share.
+        for run_counts in RUN_COUNTS
+            .into_iter()
+            .flat_map(|old| RUN_COUNTS.map(|new| [old, new]))
+            .filter(|[old, new]| old == new || bench != Bench::Simulated)
+        {
+            let rates = measure_rates(bench, noise, run_counts);
             let covers = rates.coverage >= f64::from(statistics::CONFIDENCE_PERCENT);
             if rates.false_changes > 5.0 || !covers {
                 failures.push(format!(
-                    "{bench:?}, {noise:?}, {run_count} runs: {rates:.1?}"
+                    "{bench:?}, {noise:?}, {run_counts:?} runs: {rates:.1?}"
                 ));
             }
         }
