@@ -162,7 +162,8 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     assert!(path("target/wasm/book/deps").is_dir(), "the build is kept");
 }
 
-/// Stands in for Docker and Podman. It appends each call to the file `calls`, with every argument in brackets.
+/// Stands in for Docker and Podman. It appends each call to the file `calls`, with every argument in brackets. The
+/// container's working directory is `mount`, and its Eddy exits with 7.
 const MOCK_ENGINE: &str = r#"#!/bin/sh
 cd "$(dirname "$0")"
 engine=$(basename "$0")
@@ -171,7 +172,12 @@ case $1 in
 info) cat "$engine.info" ;;
 image) [ -f "built-${3##*:}" ] ;;
 build) touch "built-${3##*:}"; echo "build output" ;;
-run) exit 7 ;;
+run)
+    until [ "$1" = -c ]; do
+        [ "$1" != --env ] || export "$2"
+        shift
+    done
+    cd ../mount && PATH=../image:$PATH exec bash "$@" ;;
 esac
 "#;
 
@@ -186,7 +192,7 @@ impl ContainerFixture {
     fn new(engine: &str, info: &str) -> ContainerFixture {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path().canonicalize().unwrap();
-        for name in ["bin", "clone/scripts", "my node"] {
+        for name in ["bin", "clone/scripts", "image", "mount", "my node"] {
             std::fs::create_dir_all(root.join(name)).unwrap();
         }
         let script = include_str!("../../../scripts/eddy-container");
@@ -195,6 +201,7 @@ impl ContainerFixture {
         std::fs::write(root.join("clone/Containerfile"), "").unwrap();
         write_executable(&root.join("bin/docker"), MOCK_ENGINE);
         write_executable(&root.join("bin/podman"), MOCK_ENGINE);
+        write_executable(&root.join("image/eddy"), "#!/bin/sh\nexit 7\n");
         write_executable(&root.join("bin/id"), "#!/bin/sh\necho 501\n");
         std::fs::write(root.join(format!("bin/{engine}.info")), info).unwrap();
         let fixture = ContainerFixture {
@@ -264,6 +271,25 @@ fn container_script_runs_as_the_user_on_the_engine_that_responds() {
     }
     let error = ContainerFixture::new("neither", "").run(&[], 254);
     assert!(error.contains("does not respond"), "{error}");
+}
+
+#[test]
+fn container_script_uses_the_host_network_only_for_pages() {
+    let fixture = ContainerFixture::new("docker", "");
+    for (command, has_page) in [("serve", true), ("live", true), ("test", false)] {
+        let calls = fixture.run(&[command], 7);
+        assert_eq!(calls.contains("[--network][host]"), has_page, "{calls}");
+    }
+}
+
+#[test]
+fn container_script_reports_a_directory_that_is_mounted_as_empty() {
+    let fixture = ContainerFixture::new("docker", "");
+    std::fs::write(fixture.root.join("my node/a node"), "").unwrap();
+    let error = fixture.run(&["test"], 254);
+    assert!(error.contains("cannot see the files in ROOT/"), "{error}");
+    std::fs::write(fixture.root.join("mount/a node"), "").unwrap();
+    fixture.run(&["test"], 7);
 }
 
 #[test]
