@@ -19,7 +19,7 @@ use crate::workload::{Settings, Workload, Workloads};
 /// The file in a Maelstrom run's directory that holds the command with which Eddy started Maelstrom.
 pub const MAELSTROM_COMMAND_FILE: &str = "command.txt";
 
-/// The file in a Maelstrom run's directory that holds the [stamp](crate::session::stamp_of_command) of the node program.
+/// The file in a Maelstrom run's directory that holds the [stamp](crate::session::Files::stamp) of the node program.
 pub const MAELSTROM_STAMP_FILE: &str = "program-stamp.txt";
 
 /// The reason with which Eddy marks a Maelstrom run as aborted if the user has interrupted it.

@@ -6,7 +6,7 @@
 //! So if a replay passes, and the store has a failure of the same command by the previous build, Eddy says that the
 //! program has changed. It then tries the same requests and faults with 50 other sets of random numbers for the nodes.
 //! If one fails, Eddy stores and reports that run instead. Eddy recognizes a build by its
-//! [stamp](crate::session::stamp_of_command).
+//! [stamp](crate::session::Files::stamp).
 //!
 //! This applies to every simulated replay of `eddy test`: with `-w`, with a challenge, with `--swarm` and with
 //! `--shrunk`. Some failures are not stored, such as those of `eddy scorecard`. Their replay commands have the option
@@ -85,6 +85,10 @@ pub fn find_failing_variation(
         .chunks(jobs.unwrap_or(VARIATION_COUNT) as usize)
         .find_map(|numbers| find_on_all_cores(numbers.iter(), try_variation));
     spec.session.cancellation.check()?;
+    if first_failing.is_some() {
+        // A copy of the program may fail for reasons of its own.
+        spec.program()?.build.check_unchanged()?;
+    }
     match &first_failing {
         Some(Reduction { variation, .. }) => print_above(format_args!(
             "The bug is still there: variation {variation} fails. This is its run.\n"
@@ -115,7 +119,7 @@ fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     }
     let options = identifying_options(&command_line(spec, seed))?;
     // A stamp identifies a build of the program.
-    let current_stamp = spec.program().ok()?.stamp;
+    let current_stamp = spec.program().ok()?.build.stamp.clone();
     let other_builds: Vec<(String, RunDirectory)> = find_runs(Path::new("store"))
         .iter()
         .take(RECENT_RUNS_TO_SEARCH)

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Error, Result};
 use eddy_harness::ending::has_anomaly;
+use eddy_harness::evaluation;
 use eddy_harness::host::{CancelReason, Host, Interrupted, ProcessHost, scratch_directory};
 use eddy_harness::observer::{NoopObserver, Observer};
 use eddy_harness::phases::{self, Outcome, Plan, Progress};
@@ -14,7 +15,7 @@ use rustix::io::Errno;
 
 use crate::check::{Results, check};
 use crate::history::History;
-use crate::results::RunResult;
+use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec};
@@ -69,7 +70,7 @@ impl RunPlan<'_> {
     /// Performs the run, or a replay if one of its later steps has begun.
     ///
     /// If the run is canceled, its failure is [`Interrupted`]. The failure is also [`Discarded`] if nobody wants the
-    /// run, or if its history may come from two builds.
+    /// run, if its history may come from two builds, or if a copy of the program has failed.
     pub(super) fn execute(
         &self,
         plan: Plan,
@@ -83,12 +84,16 @@ impl RunPlan<'_> {
         // In real time, a check would hold up the nodes' messages.
         let checks_early = step.is_none() && !is_real_time && monitor.status().wants_check;
         let (workload, settings) = (plan.workload.clone(), plan.settings.clone());
+        let program = self.test.program().ok();
         let mut has_sound_history = false;
         let mut on_progress = |progress: Progress<'_>| match progress {
             Progress::Reached {
                 position,
                 repeating_message,
             } => {
+                if let Some(program) = program.as_ref().filter(|_| position.total.is_some()) {
+                    program.finish_start();
+                }
                 monitor
                     .status()
                     .reach(position, is_real_time, repeating_message);
@@ -98,7 +103,9 @@ impl RunPlan<'_> {
                 if !has_sound_history && !self.test.has_lost_build() =>
             {
                 has_sound_history = true;
-                let results = checks_early.then(|| check(history, &*workload, &settings, None));
+                let has_copy = program.iter().any(|it| it.build.changed_file().is_some());
+                let results = (checks_early && !has_copy)
+                    .then(|| check(history, &*workload, &settings, None));
                 // No outcome of the recovery check can excuse an anomaly.
                 if let Some(results) = results.filter(|it| has_anomaly(&it.failures())) {
                     self.test.publish_check(&results, history, warnings);
@@ -108,6 +115,18 @@ impl RunPlan<'_> {
         };
         let mut outcome = phases::run_with_progress(plan, host, observer, &mut on_progress);
         has_sound_history |= !self.test.has_lost_build();
+        if let Some(program) = program {
+            program.finish_start();
+            if step.is_none() && host.has_started_copy() && self.counts_against_node(&outcome) {
+                has_sound_history = false;
+                if session.cancellation.check().is_ok() {
+                    print_above(
+                        "A run of the earlier build's copy failed. It does not count, because the copy lacks the files beside the program.",
+                    );
+                    program.build.give_up();
+                }
+            }
+        }
         match session.cancellation.reason() {
             Some(reason) if !reason.wants_report() || !has_sound_history => {
                 outcome.failure = Some(Error::new(Interrupted).context(Discarded));
@@ -120,6 +139,24 @@ impl RunPlan<'_> {
         }
         monitor.begin(step.unwrap_or("checking"));
         outcome
+    }
+
+    /// Returns whether a run has aborted, shows a bug or misses a target.
+    fn counts_against_node(&self, outcome: &Outcome) -> bool {
+        let config = &self.test.config;
+        if outcome.failure.is_some() || config.deny_warnings && !outcome.warnings.is_empty() {
+            return true;
+        }
+        let results = evaluation::check(outcome, &*self.test.workload, &self.settings);
+        let run = RunResult {
+            is_swarm_run: config.swarm,
+            ..RunResult::from_results(&results, &outcome.history, outcome.warnings.clone())
+        };
+        run.bug_reason().is_some()
+            || self.test.suite_tags.iter().any(|tag| {
+                let suite = SuiteResult::new(tag.suite.clone(), Bench::Eddy, Vec::new());
+                suite.failure_reason(&run).is_some()
+            })
     }
 
     /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
@@ -152,7 +189,7 @@ impl RunPlan<'_> {
             .as_ref()
             .map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed));
         let host = SupervisedHost::of_build(
-            self.test.program()?.build,
+            self.test.program()?.build.clone(),
             self.test.session.cancellation.clone(),
             &self.settings.nodes,
             log_dir,
@@ -166,7 +203,7 @@ impl RunPlan<'_> {
     /// Returns the host that runs the nodes in real time.
     pub(super) fn process_host(&self, log_dir: &Path) -> Result<ProcessHost> {
         let host = ProcessHost::of_build(
-            self.test.program()?.build,
+            self.test.program()?.build.clone(),
             self.test.session.cancellation.clone(),
             &self.settings.nodes,
             log_dir,

@@ -15,7 +15,7 @@ use eddy_harness::explanation::Replayer;
 use eddy_harness::host::{CancelReason, Cancellation, Interrupts};
 use eddy_harness::phases::Recovery;
 use eddy_harness::stacks::Stacks;
-use eddy_harness::warning::{Warning, WarningKind};
+use eddy_harness::warning::Warning;
 
 /// After a signal, the explanation and the report of a run with more messages than this are left out. Reading and
 /// rendering 100,000 messages takes about half a second, and a node that floods the network can send twenty times that
@@ -114,9 +114,14 @@ impl CheckedRun {
         &self.finished
     }
 
-    /// Explains the verdict or the stall. `replay` replays a simulated run with modified faults, which tests
-    /// the suspected causes of an anomaly.
-    pub(super) fn explain(&mut self, replay: Option<Replayer<'_>>) {
+    /// Explains the verdict or the stall. `replay` replays a simulated run with modified faults, which tests the suspected
+    /// causes of an anomaly. Those tests count only if `verify_replay` then finds no difference in a plain replay. It comes
+    /// last, because the program's files can change at any time.
+    pub(super) fn explain(
+        &mut self,
+        replay: Option<Replayer<'_>>,
+        verify_replay: impl FnOnce(&RunDirectory, &mut Console) -> Option<Warning>,
+    ) {
         if self.should_skip_messages() {
             return;
         }
@@ -135,23 +140,24 @@ impl CheckedRun {
             ..RunSummary::of(&**workload, record, history)
         };
         let trace = report::read_trace(self.directory.path(), &run, write_errors);
-        let is_deterministic = warnings
-            .iter()
-            .all(|warning| warning.kind != WarningKind::ReplayDiffers);
+        let mut tested_results = None;
         if let Some(replay) = replay
-            && is_deterministic
             && results.has_workload_anomaly()
             && trace.complete_messages().is_some()
         {
             self.console.info("Looking for the cause");
-            let mut tested_results = results.clone();
-            trace.test_causes_with(&run, &mut tested_results, replay);
-            // A replay that was canceled refutes nothing.
-            if self.cancellation.check().is_ok() {
-                *results = tested_results;
-            }
+            trace.test_causes_with(&run, tested_results.insert(results.clone()), replay);
+        }
+        let difference = verify_replay(&self.directory, &mut self.console);
+        // A replay that was canceled refutes nothing.
+        if let Some(tested_results) = tested_results
+            && difference.is_none()
+            && self.cancellation.check().is_ok()
+        {
+            *results = tested_results;
         }
         trace.explain_with_paths(&run, results);
+        warnings.extend(difference);
         self.trace = Some(trace);
     }
 

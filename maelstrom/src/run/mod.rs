@@ -23,7 +23,7 @@ pub use execute::{Discarded, is_fatal_to_all_runs};
 pub use finished::{CheckedRun, FinishedRun};
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::{explain_simulation_only_failure, simulator_symptom};
-pub use replay::WHY_REPLAYS_DIFFER;
+pub use replay::{WHY_REPLAYS_DIFFER, replay_differs_warning};
 pub use result::{
     result_from_error, result_from_in_memory_run, run_and_store, run_in_memory,
     run_in_memory_with_replay, store_run,

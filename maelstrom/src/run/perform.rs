@@ -2,7 +2,7 @@
 //! *store*, the directory that holds all runs.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use eddy_harness::store::warnings_for_failed_writes;
@@ -246,7 +246,12 @@ impl StartedRun<'_> {
     ) -> Stacks {
         self.spec.monitor.begin("reading the stacks");
         let mut stacks = outcome.ask_for_stacks(&mut *host, &self.plan.settings.nodes, results);
-        if self.spec.has_lost_build() {
+        let lines = stacks.lines().concat();
+        let names_edited_file = self.spec.program().is_ok_and(|program| {
+            let mut names = program.edited_files().filter_map(Path::file_name);
+            names.any(|name| lines.contains(&*name.to_string_lossy()))
+        });
+        if names_edited_file || self.spec.has_lost_build() {
             // They may quote the lines of an edited script.
             stacks = Stacks::default();
         }
@@ -311,7 +316,7 @@ impl StartedRun<'_> {
 
     /// Checks the history, explains a failure, and stores the verdict.
     fn check(mut self, ended: Ended, is_interrupted: bool, mut console: Console) -> CheckedRun {
-        let Ended { mut outcome, host } = ended;
+        let Ended { outcome, host } = ended;
         let unfinished = self.prepare_for_exit(is_interrupted);
         if is_interrupted {
             // Store the verdict `unknown` right away. A user who has interrupted the run may also kill this process
@@ -330,8 +335,6 @@ impl StartedRun<'_> {
                 results.summary().unwrap_or_default(),
             );
             console.info(&format!("The verdict is {verdict}. {reason}"));
-            let warning = verify_stored_replay(self.spec, self.seed, &self.directory, &mut console);
-            outcome.warnings.extend(warning);
         }
         if fails_only_by_warning(&results, &outcome.warnings)
             && let Some(command) = &mut self.record.command

@@ -23,11 +23,11 @@ const COMPARED_MESSAGES: u64 = 10_000;
 /// one complete replay and often the start of another, and a plain solution to challenge 6c sends 70,000 in a run.
 const EXPERIMENT_MESSAGES: u64 = 100_000;
 
-/// A message that lists the likely reasons why a replay differs from the original run.
-pub const WHY_REPLAYS_DIFFER: &str = "The program depends on something that the seed does not control, such as a \
+/// The reasons why a replay may differ, apart from the edit that [`replay_differs_warning`] mentions.
+pub const WHY_REPLAYS_DIFFER: &str = "Otherwise, the program depends on something that the seed does not control, such as a \
      file outside $EDDY_DATA_DIR and $TMPDIR, an environment variable, or the CPU's random number generator, so the replay command may give another result.";
 
-/// Replays the run with this seed, and compares its first `COMPARED_MESSAGES` messages with those of the original run.
+/// Replays the run with this seed, and compares its first messages with those of the original run.
 /// `messages` is the original run's message log. Returns a description of the first difference, if any.
 ///
 /// # Errors
@@ -40,29 +40,42 @@ pub fn find_replay_difference(
 ) -> Result<Option<String>> {
     let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
     spec.monitor.begin("checking the replay");
+    // An edit or a copy may affect any message that a test of a cause has seen.
+    let count = if spec.program()?.has_changed() {
+        EXPERIMENT_MESSAGES
+    } else {
+        COMPARED_MESSAGES
+    };
+    let mut observer = ComparedMessages {
+        count,
+        are_sent: false,
+    };
     // `replay_plan` skips the post-run convergence check, because only the messages are needed here.
     let replay = Run::perform_with(
         plan.replay_plan(),
         plan.supervised_host(None)?,
         plan.summary(),
-        |replay_plan, host| plan.execute(replay_plan, host, &mut ComparedMessages::default()),
+        |replay_plan, host| plan.execute(replay_plan, host, &mut observer),
     )
     .error_if_fatal(is_fatal_to_all_runs)?;
     let replayed_messages = replay
         .message_log()
         .expect("a simulated run logs its messages");
-    first_differing_message(compared_part(messages), compared_part(&replayed_messages))
+    first_differing_message(
+        compared_part(messages, count),
+        compared_part(&replayed_messages, count),
+    )
 }
 
 /// Stops a replay after the messages that are compared.
-#[derive(Default)]
 struct ComparedMessages {
+    count: u64,
     are_sent: bool,
 }
 
 impl Observer for ComparedMessages {
     fn observe(&mut self, event: Event<'_>) {
-        self.are_sent |= matches!(event, Event::Sent(message) if message.id >= COMPARED_MESSAGES);
+        self.are_sent |= matches!(event, Event::Sent(message) if message.id >= self.count);
     }
 
     fn has_seen_enough(&self) -> bool {
@@ -72,8 +85,8 @@ impl Observer for ComparedMessages {
 
 /// Returns the lines of a message log that precede the first message that is not compared. The second field of a line
 /// is the ID of a message, and IDs count up from 0.
-fn compared_part(log: &[u8]) -> &[u8] {
-    let end_id = COMPARED_MESSAGES.to_string();
+fn compared_part(log: &[u8], count: u64) -> &[u8] {
+    let end_id = count.to_string();
     let len = log
         .split_inclusive(|&byte| byte == b'\n')
         .take_while(|line| line.split(|&byte| byte == b',').nth(1) != Some(end_id.as_bytes()))
@@ -95,7 +108,13 @@ pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
         workload: &*run_plan.test.workload,
         messages_left: EXPERIMENT_MESSAGES,
     };
-    run.explain(run_plan.test.config.is_simulated().then_some(replayer));
+    let is_replayed = run_plan.test.config.is_simulated()
+        && !run.finished.is_interrupted
+        && run.finished.results.verdict() != Verdict::Valid;
+    run.explain(is_replayed.then_some(replayer), |directory, console| {
+        is_replayed
+            .then(|| verify_stored_replay(run_plan.test, run_plan.seed, directory, console))?
+    });
 }
 
 /// Replays a stored run. If the replay fails or differs from the stored run, prints a warning and also returns it. The
@@ -111,22 +130,16 @@ pub fn verify_stored_replay(
     let difference = std::fs::read(directory.file(MESSAGES_FILE))
         .map_err(anyhow::Error::from)
         .and_then(|messages| find_replay_difference(spec, seed, &messages));
-    let description = match difference {
-        Ok(difference) => {
-            let difference = difference?;
-            console.warning(&format!(
-                "The replay differs from the first run: {difference}\n{WHY_REPLAYS_DIFFER}"
-            ));
-            difference
-        }
+    let warning = replay_differs_warning(match difference {
+        Ok(difference) => difference?,
         Err(error) if error.is::<Interrupted>() => return None,
-        Err(error) => {
-            let problem = format!("the replay could not be compared with the first run: {error:#}");
-            console.warning(&problem);
-            problem
-        }
-    };
-    Some(replay_differs_warning(description))
+        Err(error) => format!("the two could not be compared: {error:#}"),
+    });
+    console.warning(&format!(
+        "The replay differs from the first run: {}\n{WHY_REPLAYS_DIFFER}",
+        warning.first
+    ));
+    Some(warning)
 }
 
 /// Returns whether a run has a bug that `eddy test -w` reports in its exit code only with `--deny-warnings`.
@@ -140,6 +153,6 @@ pub fn replay_differs_warning(difference: String) -> Warning {
         kind: WarningKind::ReplayDiffers,
         node: None,
         count: 1,
-        first: difference,
+        first: difference + "\nAn edit during the test may be the reason.",
     }
 }

@@ -154,7 +154,7 @@ impl FinishedRun {
 ///
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
-    let run_record = build_record(plan, &plan.test.program()?);
+    let run_record = build_record(plan, &*plan.test.program()?);
     // `store` returns the path of a file in the run's directory, so remove the file name afterward.
     let mut path = run.store(Path::new("store"), &run_record, Some(report::write_pages))?;
     path.pop();

@@ -43,7 +43,6 @@ use crate::results::{
     StoredRun, is_valid_in_eddy,
 };
 use crate::run::housekeeping;
-use crate::session::Program;
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
 
 pub(super) use estimate::Estimate;
@@ -76,7 +75,7 @@ impl Maelstrom {
     /// Returns an error if Maelstrom itself fails or the run is canceled. If a node crashes, the function still
     /// returns `Ok`, and the result describes the crash.
     pub fn run(&self, spec: &TestSpec) -> Result<RunResult> {
-        let Program { build, stamp } = spec.program()?;
+        let build = &spec.program()?.build;
         build.check_unchanged()?;
         let eddy_store = Path::new("store");
         let maelstrom_store = eddy_store.join(MAELSTROM_STORE);
@@ -104,7 +103,7 @@ impl Maelstrom {
             .arg("test")
             .args(maelstrom_config.to_args())
             .arg("--bin")
-            .arg(&build.command().program)
+            .arg(&build.command.program)
             .args((!node_args.is_empty()).then_some("--"))
             .args(node_args.iter().map(|arg| with_absolute_path(arg)))
             .current_dir(working_directory);
@@ -154,7 +153,7 @@ impl Maelstrom {
             SuiteTag::store(&spec.suite_tags, &run),
             fs::write(run.file(MAELSTROM_COMMAND_FILE), command_line + "\n")
                 .context(MAELSTROM_COMMAND_FILE),
-            fs::write(run.file(MAELSTROM_STAMP_FILE), stamp).context(MAELSTROM_STAMP_FILE),
+            fs::write(run.file(MAELSTROM_STAMP_FILE), &build.stamp).context(MAELSTROM_STAMP_FILE),
         ];
         print_warnings(&run, warnings_for_failed_writes(writes));
         if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {

@@ -111,11 +111,24 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
         Err(error) if error.is::<Interrupted>() => return,
         attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
     };
+    // A program that is merely not deterministic keeps its report if it fails again.
+    let finding = |run: &RunResult| {
+        let problem = run.summary.clone().or_else(|| run.problem());
+        (problem, run.bug_warning().map(|it| it.kind))
+    };
+    let differs = stored_run.status() != result.status()
+        || spec.program().is_ok_and(|it| it.has_changed())
+            && finding(&stored_run) != finding(result);
     if let Outcome::HarnessError(problem) = stored_run.outcome() {
         eprint_line(format_args!(
             "warning: seed {seed} has no report. {problem}"
         ));
-    } else if stored_run.status() == result.status() {
+    } else if differs {
+        let difference = "the replay for the report had another result.".to_owned();
+        result
+            .warnings
+            .push(run::replay_differs_warning(difference));
+    } else {
         if result.warning(WarningKind::ReplayDiffers).is_none() {
             result
                 .warnings

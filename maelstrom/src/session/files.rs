@@ -1,25 +1,23 @@
-//! Finds the files that make up a build of a program.
+//! Finds the files of a program. This is the only place that searches a script.
 //!
-//! Eddy cannot know which files a script will load. It takes the script's own words as a guide: `import kv`,
-//! `require("./kv")` and `exec bin/node` all name a file, whatever the language.
+//! Eddy cannot know which files a script will load, so it guesses from the script's words: `import kv`, `require("./kv")`
+//! and `exec bin/node` all name a file. A guess labels builds, prints notes and wakes `--watch`. It never stops a command.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::Read;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use eddy_harness::host::{file_stamp, on_path};
+use eddy_harness::host::{BuildTool, file_stamp, on_path};
 
 /// The extensions of files that an interpreter or a virtual machine runs.
 const CODE_EXTENSIONS: &[&str] = &[
     "cjs", "class", "clj", "dll", "exs", "jar", "js", "lua", "mjs", "php", "pl", "py", "rb", "sh",
-    "ts",
 ];
 
 /// The extensions of files that a compiler reads.
-const SOURCE_EXTENSIONS: &[&str] = &["c", "cc", "cpp", "ex", "go", "java", "rs"];
+const SOURCE_EXTENSIONS: &[&str] = &["c", "cc", "cpp", "ex", "go", "java", "rs", "ts"];
 
 /// The first bytes of a script, and of an executable for Linux or macOS.
 const CODE_PREFIXES: [&[u8]; 3] = [b"#!", b"\x7fELF", b"\xcf\xfa\xed\xfe"];
@@ -29,51 +27,132 @@ const BUILD_WORDS: &[&str] = &[
     "build", "c++", "cargo", "cc", "clang", "g++", "gcc", "go", "javac", "make", "mix", "rustc",
 ];
 
+const SHELLS: &[&str] = &["bash", "dash", "sh", "zsh"];
+
 /// A larger file is not searched for names. It is a binary or a bundle.
 const SCRIPT_BYTES_MAX: u64 = 256 << 10;
 
 /// The search ends at this many files, because each is polled ten times a second.
 const FILES_MAX: usize = 200;
 
-/// Returns the stamps of a program, of the files among its arguments, and of its other [code](code_files), in that order.
-/// A *stamp* changes whenever its file is rewritten.
-pub fn stamp_of_command(program: &Path, arguments: &[String]) -> String {
-    let mut files = vec![program.to_owned()];
-    files.extend(arguments.iter().map(PathBuf::from));
-    let mut other_files = code_files(program, arguments);
-    other_files.retain(|file| !files.contains(file));
-    Vec::from_iter(
-        files
-            .iter()
-            .chain(&other_files)
-            .filter_map(|it| file_stamp(it)),
-    )
-    .join(" ")
+/// The files of a command line.
+#[derive(Debug, Default)]
+pub struct Files {
+    /// The program and the code among its arguments, up to the first wrapper. A wrapper may build its own arguments.
+    pub named: Vec<PathBuf>,
+    /// The other code that the command line and its scripts seem to name.
+    pub guessed: Vec<PathBuf>,
+    /// The build tool that the command or its shell script names.
+    pub tool: Option<BuildTool>,
+    /// Whether a shell script or a build tool starts the node.
+    pub has_wrapper: bool,
+    /// Whether a wrapper has one of the `BUILD_WORDS`.
+    pub compiles: bool,
+    /// The [stamps](file_stamp) of the program, of the files among its arguments, and of its other code, in that order.
+    pub stamp: String,
 }
 
-/// Returns the program, the code that its arguments name, and the code that any script among those names in turn.
-pub fn code_files(program: &Path, arguments: &[String]) -> Vec<PathBuf> {
-    let mut files = vec![program.to_owned()];
-    let mut seen = BTreeSet::from_iter(program.canonicalize());
-    let mut candidates = Vec::from_iter(arguments.iter().map(PathBuf::from));
-    candidates.extend(paths_named_in_script(program));
-    // The command line of an installed tool is a script too, as in `python3 -m node` or `go run .`.
-    let name = program.file_name().unwrap_or_default();
-    if on_path(name.as_ref()).is_some_and(|it| it.canonicalize().is_ok_and(|it| seen.contains(&it)))
-    {
-        let text = format!("{} {}", name.display(), arguments.join(" "));
-        candidates.extend(paths_named_in(&text, Path::new("."), None));
-    }
-    while !candidates.is_empty() && files.len() < FILES_MAX {
-        for file in std::mem::take(&mut candidates) {
-            if is_code(&file) && file.canonicalize().is_ok_and(|path| seen.insert(path)) {
-                candidates.extend(paths_named_in_script(&file));
-                files.push(file);
+impl Files {
+    pub fn of(program: &Path, arguments: &[String]) -> Files {
+        let name = Path::new(program.file_name().unwrap_or_default());
+        let is_installed =
+            on_path(name).is_some_and(|it| it.canonicalize().ok() == program.canonicalize().ok());
+        let mut files = Files::named_by(program, arguments, is_installed);
+        let mut stamped = vec![program.to_owned()];
+        stamped.extend(arguments.iter().map(PathBuf::from));
+        let mut candidates = stamped[1..].to_vec();
+        candidates.extend(files.search_script(program));
+        // The command line of an installed tool is a script too, as in `python3 -m node` or `go run .`.
+        if is_installed {
+            let text = format!("{} {}", name.display(), arguments.join(" "));
+            candidates.extend(files.search(&text, Path::new("."), None));
+        }
+        let mut seen = BTreeSet::from_iter(program.canonicalize());
+        while !candidates.is_empty() && files.guessed.len() < FILES_MAX {
+            for file in std::mem::take(&mut candidates) {
+                if is_code(&file) && file.canonicalize().is_ok_and(|path| seen.insert(path)) {
+                    candidates.extend(files.search_script(&file));
+                    files.guessed.push(file);
+                }
             }
         }
+        files.guessed.retain(|file| !files.named.contains(file));
+        files.guessed.truncate(FILES_MAX);
+        let is_input = |file: &&PathBuf| !stamped.contains(file) && !files.is_compiled(file);
+        let inputs = stamped.iter().chain(files.guessed.iter().filter(is_input));
+        files.stamp = Vec::from_iter(inputs.filter_map(|it| file_stamp(it))).join(" ");
+        files
     }
-    files.truncate(FILES_MAX);
-    files
+
+    /// Returns whether a file seems to be a binary that the wrapper compiles.
+    pub fn is_compiled(&self, file: &Path) -> bool {
+        self.compiles && !is_source(file) && read_script(file).is_none()
+    }
+
+    /// Reads a command line up to its first wrapper.
+    fn named_by(program: &Path, arguments: &[String], is_installed: bool) -> Files {
+        let tool_in = |script: &str| shell_words(script).find_map(BuildTool::at);
+        let script = read_shell_script(program);
+        let tool = BuildTool::at(program).or_else(|| tool_in(script.as_ref()?));
+        let mut files = Files {
+            named: vec![program.to_owned()],
+            // An installed script is a shim for an interpreter, as in pyenv.
+            has_wrapper: tool.is_some() || script.is_some() && !is_installed,
+            tool,
+            ..Files::default()
+        };
+        let is_shell = is_one_of(program, SHELLS);
+        for (index, argument) in arguments.iter().enumerate() {
+            let path = Path::new(argument);
+            let script = if files.has_wrapper {
+                break;
+            } else if is_code(path) || is_shell && path.is_file() {
+                files.named.push(path.to_owned());
+                read_shell_script(path)
+            } else {
+                let is_inline = is_shell && argument.starts_with('-') && argument.ends_with('c');
+                is_inline.then(|| arguments[index + 1..].join(" "))
+            };
+            files.tool = script.as_deref().and_then(tool_in);
+            files.has_wrapper = script.is_some();
+        }
+        files
+    }
+
+    fn search_script(&mut self, script: &Path) -> Vec<PathBuf> {
+        let text = read_script(script).unwrap_or_default();
+        self.search(&text, script.parent().unwrap_or(script), script.extension())
+    }
+
+    /// Returns the paths that the words of a script may stand for. If it compiles, the sources beside it count too.
+    fn search(&mut self, text: &str, directory: &Path, extension: Option<&OsStr>) -> Vec<PathBuf> {
+        let words = text.split(|c: char| !c.is_alphanumeric() && !"_-./".contains(c));
+        let suffix = extension.unwrap_or("py".as_ref());
+        let mut paths = Vec::new();
+        for word in BTreeSet::from_iter(words.filter(|word| word.contains(char::is_alphabetic))) {
+            // A script may put its own directory in front of a path.
+            let file = directory.join(word.trim_start_matches('/'));
+            // Python and Java separate the parts of a path with dots.
+            let module = directory.join(word.trim_matches(['.', '/']).replace('.', "/"));
+            paths.extend([
+                file.with_extension(suffix),
+                module.with_extension(suffix),
+                file,
+            ]);
+            // A directory such as `/tmp` holds other people's code.
+            paths.extend(Some(PathBuf::from(word)).filter(|path| path.is_file()));
+        }
+        let mut files = Vec::from_iter(paths.into_iter().flat_map(files_at));
+        if is_shell_script(text, extension)
+            && shell_words(text).any(|it| is_one_of(it, BUILD_WORDS))
+        {
+            self.compiles = true;
+            let directories = ["", "src", "lib"].map(|name| directory.join(name));
+            let entries = directories.into_iter().flat_map(files_at);
+            files.extend(entries.filter(|file| is_source(file)));
+        }
+        files
+    }
 }
 
 /// Returns whether a file holds code. Other files may be the node's output.
@@ -81,9 +160,18 @@ pub fn is_code(file: &Path) -> bool {
     let mut prefix = [0; 4];
     file.is_file()
         && (has_extension(file, CODE_EXTENSIONS)
-            || has_extension(file, SOURCE_EXTENSIONS)
+            || is_source(file)
             || File::open(file).is_ok_and(|mut file| file.read_exact(&mut prefix).is_ok())
                 && CODE_PREFIXES.iter().any(|it| prefix.starts_with(it)))
+}
+
+/// Returns whether a file is for a compiler to read.
+pub fn is_source(file: &Path) -> bool {
+    has_extension(file, SOURCE_EXTENSIONS)
+}
+
+fn is_one_of(program: &Path, names: &[&str]) -> bool {
+    names.iter().any(|name| program.ends_with(name))
 }
 
 fn has_extension(file: &Path, extensions: &[&str]) -> bool {
@@ -106,41 +194,24 @@ fn read_script(file: &Path) -> Option<String> {
     is_small.then(|| fs::read_to_string(file).ok())?
 }
 
-fn paths_named_in_script(script: &Path) -> Vec<PathBuf> {
-    let text = read_script(script).unwrap_or_default();
-    paths_named_in(&text, script.parent().unwrap_or(script), script.extension())
+fn read_shell_script(file: &Path) -> Option<String> {
+    read_script(file).filter(|text| is_shell_script(text, file.extension()))
 }
 
-/// Returns the paths that the words of a script may stand for. If it compiles the program, the sources beside it count,
-/// and the executables do not.
-fn paths_named_in(text: &str, directory: &Path, extension: Option<&OsStr>) -> Vec<PathBuf> {
-    let words = text.split(|c: char| !c.is_alphanumeric() && !"_-./".contains(c));
-    let is_shell = extension.is_none_or(|it| it == "sh");
-    let extension = extension.unwrap_or("py".as_ref());
-    let mut paths = Vec::new();
-    for word in BTreeSet::from_iter(words.filter(|word| word.contains(char::is_alphabetic))) {
-        // A script may put its own directory in front of a path.
-        let file = directory.join(word.trim_start_matches('/'));
-        // Python and Java separate the parts of a path with dots.
-        let module = directory.join(word.trim_matches(['.', '/']).replace('.', "/"));
-        paths.extend([
-            file.with_extension(extension),
-            module.with_extension(extension),
-            file,
-        ]);
-        // A directory such as `/tmp` holds other people's code.
-        paths.extend(Some(PathBuf::from(word)).filter(|path| path.is_file()));
+fn is_shell_script(text: &str, extension: Option<&OsStr>) -> bool {
+    match text.lines().next().and_then(|line| line.strip_prefix("#!")) {
+        Some(interpreter) => shell_words(interpreter).any(|word| is_one_of(word, SHELLS)),
+        None => extension.is_none_or(|it| is_one_of(it.as_ref(), SHELLS)),
     }
-    let mut files = Vec::from_iter(paths.into_iter().flat_map(files_at));
-    let mut commands = text.split(|c: char| c.is_whitespace() || "();&|".contains(c));
-    if is_shell && commands.any(|word| BUILD_WORDS.contains(&word)) {
-        let is_executable = |file: &Path| file.metadata().is_ok_and(|it| it.mode() & 0o111 != 0);
-        files.retain(|file| is_code(file) && !is_executable(file) && read_script(file).is_some());
-        let directories = ["", "src", "lib"].map(|name| directory.join(name));
-        let sources = directories.into_iter().flat_map(files_at);
-        files.extend(sources.filter(|file| has_extension(file, SOURCE_EXTENSIONS)));
-    }
-    files
+}
+
+/// Returns the words of a shell script, without its comments.
+fn shell_words(script: &str) -> impl Iterator<Item = &Path> {
+    script.lines().flat_map(|line| {
+        line.split(|c: char| c.is_whitespace() || "();&|\"'".contains(c))
+            .take_while(|word| !word.starts_with('#'))
+            .map(Path::new)
+    })
 }
 
 #[cfg(test)]
@@ -148,42 +219,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn code_that_a_script_names_belongs_to_its_build() {
+    fn only_the_commands_of_a_shell_script_name_a_tool() {
         let directory = tempfile::tempdir().unwrap();
-        let files = [
-            (
-                "run",
-                "#!/bin/sh\nexec python3 \"$(dirname \"$0\")/src/node.py\" 2>node.log",
-            ),
-            ("src/node.py", "import sys, kv\nfrom raft.log import Log"),
-            ("src/kv.py", "import node"),
-            ("src/raft/log.py", ""),
-            ("src/other_challenge.py", ""),
-            ("node.log", "started"),
-        ];
-        fs::create_dir_all(directory.path().join("src/raft")).unwrap();
-        for (name, text) in files {
-            fs::write(directory.path().join(name), text).unwrap();
-        }
-        let found = code_files(&directory.path().join("run"), &[]);
-        let found = found
-            .iter()
-            .filter_map(|it| it.strip_prefix(&directory).ok());
-        assert!(found.eq(files[..4].iter().map(|(name, _)| Path::new(name))));
-    }
-
-    #[test]
-    fn build_of_a_script_that_compiles_has_the_sources_in_place_of_the_binary() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = |name| directory.path().join(name);
-        fs::write(path("node"), b"\x7fELF\xff").unwrap();
-        fs::write(path("main.go"), "").unwrap();
-        for (text, file) in [
-            ("exec ./node", "node"),
-            ("go build && exec ./node", "main.go"),
+        let script = directory.path().join("run");
+        for (text, expected) in [
+            ("#!/usr/bin/env bash\n\"$dir/gradlew\" run", Some("Gradle")),
+            ("cd app; mix run", Some("Mix")),
+            ("#!/bin/sh\nexec ./node # make sure that it is built", None),
+            ("#!/usr/bin/env python3\nnode = make()", None),
         ] {
-            fs::write(path("run"), text).unwrap();
-            assert_eq!(code_files(&path("run"), &[]), [path("run"), path(file)]);
+            fs::write(&script, text).unwrap();
+            let tool = Files::of(&script, &["mix".to_owned()]).tool;
+            assert_eq!(tool.map(|it| it.name), expected, "{text}");
         }
     }
 }

@@ -5,20 +5,22 @@
 
 mod files;
 mod monitor;
+mod program;
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
-use eddy_harness::host::{Build, CancelReason, Cancellation, Command};
+use eddy_harness::host::{Build, CancelReason, Cancellation, Command, Snapshot};
 use eddy_harness::progress::print_above;
 
-pub use files::{code_files, is_code, stamp_of_command};
+pub use files::{Files, is_code, is_source};
 pub use monitor::Monitor;
+pub use program::Program;
 
 use crate::Workbench;
 
@@ -37,37 +39,29 @@ struct Builds {
     /// The cancellation of the whole command, and its reason if a program changes.
     cancellation: Cancellation,
     reason: CancelReason,
-    /// The files that count as a part of every program, besides its code.
-    data_files: Vec<PathBuf>,
+    /// The files that every program follows, besides those that it seems to name.
+    watched_files: BTreeSet<PathBuf>,
     /// The program of each command line, as it was when the session first saw it.
-    programs: Mutex<BTreeMap<(PathBuf, Vec<String>), Program>>,
-}
-
-/// One build of a program.
-#[derive(Clone, Debug)]
-pub struct Program {
-    pub build: Build,
-    /// The [stamp](stamp_of_command) by which stored runs name the build.
-    pub stamp: String,
+    programs: Mutex<Vec<Arc<Program>>>,
 }
 
 impl Session {
     /// Returns a session that tests the builds that it starts with, for as long as it can.
     pub fn new() -> Session {
-        Session::with_builds(CancelReason::ProgramChanged, Vec::new())
+        Session::with_builds(CancelReason::ProgramChanged, BTreeSet::new())
     }
 
-    /// Returns a session that a new build cancels. So does a change of one of `data_files`.
-    pub fn until_new_build(data_files: Vec<PathBuf>) -> Session {
-        Session::with_builds(CancelReason::NewBuild, data_files)
+    /// Returns a session that a new build cancels. Its programs also take snapshots of `watched_files`.
+    pub fn until_new_build(watched_files: BTreeSet<PathBuf>) -> Session {
+        Session::with_builds(CancelReason::NewBuild, watched_files)
     }
 
-    fn with_builds(reason: CancelReason, data_files: Vec<PathBuf>) -> Session {
+    fn with_builds(reason: CancelReason, watched_files: BTreeSet<PathBuf>) -> Session {
         let cancellation = Cancellation::default();
         let builds = Builds {
             cancellation: cancellation.clone(),
             reason,
-            data_files,
+            watched_files,
             programs: Mutex::default(),
         };
         Session {
@@ -105,45 +99,70 @@ impl Session {
     /// # Errors
     ///
     /// Returns an error if there is no build yet, and the program cannot be run.
-    pub fn program(&self, path: PathBuf, arguments: Vec<String>) -> Result<Program> {
-        let key = (path, arguments);
+    pub fn program(&self, path: &Path, arguments: &[String]) -> Result<Arc<Program>> {
         let mut programs = self.builds.as_deref().map(Builds::programs);
-        if let Some(program) = programs.as_ref().and_then(|programs| programs.get(&key)) {
-            return Ok(program.clone());
+        let absolute_path = std::path::absolute(path).unwrap_or_default();
+        for program in programs.as_deref().into_iter().flatten() {
+            let command = &program.build.command;
+            if command.program == absolute_path && command.arguments == arguments {
+                return Ok(program.clone());
+            }
         }
-        let command = Command::new(&key.0, key.1.clone())?;
-        let stamp = stamp_of_command(&command.program, &command.arguments);
-        let Some((builds, programs)) = self.builds.as_deref().zip(programs.as_mut()) else {
-            let build = command.into();
-            return Ok(Program { build, stamp });
+        let command = Command::new(path, arguments.to_vec())?;
+        let files = Files::of(&command.program, arguments);
+        let mut followed = BTreeSet::new();
+        let mut build = match self.builds.as_deref() {
+            Some(builds) => {
+                followed.extend(files.guessed.iter().chain(&builds.watched_files).cloned());
+                let cancellation = builds.cancellation.clone();
+                Build::pin(command, &files.named, cancellation, builds.reason)
+            }
+            None => command.into(),
         };
-        let mut files = code_files(&command.program, &command.arguments);
-        files.extend_from_slice(&builds.data_files);
-        let build = Build::pin(command, files, builds.cancellation.clone(), builds.reason);
-        Ok(programs
-            .entry(key)
-            .or_insert(Program { build, stamp })
-            .clone())
+        (build.tool, build.stamp) = (files.tool, files.stamp.clone());
+        let program = Arc::new(Program {
+            build,
+            files,
+            snapshots: followed.into_iter().map(Snapshot::take).collect(),
+            written_at_start: OnceLock::new(),
+        });
+        if let Some(programs) = &mut programs {
+            programs.push(program.clone());
+        }
+        Ok(program)
+    }
+
+    /// Returns the program that the session saw first.
+    pub fn first_program(&self) -> Option<Arc<Program>> {
+        self.builds.as_ref()?.programs().first().cloned()
     }
 }
 
 impl Builds {
-    fn programs(&self) -> MutexGuard<'_, BTreeMap<(PathBuf, Vec<String>), Program>> {
+    fn programs(&self) -> MutexGuard<'_, Vec<Arc<Program>>> {
         self.programs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Lets each build look for changes until `end` is closed, and prints what follows from them.
     fn poll_until(&self, end: &mpsc::Receiver<()>) {
-        let (mut notices, mut is_running) = (Vec::new(), true);
+        let (mut notices, mut is_running) = (BTreeSet::new(), true);
         while is_running {
             is_running = end.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout);
-            for Program { build, .. } in self.programs().values() {
+            let programs = self.programs().clone();
+            for program in programs {
                 if is_running {
-                    let _ = build.locate();
+                    let _ = program.build.locate();
                 }
-                if let Some(notice) = self.notice(build).filter(|it| !notices.contains(it)) {
-                    print_above(&notice);
-                    notices.push(notice);
+                let edits = program.edited_files().map(|file| {
+                    format!(
+                        "note: {} has changed. If the node uses that file, the results may mix two builds.",
+                        short_path(file).display()
+                    )
+                });
+                for notice in edits.chain(self.notice(&program.build)) {
+                    if notices.insert(notice.clone()) {
+                        print_above(notice);
+                    }
                 }
             }
         }
@@ -151,9 +170,7 @@ impl Builds {
 
     /// Returns what the user must know about a build that has changed.
     fn notice(&self, build: &Build) -> Option<String> {
-        let file = build.changed_file()?;
-        let directory = std::env::current_dir().unwrap_or_default();
-        let file = file.strip_prefix(directory).unwrap_or(file).display();
+        let file = short_path(build.changed_file()?).display();
         match self.cancellation.reason() {
             None => Some(format!(
                 "note: the program has changed ({file}). The results will be those of the earlier build."
@@ -164,4 +181,12 @@ impl Builds {
             Some(_) => None,
         }
     }
+}
+
+/// Returns a path relative to the working directory, if it is inside.
+pub fn short_path(path: &Path) -> &Path {
+    let directory = std::env::current_dir().unwrap_or_default();
+    path.strip_prefix(directory)
+        .or(path.strip_prefix("."))
+        .unwrap_or(path)
 }

@@ -20,6 +20,7 @@ pub mod values;
 
 use std::ffi::OsString;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 pub use args::TestArgs;
@@ -100,11 +101,9 @@ impl TestSpec {
     /// # Errors
     ///
     /// Returns an error if the program could not be run at any time since the test was resolved.
-    pub fn program(&self) -> anyhow::Result<Program> {
-        self.session.program(
-            self.config.program().to_owned(),
-            self.config.node_args.clone(),
-        )
+    pub fn program(&self) -> anyhow::Result<Arc<Program>> {
+        self.session
+            .program(self.config.program(), &self.config.node_args)
     }
 
     /// Returns whether a node may have run another build than the one under test. If so, the command is canceled.

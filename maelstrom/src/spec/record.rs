@@ -11,7 +11,7 @@ use eddy_harness::store::RunRecord;
 pub fn build_record(run: &RunPlan<'_>, program: &Program) -> RunRecord {
     let (spec, seed) = (run.test, run.seed);
     let config = &spec.config;
-    let command = program.build.command();
+    let command = &program.build.command;
     let path = command.program.display().to_string();
     let faults = run.fault_names();
     // The configured interval between faults matters only if some fault runs on a timer. It does not apply with
@@ -24,7 +24,7 @@ pub fn build_record(run: &RunPlan<'_>, program: &Program) -> RunRecord {
         // The `eddy` command line that reproduces this run.
         command: Some(command_line(spec, seed)),
         program: [&[path][..], &command.arguments].concat(),
-        program_stamp: Some(program.stamp.clone()),
+        program_stamp: Some(program.build.stamp.clone()),
         latency_dist: Some(run.latency.distribution().to_string()),
         fault_interval_s: has_fault_interval.then_some(config.nemesis_interval().as_secs_f64()),
         faults,

@@ -305,16 +305,16 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
         .nth(1)
 }
 
-/// If a bug aborted the run, returns the details from the run's explanation. Omits the first line and any indented
+/// If a bug or a failed build aborted the run, returns the details from the run's explanation. Omits the first line and any indented
 /// lines directly below it, because the assessment already quotes them. Any node output in the explanation has already
 /// been truncated.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     // A storm or a crash after the history aborts only the recovery check.
     let abort = (run.warning(WarningKind::Storm)).or(run.warning(WarningKind::AbortedCheck));
+    let has_failed = run.bug_reason().is_some() || run.ending() == Ending::BuildTool;
     let explanation = match abort {
         Some(abort) => &abort.first,
-        None => (run.explanation.as_ref())
-            .filter(|_| run.bug_reason().is_some() && run.metrics().is_none())?,
+        None => (run.explanation.as_ref()).filter(|_| has_failed && run.metrics().is_none())?,
     };
     let lines: Vec<&str> = explanation
         .lines()

@@ -45,6 +45,8 @@ pub(super) fn warning_lines(result: &SuiteResult) -> Vec<WarningLine<'_>> {
     }
     lines.sort_by_key(|line| {
         (
+            // It casts doubt on the replay command, so it must not be cut off.
+            line.example.kind != WarningKind::ReplayDiffers,
             line.example.kind.weight(),
             !line.example.kind.is_violation(),
             !is_handler_problem(line.example),

@@ -219,13 +219,13 @@ impl SupervisedHost {
                 report: format!("Node {} is in an endless loop: {error}.", node.name),
             }),
             Err(error) => {
-                bail!(CannotSimulate::for_node(&node.name, error).behind(self.build.tool()))
+                bail!(CannotSimulate::for_node(&node.name, error).behind(self.build.tool))
             }
         }
         let exit_event = guest.exit_status().map(|status| {
             lines.extend(self.outputs.end_stdout(index));
             self.outputs.end_stderr(index, now);
-            let hint = exit_hint(self.build.command(), guest);
+            let hint = exit_hint(&self.build.command, guest);
             Event::Exited {
                 node: index,
                 report: self.outputs.exit_report(index, status, hint.as_deref()),
@@ -304,8 +304,12 @@ impl Host for SupervisedHost {
         self.now
     }
 
+    fn has_started_copy(&self) -> bool {
+        self.build.has_started_copy
+    }
+
     fn build_tool(&self) -> Option<BuildTool> {
-        self.build.tool()
+        self.build.tool
     }
 
     fn is_own_limit(&self, error: &anyhow::Error) -> bool {
@@ -453,7 +457,7 @@ impl Host for SupervisedHost {
                 dumps.push((node, Dump::prevented_by(Obstacle::UnknownRuntime)));
                 continue;
             };
-            let dump = process.dump_stacks(&target, &self.build.command().program, self.now);
+            let dump = process.dump_stacks(&target, &self.build.command.program, self.now);
             if target.needs_debugger(&dump) {
                 debuggers.attach(node, &target, |pid| {
                     process.guest.release(pid.as_raw_nonzero().get())

@@ -25,7 +25,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// that creates a file every time would be restarted forever.
 const MAX_STARTS: usize = 3;
 
-/// The [name](Build::name) of each build that this process has already warmed up.
+/// The command and the stamp of each build that this process has already warmed up.
 static WARMED_UP_PROGRAMS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 #[derive(Clone, Copy, PartialEq)]
@@ -46,7 +46,8 @@ pub(super) fn warm_up(
     let mut warmed_up_programs = WARMED_UP_PROGRAMS
         .lock()
         .unwrap_or_else(PoisonError::into_inner);
-    if warmed_up_programs.contains(&build.name()) {
+    let name = format!("{:?} {}", build.command, build.stamp);
+    if warmed_up_programs.contains(&name) {
         return Ok(());
     }
     let mut date = Date::Real;
@@ -56,7 +57,7 @@ pub(super) fn warm_up(
         }
         date = Date::Simulated;
     }
-    warmed_up_programs.insert(build.name());
+    warmed_up_programs.insert(name);
     Ok(())
 }
 
@@ -72,7 +73,7 @@ fn start_once(
         sandbox.supervisor.use_real_date();
     }
     // The *guest* is the program as it runs under the supervisor, which controls its clock.
-    let guest = build.start(|command| {
+    let guest = build.clone().start(|command| {
         let node_command = match date {
             Date::Real => command_with_caching(command, data_dir_name),
             Date::Simulated => replayable_command(command, data_dir_name),

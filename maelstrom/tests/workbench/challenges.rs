@@ -267,35 +267,6 @@ fn watch_mode_retests_a_changed_program() {
 }
 
 #[test]
-fn watch_mode_ignores_files_written_by_the_node() {
-    let dir = create_test_directory();
-    fs::write(dir.path().join("node.sh"), "echo started >> \"$1\"\n").unwrap();
-    let mut child = Command::new(env!("CARGO_BIN_EXE_eddy"))
-        .args("test 1 --bin /bin/sh --bench eddy --watch -- node.sh node.log".split(' '))
-        .current_dir(dir.path())
-        .stdout(Stdio::null())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut stderr = BufReader::new(child.stderr.take().unwrap());
-    let lines = (&mut stderr).lines().map(Result::unwrap);
-    let output_lines: Vec<String> = lines
-        .take_while(|line| !line.starts_with("Watching"))
-        .collect();
-    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
-    child.wait().unwrap();
-    let notes = Vec::from_iter(
-        output_lines
-            .iter()
-            .filter(|line| line.contains("seems to write")),
-    );
-    assert_eq!(
-        notes,
-        ["The node seems to write node.log, so the change is ignored."]
-    );
-}
-
-#[test]
 fn shrinking_prints_only_the_smallest_failing_run() {
     if !can_simulate() {
         return;

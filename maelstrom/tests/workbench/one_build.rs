@@ -1,11 +1,16 @@
-//! Tests that every answer is about one build, whenever the user rebuilds the program.
+//! Tests the ways to start a node, and what an edit or a build does to a test that is under way.
 
 use std::fs;
+use std::process::Command;
 
 use crate::comparing::can_simulate;
 use crate::console::parse_json;
 use crate::executable::write_executable;
-use crate::processes::{Eddy, EddyProcess, misbehaving_node_path, wait_for, wait_for_output};
+use crate::processes::{
+    Eddy, EddyProcess, for_each_concurrently, misbehaving_node_path, wait_for, wait_for_output,
+};
+use crate::simulated::{G_SET_TEST, python_fixture};
+use crate::starters::{assert_succeeds, is_installed};
 
 fn read(eddy: &Eddy, name: &str) -> String {
     fs::read_to_string(eddy.path(name)).unwrap_or_default()
@@ -19,49 +24,243 @@ fn write_script(eddy: &Eddy, prelude: &str, misbehavior: &str) {
     fs::rename(eddy.path("new.sh"), eddy.path("node.sh")).unwrap();
 }
 
+/// Runs shell commands. `append FILE LINE` saves a file atomically, and `wrap COMMANDS` writes the script `run`.
+fn shell(eddy: &Eddy, commands: &str) {
+    let functions = r#"
+        append() { cp -p "$1" saved; echo "$2" >>saved; mv saved "$1"; }
+        wrap() { printf '#!/bin/sh\n%s\n' "$1" >run; chmod +x run; }
+    "#;
+    let script = format!("{functions}{commands}");
+    assert_succeeds(
+        Command::new("sh")
+            .args(["-ec", &script])
+            .current_dir(eddy.path("")),
+    );
+}
+
+/// Waits until Eddy has printed `text` at least `count` times. Fails if it exits instead.
+fn wait_for_count(eddy: &Eddy, process: &mut EddyProcess, text: &str, count: usize) {
+    wait_for(text, || {
+        let output = read(eddy, "output.txt");
+        assert!(!process.has_exited(), "{output}");
+        (output.matches(text).count() >= count).then_some(())
+    });
+}
+
+/// A short test that mostly waits, and leaves time for a compiler on a busy machine.
+const ECHO_TEST: &str = "test -w echo --node-count 1 --time-limit 1 --rate 50 --init-timeout 100";
+
+const KEEPS_BUILD: &str = "The results will be those of the earlier build.";
+const STOPS: &str = "so Eddy stops";
+
+/// A way to start a starter node. `setup` and the two builds are shell commands.
+struct Way {
+    language: &'static str,
+    setup: &'static str,
+    bin: &'static str,
+    idle_build: &'static str,
+    real_build: &'static str,
+    /// What Eddy prints after the real build.
+    notice: &'static str,
+}
+
+const BINARY: Way = Way {
+    language: "go",
+    setup: "go build -o node",
+    bin: "./node",
+    idle_build: "go build -o node",
+    real_build: "append node.go 'func init() { panic(1) }'; rm node; go build -o node",
+    notice: KEEPS_BUILD,
+};
+
+const SCRIPT: Way = Way {
+    language: "python",
+    setup: r"echo >kv.py; awk 'NR == 2 { print line } 1' line='import kv' node.py >main.py; chmod +x main.py",
+    bin: "./main.py",
+    idle_build: "touch kv.py; cp main.py saved; mv saved main.py",
+    real_build: "append kv.py 'size = 2'",
+    notice: "kv.py has changed",
+};
+
+const WRAPPER: Way = Way {
+    language: "go",
+    setup: "wrap 'go build -o node && exec ./node'",
+    bin: "./run",
+    idle_build: "touch node.go",
+    real_build: "append node.go 'var edited = true'",
+    notice: "node.go has changed",
+};
+
+const WAYS: [Way; 8] = [
+    BINARY,
+    Way {
+        setup: "go build -o node; ln -s node link",
+        bin: "./link",
+        ..BINARY
+    },
+    SCRIPT,
+    Way {
+        bin: "/usr/bin/env -- python3 main.py",
+        real_build: "append main.py '# edited'",
+        notice: STOPS,
+        ..SCRIPT
+    },
+    WRAPPER,
+    Way {
+        language: "python",
+        setup: "mkdir dist; wrap 'cp node.py $1 && exec $1'",
+        bin: "./run -- dist/node.py",
+        idle_build: "touch node.py",
+        real_build: "append node.py '# edited'",
+        notice: "note: node.py has changed",
+    },
+    Way {
+        setup: "",
+        bin: "/usr/bin/env -- go run .",
+        ..WRAPPER
+    },
+    Way {
+        setup: r"printf 'run: node\n\t./node\nnode: node.go\n\tgo build -o node\n' >Makefile",
+        bin: "/usr/bin/env -- MAKEFLAGS= make -s --no-print-directory",
+        ..WRAPPER
+    },
+];
+
 #[test]
-fn rust_program_keeps_its_build_while_it_is_absent_and_after_it_is_replaced() {
-    let eddy = Eddy::new();
-    write_executable(
-        &eddy.path("node"),
-        fs::read(misbehaving_node_path()).unwrap(),
-    );
-    let arguments = "test -w echo --bin node --node-count 1 --time-limit 1 --test-count 1000000 SIMULATE_IF_POSSIBLE";
-    let mut process = EddyProcess::start(&eddy, arguments);
-    let pass_count = || read(&eddy, "output.txt").matches("looks good").count();
-    // The second of these runs starts after the call.
-    let wait_for_two_runs = || {
-        let count = pass_count() + 2;
-        wait_for("two more runs", || (pass_count() >= count).then_some(()));
-    };
-    wait_for_output(&eddy, "looks good");
-    fs::remove_file(eddy.path("node")).unwrap();
-    wait_for_two_runs();
-    write_executable(&eddy.path("node"), "#!/bin/sh\nexit 3\n");
-    wait_for_two_runs();
-    wait_for_output(
-        &eddy,
-        "note: the program has changed (node). The results will be",
-    );
-    process.send_signal("-INT");
-    process.wait().expect(255, &[]);
+fn only_new_contents_of_a_named_file_stop_a_test() {
+    if !["go", "make", "python3"].into_iter().all(is_installed) {
+        return eddy_harness::skip::skipped("Go, Make and Python");
+    }
+    // With an empty cache, every way would compile Go's standard library at once.
+    shell(&Eddy::new(), "go build encoding/json");
+    for_each_concurrently(WAYS, |way| {
+        let eddy = Eddy::new();
+        eddy.run(&format!("new --lang {} starter", way.language))
+            .expect(0, &[]);
+        shell(
+            &eddy,
+            &format!("mv starter/* .; echo >echo.py; {}", way.setup),
+        );
+        eddy.run(&format!("{ECHO_TEST} --bin {}", way.bin))
+            .expect(0, &[]);
+
+        let arguments = format!("{ECHO_TEST} --test-count 1000000 --bin {}", way.bin);
+        let mut process = EddyProcess::start(&eddy, &arguments);
+        wait_for_count(&eddy, &mut process, "looks good", 1);
+        let mut expect_to_survive = |commands: &str| {
+            shell(&eddy, commands);
+            // The second of these runs starts after the commands.
+            let count = read(&eddy, "output.txt").matches("looks good").count() + 2;
+            wait_for_count(&eddy, &mut process, "looks good", count);
+        };
+        // The starters contain the word "echo".
+        let harmless_changes = format!("append echo.py '# unrelated'; {}", way.idle_build);
+        expect_to_survive(&harmless_changes);
+        assert!(
+            !read(&eddy, "output.txt").contains(way.notice),
+            "{}",
+            way.bin
+        );
+        if way.notice == STOPS {
+            shell(&eddy, way.real_build);
+        } else {
+            expect_to_survive(way.real_build);
+            wait_for_output(&eddy, way.notice);
+            process.send_signal("-INT");
+        }
+        process.wait().expect(255, &[way.notice]);
+    });
 }
 
 #[test]
-fn edit_of_an_imported_file_stops_the_replays_and_keeps_the_failure() {
+fn failure_of_the_copy_is_inconclusive() {
+    let eddy = Eddy::new();
+    // The binary is a shell, whose script removes it during the first run and fails without it.
+    std::os::unix::fs::symlink("/bin/sh", eddy.path("shell")).unwrap();
+    write_script(&eddy, "[ -L shell ] || exit 3", "");
+    let script = read(&eddy, "node.sh").replace(
+        "exec ",
+        r#"{ read -r init; rm shell; printf '%s\n' "$init"; cat; } | "#,
+    );
+    fs::write(eddy.path("node.sh"), script).unwrap();
+    let output = eddy.run(
+        "test 1 --bench eddy --time-limit 1 --rate 50 --seeds 2 --jobs 1 --bin ./shell -- node.sh",
+    );
+    output.expect(255, &["INCONCLUSIVE", "copy failed"]);
+    assert!(!output.text.contains("NOT SOLVED"), "{}", output.text);
+}
+
+#[test]
+fn failed_build_shows_the_error_of_the_compiler() {
+    let error = "node.c:1: expected a semicolon";
+    // Make passes the compiler's stderr on. Maven prints errors on stdout, above a long summary.
+    for tool in [
+        format!("echo cc node.c; echo {error} >&2"),
+        format!("echo Scanning; echo {error}; seq 10"),
+    ] {
+        let eddy = Eddy::new();
+        write_executable(&eddy.path("make"), format!("#!/bin/sh\n{tool}\nexit 2\n"));
+        eddy.run("test 1 --bench eddy --bin /bin/sh -- -c ./make&&./node")
+            .expect(1, &["INCONCLUSIVE", error]);
+    }
+}
+
+#[test]
+fn replay_after_an_edit_of_an_imported_file_keeps_the_failure() {
     if !can_simulate() {
         return;
     }
     let eddy = Eddy::new();
-    fs::write(eddy.path("settings.sh"), "mode=deny\n").unwrap();
+    fs::write(eddy.path("settings"), "mode=deny\n").unwrap();
     // The fix arrives just as the replay starts, which is once the first run has stored its history.
-    let prelude =
-        "[ -s store/current/history.edn ] && echo mode=nothing >> settings.sh\n. ./settings.sh";
+    let prelude = "[ -s store/current/history.edn ] && echo mode=nothing >> settings\n. ./settings";
     write_script(&eddy, prelude, "$mode");
-    let output = eddy.run("test 1 --seed 1 --bin /bin/sh -- node.sh");
-    let notice = "settings.sh), so Eddy stops. The results are those of the earlier build.";
-    output.expect(255, &["1 echo: NOT SOLVED", "not today", notice]);
-    assert!(!output.text.contains("differs"), "{}", output.text);
+    eddy.run("test 1 --seed 1 --bin /bin/sh -- node.sh").expect(
+        1,
+        &["1 echo: NOT SOLVED", "not today", "An edit during the test"],
+    );
+}
+
+#[test]
+fn fix_during_the_search_for_a_cause_confirms_nothing() {
+    let arguments = format!("{G_SET_TEST} --simulate --nemesis partition --seed 3 --bin ./run");
+    for (later_mode, is_confirmed) in [("once", true), ("retry", false)] {
+        let Some(eddy) = python_fixture() else { return };
+        let script = format!(
+            "#!/bin/sh\ngrep -qs 'Looking for' store/current/eddy.log && exec ./node {later_mode}\nexec ./node once\n"
+        );
+        write_executable(&eddy.path("run"), script);
+        let output = eddy.run(&arguments);
+        output.expect(1, &[]);
+        let claims = ["Confirmed", "An edit during"].map(|it| output.text.contains(it));
+        assert_eq!(claims, [is_confirmed, !is_confirmed], "{}", output.text);
+    }
+}
+
+#[test]
+fn watch_repeats_a_test_after_an_edit_but_not_after_its_own_build() {
+    let eddy = Eddy::new();
+    shell(&eddy, "echo version=1 >source.sh; echo >built.sh");
+    // No two builds are equal. In the first two tests, an edit arrives with the first request after `init`.
+    let prelude = r#"
+        { cat source.sh; echo pid=$$; } >built.sh; . ./built.sh; echo $version >>"$1"
+        relay() { read -r line; printf '%s\n' "$line"; }
+        { relay; request=$(relay)
+          [ $version -ge 3 ] || echo version=$((version + 1)) >source.sh
+          printf '%s\n' "$request"; cat; } |"#;
+    write_script(&eddy, prelude, "");
+    let arguments = format!("{ECHO_TEST} --watch --bin /bin/sh -- node.sh versions");
+    let mut process = EddyProcess::start(&eddy, &arguments);
+    wait_for_count(&eddy, &mut process, "Watching", 3);
+    shell(&eddy, "append source.sh version=9");
+    wait_for_count(&eddy, &mut process, "Watching", 4);
+    process.send_signal("-INT");
+    let output = process.wait();
+    assert_eq!(read(&eddy, "versions"), "1\n2\n3\n9\n", "{}", output.text);
+    for file in ["built.sh", "versions"] {
+        let note = format!("The node seems to write {file}, so the change is ignored.");
+        assert_eq!(output.text.matches(&note).count(), 4, "{}", output.text);
+    }
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub(crate) fn python_path() -> Option<&'static str> {
 
 /// Returns a fixture that runs Eddy in a temporary directory, with the node program installed as `./node`. Returns
 /// `None` if Python is missing or the platform does not support simulation.
-fn python_fixture() -> Option<Eddy> {
+pub(crate) fn python_fixture() -> Option<Eddy> {
     let python = python_path().filter(|_| SupervisedHost::check_available().is_ok());
     let Some(python) = python else {
         skipped("python3, and ptrace on Linux");
@@ -54,7 +54,7 @@ fn replay_arguments(output: &str) -> &str {
     command.expect("a replay command is printed").1
 }
 
-const G_SET_TEST: &str =
+pub(crate) const G_SET_TEST: &str =
     "test -w g-set --bin ./node --node-count 2 --time-limit 4 --rate 20 --quiet";
 
 #[test]

@@ -84,7 +84,7 @@ const LANGUAGES: [Language; 5] = [
     },
 ];
 
-fn is_installed(program: &str) -> bool {
+pub(crate) fn is_installed(program: &str) -> bool {
     let argument = match program {
         "go" => "version",
         _ => "--version",
@@ -97,7 +97,7 @@ fn is_installed(program: &str) -> bool {
     status.is_ok_and(|status| status.success())
 }
 
-fn assert_succeeds(command: &mut Command) {
+pub(crate) fn assert_succeeds(command: &mut Command) {
     let output = command.output().expect("the program can be started");
     let text = [output.stdout, output.stderr].concat();
     let text = String::from_utf8_lossy(&text);

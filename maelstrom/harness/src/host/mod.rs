@@ -37,7 +37,7 @@ pub(crate) use output::crash_cause_from_log;
 #[cfg(unix)]
 #[doc(hidden)]
 pub use process::{
-    Build, CancelReason, Cancellation, Debuggers, StackRequest, Target, file_stamp,
+    Build, CancelReason, Cancellation, Debuggers, Snapshot, StackRequest, Target, file_stamp,
     use_python_hook, write_python_hook,
 };
 #[cfg(unix)]
@@ -181,6 +181,12 @@ pub trait Host {
     #[doc(hidden)]
     fn build_tool(&self) -> Option<BuildTool> {
         None
+    }
+
+    /// Returns whether a node was started from a copy of its program, which lacks the files beside the original.
+    #[doc(hidden)]
+    fn has_started_copy(&self) -> bool {
+        false
     }
 
     /// Sets the pace, which is the speed of the host's clock relative to real time. A pace of 0 stops the clock. Hosts

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::measurement::{Measurement, Status, test_options};
 use crate::report::RunRecord;
 use crate::results::{Bench, MachineLoad, Metric, low_rate};
-use crate::session::stamp_of_command;
+use crate::session::Files;
 use crate::spec::{SuiteTag, displayed_options, own_program_name, shell_quote};
 use crate::suite::Suite;
 
@@ -110,7 +110,9 @@ impl Build {
             .zip(record.program_stamp.as_ref());
         // The stamps of earlier releases end after the arguments.
         command.is_some_and(|((program, arguments), stamp)| {
-            !stamp_of_command(program.as_ref(), arguments).starts_with(stamp)
+            !Files::of(program.as_ref(), arguments)
+                .stamp
+                .starts_with(stamp)
         })
     }
 

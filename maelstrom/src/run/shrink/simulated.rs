@@ -112,7 +112,8 @@ pub fn find_smallest_run(
             "\nNOT SHRUNK: the search was interrupted."
         } else {
             "\nNOT SHRUNK: only a run with an anomaly, a crash, a warning that proves a bug or a violation of total \
-             availability can be shrunk. This run failed for another reason, such as a low share of successful operations."
+             availability can be shrunk. This run failed for another reason, such as a low share of successful operations, \
+             or its replay differs, as it may after an edit."
         });
         return Ok(None);
     };

@@ -8,8 +8,8 @@ use signal_hook::low_level::signal_name;
 use super::NodeOutput;
 use super::traces::TraceDetector;
 
-/// The maximum number of stdout lines to show. They are printed after the stderr lines, so a higher limit could push a
-/// stack trace on stderr off the screen.
+/// The maximum number of stdout lines to show once a node has sent messages. They are printed after the stderr lines, so
+/// a higher limit could push a stack trace on stderr off the screen.
 const MAX_STDOUT_LINES: usize = 3;
 
 /// Describes a node's exit. `hint` is optional advice for the user. The likely cause goes on the first line, because
@@ -39,7 +39,10 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
         report += "\nIt wrote nothing to stdout.";
     } else {
         report += "\nIts last lines on stdout:";
-        let recent_lines = stdout.range(stdout.len().saturating_sub(MAX_STDOUT_LINES)..);
+        // Maven and tsc print a compiler's errors on stdout, and follow them with a summary.
+        let has_message = stdout.iter().any(|line| line.starts_with('{'));
+        let excess = stdout.len().saturating_sub(MAX_STDOUT_LINES);
+        let recent_lines = stdout.iter().skip(if has_message { excess } else { 0 });
         report.extend(recent_lines.map(|line| format!("\n  {line}")));
     }
     if let Some(path) = log.path() {

@@ -32,7 +32,7 @@ pub(super) fn ask(
     let mut pending = Vec::new();
     for (((_, process), (_, dump)), target) in nodes.iter_mut().zip(&mut dumps).zip(&targets) {
         let Some(target) = target else { continue };
-        let (request, empty_dump) = target.prepare(&build.command().program);
+        let (request, empty_dump) = target.prepare(&build.command.program);
         *dump = empty_dump;
         if let Some(request) = request {
             send(request, process);

@@ -15,6 +15,7 @@ mod memory;
 mod python;
 mod reaper;
 mod signals;
+mod snapshot;
 mod spawn;
 mod target;
 #[cfg(target_os = "linux")]
@@ -42,13 +43,14 @@ use child::{Chunk, Pipe, Process};
 use reaper::Reaper;
 use waker::WakeReceiver;
 
-pub use build::{Build, file_stamp};
+pub use build::Build;
 pub use cancellation::{CancelReason, Cancellation};
 pub use command::{Command, SHELL_HINT, is_executable, node_command, on_path};
 pub use debugger::Debuggers;
 pub use executable::go_arch;
 pub use python::{use_python_hook, write_python_hook};
 pub use signals::Interrupts;
+pub use snapshot::{Snapshot, file_stamp};
 pub use spawn::spawn;
 pub use target::{StackRequest, Target};
 pub use waker::Waker;
@@ -392,8 +394,12 @@ impl Host for ProcessHost {
         self.clock.reading_at(self.created_at.elapsed())
     }
 
+    fn has_started_copy(&self) -> bool {
+        self.build.has_started_copy
+    }
+
     fn build_tool(&self) -> Option<BuildTool> {
-        self.build.tool()
+        self.build.tool
     }
 
     fn is_real_time(&self) -> bool {

@@ -16,11 +16,8 @@ const GO_MARKER: &[u8] = b"\xff Go buildinf:";
 /// The symbol of `node::Start`. The name of the executable is no evidence, because many users call theirs `node`.
 const NODE_JS_MARKER: &[u8] = b"_ZN4node5StartEiPPc";
 
-/// Rust's standard library puts this into every program.
-const RUST_MARKER: &str = "RUST_BACKTRACE";
-
 /// The markers of Rust's standard library and of those of C++.
-const NATIVE_MARKERS: [&str; 4] = [RUST_MARKER, "libstdc++.so", "libc++.", "St9exception"];
+const NATIVE_MARKERS: [&str; 4] = ["RUST_BACKTRACE", "libstdc++.so", "libc++.", "St9exception"];
 
 /// The programs here are interpreters or the tools of a wrapper script, even if they are written in Rust or C++.
 const SYSTEM_DIRECTORIES: [&str; 3] = ["/bin", "/usr/bin", "/usr/lib"];
@@ -44,15 +41,18 @@ impl Target {
     /// Returns the last of a node's processes whose runtime is known. Parents must precede their children, so that a
     /// wrapper such as `go run` is passed over.
     pub fn find(processes: &[Pid], build: &Build) -> Option<Target> {
-        let copy = build.copy();
         processes
             .iter()
             .enumerate()
             .rev()
             .find_map(|(index, &pid)| {
                 // After a rebuild, the file that the first process runs has no path any more, or that of the new build.
-                let own_copy = copy.filter(|_| index == 0).map(Path::to_owned);
-                let executable = own_copy.or_else(|| executable(pid))?;
+                let executable = executable(pid).filter(|path| path.is_file());
+                let is_rebuilt = executable.is_none() || build.changed_file().is_some();
+                let executable = match build.locate() {
+                    Ok(program) if index == 0 && is_rebuilt => program.to_owned(),
+                    _ => executable?,
+                };
                 Some(Target {
                     pid,
                     runtime: recognize(&executable)?,
@@ -127,14 +127,6 @@ impl Target {
             Runtime::Native => (None, dump(&self.executable)),
         }
     }
-}
-
-/// Returns whether a file is a program in Go or Rust. Such a program runs the same way in any directory.
-pub(super) fn is_self_contained(program: &Path) -> bool {
-    let bytes = fs::read(program).unwrap_or_default();
-    let has = |marker: &[u8]| memmem::find(&bytes, marker).is_some();
-    // A script may mention Rust's marker too, but has no null byte.
-    has(b"\0") && (has(GO_MARKER) || has(RUST_MARKER.as_bytes()))
 }
 
 fn recognize(executable: &Path) -> Option<Runtime> {

@@ -1,0 +1,47 @@
+//! Follows the files of a program through one command, and tells the user's edits from what the test has built.
+//!
+//! A wrapper builds before its node answers `init`. So a file that is first written after the first cluster has started
+//! is not one of its products, and a later change of that file is an edit.
+
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use eddy_harness::host::{Build, Snapshot};
+
+use super::Files;
+
+/// One build of a program.
+#[derive(Debug)]
+pub struct Program {
+    pub build: Build,
+    pub files: Files,
+    /// The files whose changes do not stop the command.
+    pub snapshots: Vec<Snapshot>,
+    /// Those of them that were written until the first cluster had started or failed to. Maelstrom never sets this.
+    pub written_at_start: OnceLock<Vec<PathBuf>>,
+}
+
+impl Program {
+    /// Notes that a cluster has started, or has failed to start.
+    pub fn finish_start(&self) {
+        self.written_at_start.get_or_init(|| {
+            let touched = self.snapshots.iter().filter(|it| it.is_touched());
+            touched.map(|it| it.path.clone()).collect()
+        });
+    }
+
+    /// Returns whether any file that Eddy knows of has new contents, so that a replay may run other code than its run.
+    pub fn has_changed(&self) -> bool {
+        self.build.changed_file().is_some() || self.snapshots.iter().any(Snapshot::has_changed)
+    }
+
+    /// Returns the guessed files that have been edited since the first cluster started.
+    pub fn edited_files(&self) -> impl Iterator<Item = &Path> {
+        let products = self.written_at_start.get();
+        self.snapshots
+            .iter()
+            .filter(move |it| products.is_some_and(|products| !products.contains(&it.path)))
+            .filter(|it| it.has_changed() && self.files.guessed.contains(&it.path))
+            .map(|it| &*it.path)
+    }
+}
