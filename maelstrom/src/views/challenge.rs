@@ -305,6 +305,11 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
         .nth(1)
 }
 
+/// Returns the output of a build tool that did not start its node.
+pub(super) fn build_error(run: &RunResult) -> Option<String> {
+    crash_details(run).filter(|_| run.ending() == Ending::BuildTool)
+}
+
 /// If a bug or a failed build aborted the run, returns the details from the run's explanation. Omits the first line and any indented
 /// lines directly below it, because the assessment already quotes them. Any node output in the explanation has already
 /// been truncated.

@@ -16,6 +16,7 @@ use std::path::Path;
 use eddy_harness::text::counted;
 
 use super::add_assessment_notes;
+use super::challenge::build_error;
 use super::warnings::warning_lines;
 use crate::check::Verdict;
 use crate::results::{
@@ -311,6 +312,9 @@ fn add_notes(table: &mut Table, result: &SuiteResult) {
         table.push_note(&miss);
     }
     add_assessment_notes(table, result);
+    if let Some(error) = result.runs.iter().find_map(build_error) {
+        error.lines().for_each(|line| table.push_note(line));
+    }
     for warning in warning_lines(result) {
         table.push_note(&warning.text);
     }

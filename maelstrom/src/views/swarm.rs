@@ -10,7 +10,7 @@ use eddy_harness::warning::WarningKind;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use super::challenge::{crash_details, replay_command};
+use super::challenge::{build_error, crash_details, replay_command};
 use super::headline_status;
 use super::recovery::Recoveries;
 use super::warnings::warning_lines;
@@ -168,8 +168,10 @@ impl SwarmReport<'_> {
             remarks.extend(run.bug_reason().map(|reason| wrap_text(&reason, "")));
             remarks.extend(crash_details(run));
             remarks.extend([&run.stacks[..], &run.evidence].concat());
-            let stack_trace = run.warning(WarningKind::StackTrace);
-            remarks.extend(stack_trace.map(|trace| wrap_text(&format!("warning: {trace}"), "")));
+            let warnings = [WarningKind::StackTrace, WarningKind::ReplayDiffers]
+                .into_iter()
+                .filter_map(|kind| run.warning(kind));
+            remarks.extend(warnings.map(|it| wrap_text(&format!("warning: {it}"), "")));
             let seed = Seed(run.seed.unwrap_or_default());
             if let Ok(plan) = RunPlan::new(&self.strategies.test_for_seed(seed).1, seed) {
                 remarks.push(wrap_text(&format!("Seed {seed}: {}.", plan.summary()), ""));
@@ -182,6 +184,7 @@ impl SwarmReport<'_> {
             }
         } else if let Some(reason) = self.result.assessment().reason() {
             remarks.push(wrap_text(reason, ""));
+            remarks.extend(self.result.runs.iter().find_map(build_error));
         } else if let Some(caveat) = self.result.handler_caveat() {
             let problems = warning_lines(self.result)
                 .into_iter()

@@ -202,6 +202,8 @@ fn failed_build_shows_the_error_of_the_compiler() {
         write_executable(&eddy.path("make"), format!("#!/bin/sh\n{tool}\nexit 2\n"));
         eddy.run("test 1 --bench eddy --bin /bin/sh -- -c ./make&&./node")
             .expect(1, &["INCONCLUSIVE", error]);
+        eddy.run("suite 1 --bench eddy --bin ./make")
+            .expect(255, &[error]);
     }
 }
 
