@@ -11,13 +11,6 @@ use crate::ending::{has_anomaly, has_only_missing_values, proofs};
 use crate::history::{History, Kind, Operation};
 use crate::warning::{RecoveryStatus, Warning, WarningKind};
 
-/// The breaches that affect only a client's request. The others can also lose a message between nodes.
-const REPLY_BREACHES: [WarningKind; 3] = [
-    WarningKind::UnusableReplies,
-    WarningKind::MalformedReply,
-    WarningKind::NoReply,
-];
-
 impl Results {
     /// Looks for a [`Breach`] among the warnings of the run.
     pub(crate) fn find_breach(&mut self, history: &History, warnings: &[Warning]) {
@@ -45,7 +38,7 @@ impl Results {
         let follows_from_breach = if !has_anomaly(&failures) || failures.contains("malformed-reply")
         {
             true
-        } else if REPLY_BREACHES.contains(&kind) {
+        } else if Breach::OF_REPLIES.contains(&kind) {
             let load_end = self.settings().time_limit;
             is_something_missing && unanswered(history).any(|op| op.time >= load_end)
         } else {

@@ -185,7 +185,8 @@ impl RunTrace {
                 .iter()
                 .any(|it| EXPLAINED_WARNINGS.contains(&it.kind));
         let lacks_progress = results.has_only_missing_values();
-        let is_open = lacks_progress || results.cause_name().is_none();
+        let is_open =
+            lacks_progress || results.cause_name().is_none() || results.has_open_ended_cause();
         if has_problem && is_open && !results.is_interrupted() {
             // A reply or a retry may come after the history.
             let history =
@@ -201,6 +202,9 @@ impl RunTrace {
                 states: &self.states,
                 stall,
             };
+            if let Some(messages) = &all_messages {
+                results.revise_anomaly(run, messages);
+            }
             if lacks_progress {
                 results.explain_other_failure(run, &whole);
             }

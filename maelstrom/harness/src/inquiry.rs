@@ -34,33 +34,57 @@ impl Outcome {
         let Some(focus) = self.focus(results) else {
             return Stacks::default();
         };
-        let mut nodes: Vec<usize> = (0..node_names.len()).collect();
-        nodes.sort_by_key(|&node| !self.is_suspect(node, &node_names[node]));
-        nodes.truncate(NODES_MAX);
-        let dumps = host.dump_stacks(&nodes).into_iter();
+        let hang = self
+            .failure
+            .as_ref()
+            .and_then(|it| it.downcast_ref::<Hang>());
         let stall = self.recovery_record.stall.as_ref();
         let failing = stall.filter(|stall| stall.symptom == Symptom::FailedRequests);
-        let dumps = dumps.map(|(node, mut dump)| {
+        let warnings_about = |node: usize| {
+            self.warnings
+                .iter()
+                .filter(move |it| it.node.as_ref() == Some(&node_names[node]))
+        };
+        let owing = &self.journal.nodes_owing_replies;
+        let mut nodes = match hang {
+            // The run stopped at an arbitrary moment for the other nodes, which may not even have started.
+            Some(hang) => vec![hang.node],
+            None => (0..node_names.len()).collect(),
+        };
+        nodes.sort_by_cached_key(|&node| {
+            let is_suspect = stall.is_some_and(|stall| stall.nodes.contains(&node_names[node]))
+                || warnings_about(node).next().is_some();
+            (
+                owing
+                    .iter()
+                    .position(|&it| it == node)
+                    .unwrap_or(usize::MAX),
+                !is_suspect,
+            )
+        });
+        nodes.truncate(NODES_MAX);
+
+        let dumps = host.dump_stacks(&nodes);
+        let has_failed_requests = failing.is_some()
+            || self
+                .warnings
+                .iter()
+                .any(|it| it.kind == WarningKind::UnansweredRequest);
+        let needs_note = hang.is_some()
+            || has_failed_requests && dumps.first().is_some_and(|(node, _)| owing.contains(node));
+        let dumps = dumps.into_iter().map(|(node, mut dump)| {
             dump.is_bystander = failing.is_some_and(|it| !it.nodes.contains(&node_names[node]));
+            dump.is_stuck = self.failure.is_some()
+                || owing.contains(&node)
+                || warnings_about(node).any(|it| WAITING_WARNINGS.contains(&it.kind));
             (node_names[node].clone(), dump)
         });
         let stacks = Stacks::summarize(dumps.collect(), focus);
-        if self.has_stuck_node() {
+        if needs_note {
             stacks
         } else {
             stacks.without_note()
         }
-    }
-
-    /// Returns whether a node hangs, has stopped serving its clients, or has left requests unanswered.
-    fn has_stuck_node(&self) -> bool {
-        let stall = self.recovery_record.stall.as_ref();
-        self.failure.as_ref().is_some_and(|it| it.is::<Hang>())
-            || stall.is_some_and(|stall| stall.symptom == Symptom::FailedRequests)
-            || self
-                .warnings
-                .iter()
-                .any(|it| it.kind == WarningKind::UnansweredRequest)
     }
 
     /// Returns what the stacks could explain, or `None` if there is no reason to ask for them.
@@ -94,26 +118,20 @@ impl Outcome {
             has_failed.then_some(Focus::Blockage)
         }
     }
-
-    /// Returns whether the run has shown a problem on this node.
-    fn is_suspect(&self, node: usize, name: &String) -> bool {
-        let hang = self
-            .failure
-            .as_ref()
-            .and_then(|it| it.downcast_ref::<Hang>());
-        let stall = self.recovery_record.stall.as_ref();
-        hang.is_some_and(|hang| hang.node == node)
-            || stall.is_some_and(|stall| stall.nodes.contains(name))
-            || (self.warnings.iter()).any(|warning| warning.node.as_ref() == Some(name))
-    }
 }
 
 impl Results {
-    /// Returns the stacks for the console. If the nodes answer their clients and all wait at the same lines, they look like
-    /// a healthy cluster. Those lines matter only if the messages show that something has stopped.
+    /// Returns the stacks for the console. Those of nodes that look idle matter only if the messages show that something
+    /// has stopped.
     #[doc(hidden)]
     pub fn stack_lines(&self, stacks: &Stacks) -> Vec<String> {
-        if stacks.looks_idle && self.facts.is_empty() && self.cause_name() != Some("silent-link") {
+        let has_stopped = self.has_ignored_peer
+            || matches!(
+                self.cause_name(),
+                Some("silent-link" | "repeats-without-progress")
+            )
+            || !self.facts.is_empty() && !stacks.has_only_idle_calls();
+        if stacks.looks_idle && !has_stopped {
             Vec::new()
         } else {
             stacks.lines()

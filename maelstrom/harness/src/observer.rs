@@ -96,7 +96,7 @@ pub enum Event<'a> {
     },
     /// A node wrote a line to stderr that is not a state.
     Logged(&'a LogLine),
-    /// A node wrote a message to a client that no longer exists. The message does not enter the network.
+    /// A node wrote a message to a client that no longer exists. The message is not delivered.
     #[doc(hidden)]
     SentToGoneClient {
         /// The name of the client.
@@ -145,14 +145,15 @@ pub struct Transit<'a> {
     pub at: Duration,
     /// The ID of the message. The duplicates of a message share its ID.
     pub id: u64,
-    /// The sender.
+    /// The endpoint that wrote the message.
     pub src: Endpoint<'a>,
     /// The receiver.
     pub dest: Endpoint<'a>,
     /// The body as JSON.
     pub body: &'a Body,
-    /// The endpoint that wrote the message. It differs from `src` only when a node sends a message in another's name.
-    pub(crate) author: Endpoint<'a>,
+    /// The sender that the message names. It differs from `src` if a node relays a message under another's name.
+    #[doc(hidden)]
+    pub named_src: Endpoint<'a>,
 }
 
 /// The sender or the receiver of a message.
@@ -168,6 +169,11 @@ pub struct Endpoint<'a> {
 }
 
 impl Transit<'_> {
+    /// Returns whether a node wrote the message under another's name.
+    pub(crate) fn is_relayed(&self) -> bool {
+        self.src.id != self.named_src.id
+    }
+
     /// Returns the roles of the sender and the receiver.
     pub fn roles(&self) -> (Role, Role) {
         (self.src.role, self.dest.role)
@@ -229,7 +235,7 @@ impl<'a> Transit<'a> {
             src: endpoint(src),
             dest: endpoint(dest),
             body,
-            author: endpoint(src),
+            named_src: endpoint(src),
         }
     }
 }

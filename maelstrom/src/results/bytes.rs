@@ -23,7 +23,7 @@ fn server_messages(messages: &MessageTable) -> impl Iterator<Item = &MessageRow>
     messages
         .rows
         .iter()
-        .filter(move |row| is_server[row.src] && is_server[row.dest])
+        .filter(move |row| is_server[row.named_src] && is_server[row.dest])
 }
 
 /// Returns the value of [`bytes_per_op`], or `None` unless every message between servers was recorded in full.

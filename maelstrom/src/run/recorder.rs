@@ -85,10 +85,13 @@ impl Recorder {
         &mut self,
         verb: &str,
         Transit {
-            src, dest, body, ..
+            named_src,
+            dest,
+            body,
+            ..
         }: Transit<'_>,
     ) {
-        let text = format!("{verb} {} → {} {body}", src.name, dest.name);
+        let text = format!("{verb} {} → {} {body}", named_src.name, dest.name);
         self.observe(Event::Milestone(&text));
     }
 

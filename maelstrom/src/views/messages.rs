@@ -42,6 +42,11 @@ pub fn micros_to_secs(micros: i64) -> f64 {
 
 fn text_line(table: &MessageTable, row: &MessageRow) -> String {
     let [src, dest] = table.ends(row);
+    let alias = if row.is_relayed() {
+        format!(" as {}", table.endpoints[row.named_src])
+    } else {
+        String::new()
+    };
     let delay_or_fate = match row.received_us {
         Some(at) => format!("{:>9.3} ms", (at - row.sent_us) as f64 / 1000.0),
         None => format!("{:>12}", delivery_status(row)),
@@ -51,7 +56,7 @@ fn text_line(table: &MessageTable, row: &MessageRow) -> String {
         .operation
         .map_or(String::new(), |index| format!(" (operation {index})"));
     format!(
-        "{:>7} {:>11.6} s {delay_or_fate}  {src} → {dest}{duplicate_note}  {}{operation}",
+        "{:>7} {:>11.6} s {delay_or_fate}  {src}{alias} → {dest}{duplicate_note}  {}{operation}",
         row.id,
         micros_to_secs(row.sent_us),
         table.body(row)
@@ -96,7 +101,7 @@ fn json_line(table: &MessageTable, row: &MessageRow, phase: Option<&Phase>) -> S
     let body = table.body(row);
     let mut line = json!({
         "id": row.id,
-        "src": table.endpoints[row.src],
+        "src": table.endpoints[row.named_src],
         "dest": table.endpoints[row.dest],
         "type": table.kinds[row.kind],
         "sent_us": row.sent_us,
@@ -108,6 +113,9 @@ fn json_line(table: &MessageTable, row: &MessageRow, phase: Option<&Phase>) -> S
         // string.
         "body": serde_json::from_str(body).unwrap_or_else(|_| json!(body)),
     });
+    if row.is_relayed() {
+        line["writer"] = json!(table.endpoints[row.src]);
+    }
     if let Some(phase) = phase {
         line["phase"] = json!(phase.name);
     }

@@ -36,6 +36,11 @@ pub(super) fn warning_lines(result: &SuiteResult) -> Vec<WarningLine<'_>> {
             Some(seed) => format!("seed {seed}: "),
             None => format!("run {}: ", index + 1),
         };
+        // The reply to a relayed request is meant to come from another node.
+        omitted_kinds.extend(
+            run.warning(WarningKind::RelayedMessage)
+                .map(|_| WarningKind::ForeignReply),
+        );
         for example in &run.warnings {
             if omitted_kinds.insert(example.kind) && !run.reason_covers(example) {
                 let text = format!("warning: {origin}{}", describe(example, run));
@@ -50,6 +55,7 @@ pub(super) fn warning_lines(result: &SuiteResult) -> Vec<WarningLine<'_>> {
             line.example.kind.weight(),
             !line.example.kind.is_violation(),
             !is_handler_problem(line.example),
+            line.example.kind != WarningKind::RelayedMessage,
         )
     });
     lines

@@ -7,13 +7,14 @@ use crate::workload::{Audit, CompletedRun};
 
 #[derive(Default)]
 pub(super) struct UntestedFaults {
-    /// If the nodes never talk to each other, there is nothing to drop, and the warning would be useless.
+    /// If the nodes never talk to each other under their own names, no other seed would drop a message either.
     has_peer_traffic: bool,
 }
 
 impl Observer for UntestedFaults {
     fn observe(&mut self, event: Event<'_>) {
-        self.has_peer_traffic |= matches!(event, Event::Sent(sent) if sent.peers().is_some());
+        self.has_peer_traffic |=
+            matches!(event, Event::Sent(sent) if sent.peers().is_some() && !sent.is_relayed());
     }
 }
 

@@ -107,6 +107,12 @@ impl Audits {
             .chain(self.of_workload.iter().map(|audit| &**audit as &dyn Audit))
     }
 
+    pub fn nodes_owing_replies(&self) -> Vec<usize> {
+        self.requests
+            .as_ref()
+            .map_or_else(Vec::new, Requests::nodes_owing_replies)
+    }
+
     pub fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
         self.all().flat_map(|audit| audit.violations(run)).collect()
     }

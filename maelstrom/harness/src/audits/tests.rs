@@ -359,7 +359,7 @@ fn endless_retry_is_reported_but_heartbeat_is_not() {
     assert_eq!(
         repetition_warnings(request, false, 10),
         [
-            r#"endless-retry: n0 delivered {"value": 7, "msg_id": 1} to n1 10 times from 0.000 s until the end of the run, and n1 never replied"#
+            r#"endless-retry: n0 delivered {"value": 7, "msg_id": 1} to n1 10 times from 0.000 s to 9.000 s, without a reply"#
         ]
     );
     assert_eq!(repetition_warnings(request, true, 10), [""; 0]);
@@ -381,9 +381,7 @@ fn retry_backlog_is_reported_without_msg_ids() {
     }
     assert_eq!(
         omissions(&audit, "", ms(1), secs(10)),
-        [
-            r#"endless-retry: n0 delivered {"value":0} to n1 10 times from 0.000 s until the end of the run"#
-        ]
+        [r#"endless-retry: n0 delivered {"value":0} to n1 10 times from 0.000 s to 9.000 s"#]
     );
 }
 

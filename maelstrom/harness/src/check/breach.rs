@@ -18,6 +18,13 @@ pub struct Breach {
 }
 
 impl Breach {
+    /// The breaches that affect only a client's request. The others can also lose a message between nodes.
+    pub(crate) const OF_REPLIES: [WarningKind; 3] = [
+        WarningKind::UnusableReplies,
+        WarningKind::MalformedReply,
+        WarningKind::NoReply,
+    ];
+
     /// The warnings that an unusable reply or a lost line can cause in an otherwise correct cluster.
     pub(crate) const CONSEQUENCES: [WarningKind; 11] = [
         WarningKind::Deadlock,
@@ -54,13 +61,14 @@ impl Breach {
     /// Returns the headline, followed by the run's `other_problem` unless that follows from the breach.
     pub fn introduce(&self, other_problem: &str) -> String {
         if self.explains_run {
-            self.headline.clone()
-        } else {
-            format!(
-                "{} There is a second problem. {other_problem}",
-                self.headline
-            )
+            return self.headline.clone();
         }
+        let transition = if Breach::OF_REPLIES.contains(&self.kind) {
+            "There is a second problem."
+        } else {
+            "That may or may not be the cause of the next problem."
+        };
+        format!("{} {transition} {other_problem}", self.headline)
     }
 
     /// Returns whether `warning` merely follows from the breach.

@@ -57,6 +57,8 @@ pub struct Results {
     pub(crate) is_explained: bool,
     /// What the record of a failed run shows, and that of a healthy run would not.
     pub(crate) facts: Vec<String>,
+    /// Whether one of the facts is that a node never answered another node.
+    pub(crate) has_ignored_peer: bool,
     /// Whether `diagnosis` explains why the cluster made no progress, rather than an anomaly.
     pub(crate) is_stall_diagnosis: bool,
     /// The last log lines of the nodes that were involved in the failure. Empty if the run did not fail.
@@ -115,6 +117,7 @@ pub fn check(
         diagnosis: None,
         is_explained: false,
         facts: Vec::new(),
+        has_ignored_peer: false,
         is_stall_diagnosis: false,
         log_excerpt: Vec::new(),
         clients: ClientNames::new(),

@@ -122,13 +122,10 @@ impl Silence {
     /// Returns the warning text for this silence. `name` is the name of the node.
     pub(crate) fn describe(&self, name: &str) -> String {
         let requests = counted(self.unanswered_count as usize, "request");
-        match self.last_reply_at {
-            None => format!("{name} never answered in time ({requests})"),
-            Some(since) => {
-                let since = since.as_secs_f64();
-                format!("{name} has not answered in time since {since:.3} s ({requests})")
-            }
-        }
+        let since = self.last_reply_at.unwrap_or_default().as_secs_f64();
+        format!(
+            "{name} did not answer in time from {since:.3} s to the end of the history ({requests})"
+        )
     }
 }
 
@@ -158,7 +155,7 @@ mod tests {
             "2 info read nil :error :net-timeout :final? true\n1 ok read [1 2] :final? true";
         assert_eq!(
             silence_reports(&[ANSWERED_ADDS, timeouts, read, completions].concat()),
-            ["n0 has not answered in time since 0.020 s (2 requests)"]
+            ["n0 did not answer in time from 0.020 s to the end of the history (2 requests)"]
         );
         let answers = "2 ok read [1 2] :final? true\n1 ok read [1 2] :final? true";
         assert!(silence_reports(&[ANSWERED_ADDS, timeouts, read, answers].concat()).is_empty());
@@ -244,7 +241,7 @@ mod tests {
         let timeouts = "0 invoke add 3\n0 fail add 3 :error :net-timeout\n".repeat(9);
         assert_eq!(
             silence_reports(&timeouts),
-            ["n0 never answered in time (9 requests)"]
+            ["n0 did not answer in time from 0.000 s to the end of the history (9 requests)"]
         );
     }
 }

@@ -10,7 +10,7 @@ use super::layout::Payload;
 use crate::trace::{EndpointRole, MessageTable, role};
 
 /// The error code that a service returns for a read of a key that does not exist.
-const KEY_DOES_NOT_EXIST: i64 = 20;
+pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// A completed read or write of a key in a key-value service. A successful compare-and-set counts as a write.
 ///

@@ -169,13 +169,17 @@ impl<'a> Draft<'a> {
         }
         let (node, quote) = (records.table.ends(request)[1], self.quote(request));
         let (row, text) = match records.answer(request) {
-            Some(reply) => (
-                reply,
-                format!(
-                    "{node} answered a client's {quote} with {}.",
-                    self.quote(reply)
-                ),
-            ),
+            Some(reply) => {
+                let replier = match records.table.ends(reply)[0] {
+                    writer if writer == node => node.to_owned(),
+                    writer => format!("on behalf of {node}, {writer}"),
+                };
+                let result = self.quote(reply);
+                (
+                    reply,
+                    format!("{replier} answered a client's {quote} with {result}."),
+                )
+            }
             None => (request, format!("a client sent {node} {quote}.")),
         };
         let event = self.add_event(

@@ -71,19 +71,48 @@ impl Results {
             .all(|name| MISSING_VALUE_ANOMALIES.contains(&name.as_str()))
     }
 
-    /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a lost commit or a
-    /// request that hung. It replaces the explanation of missing values only if it alone has a cause.
-    pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
-        // The history's messages cannot tell an element that never arrived from one that arrived after the final reads.
+    /// Returns whether the anomaly's cause says that some messages were never sent, or never stopped.
+    pub(crate) fn has_open_ended_cause(&self) -> bool {
+        [
+            Cause::NoMessages,
+            Cause::OwnAdditionsOnly,
+            Cause::SilentLink,
+            Cause::RepeatsWithoutProgress,
+        ]
+        .iter()
+        .any(|cause| self.cause_name() == Some(cause.name()))
+    }
+
+    /// Revises the explanation of an anomaly with the `messages` of all phases. Those of the history cannot tell what
+    /// never happened from what happened after the final reads.
+    pub(crate) fn revise_anomaly(&mut self, run: &RunSummary<'_>, messages: &MessageTable) {
+        let explain =
+            |replay| Explanation::explain(run.workload, self, run.history, Some(messages), replay);
         let late_arrival = self
             .workload_as::<SetAnalysis>()
-            .and_then(|_| {
-                Explanation::explain(run.workload, self, run.history, whole.messages, None)
-            })
+            .and_then(|_| explain(None))
             .filter(|it| it.cause_name == Some(Cause::ArrivedLate.name()));
         if late_arrival.is_some() {
             self.diagnosis = late_arrival;
+        } else if self.has_open_ended_cause() {
+            // No fault was confirmed the first time, so none is blamed now.
+            self.diagnosis = explain(Some(Replayer::Whole(&|_| None)));
         }
+        // For these anomalies of a log, the claim is that no poll returned a message.
+        if let Some(diagnosis) = &mut self.diagnosis
+            && ["unseen", "lost-write"].contains(&&*diagnosis.anomaly)
+            && run
+                .warnings
+                .iter()
+                .any(|it| it.kind == WarningKind::LateValues)
+        {
+            diagnosis.claim += " in time";
+        }
+    }
+
+    /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a lost commit or a
+    /// request that hung. It replaces the explanation of missing values only if it alone has a cause.
+    pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
         let records = Records::new(run.workload, self, whole.history, whole.messages);
         let has_cause = |explanation: &Explanation| explanation.cause_name.is_some();
         let is_refuted = self

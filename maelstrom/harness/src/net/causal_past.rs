@@ -116,8 +116,7 @@ mod tests {
         );
 
         // `contacted_node` sends a message to n0, but names n1 as the sender.
-        net.record_author(contacted_node, nodes[1]);
-        net.send_for(None, now, nodes[1], nodes[0], "{}".into());
+        net.send_as(None, now, contacted_node, [nodes[1], nodes[0]], "{}".into());
         assert!(net.causal_past(nodes[0]).includes(request(7)));
     }
 }

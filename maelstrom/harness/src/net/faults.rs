@@ -85,6 +85,9 @@ pub struct Faults {
     pub(super) first_droppable_id: u64,
     /// The time at which the history begins, on the network's clock. History timestamps are relative to this time.
     pub(super) origin: Duration,
+    /// During the history, a partition goes by a message's `src`, as in Maelstrom. Afterward it goes by the writer, so
+    /// that a node cannot get through Eddy's own outages under a client's name.
+    pub(super) is_history_over: bool,
 }
 
 impl Faults {
@@ -180,10 +183,14 @@ impl Faults {
 
     /// Returns whether a partition drops the message. If so, increments the count of dropped messages.
     pub(super) fn is_dropped_by_partition(&mut self, now: Duration, message: &Message) -> bool {
-        let (sender, receiver) = (message.src, message.dest);
+        let sender = if self.is_history_over {
+            message.writer
+        } else {
+            message.src
+        };
         let is_blocked = self.cuts.values().any(|blocked| {
             blocked
-                .get(&receiver)
+                .get(&message.dest)
                 .is_some_and(|senders| senders.contains(&sender))
         });
         let is_dropped = is_blocked && !self.should_spare_next() && !self.is_exempt(now, message);

@@ -99,6 +99,8 @@ pub struct Journal {
     pub(super) origin: Duration,
     /// The message log, if one is being written. The limit in `recording` applies only to `events`, not to the log.
     pub(super) log: Option<MessageLog>,
+    /// The nodes that still owed a client a reply after the last phase.
+    pub(crate) nodes_owing_replies: Vec<usize>,
 }
 
 impl Journal {
@@ -112,6 +114,7 @@ impl Journal {
             names: Vec::new(),
             origin: Duration::ZERO,
             log: None,
+            nodes_owing_replies: Vec::new(),
         }
     }
 

@@ -79,13 +79,15 @@ pub(crate) fn is_reply(body: &str) -> bool {
 pub struct Message {
     /// The message's ID. The network numbers all messages of a run consecutively from 0.
     pub id: u64,
-    /// The sender.
+    /// The sender that the message names.
     pub src: EndpointId,
+    /// The endpoint that wrote the message. It differs from `src` if a node relays a message under another's name.
+    pub(crate) writer: EndpointId,
     /// The receiver.
     pub dest: EndpointId,
     /// The content.
     pub body: Body,
-    /// The client operations that may have influenced the sender before it sent this message.
+    /// The client operations that may have influenced the writer before it sent this message.
     pub(super) causal_past: CausalPast,
 }
 
@@ -95,6 +97,7 @@ impl Message {
         Message {
             id,
             src,
+            writer: src,
             dest,
             body,
             causal_past: CausalPast::default(),

@@ -14,7 +14,7 @@
 //! on the kind of event:
 //!
 //! - A send event has four more fields: the sender, the receiver, the history index of the operation that caused the
-//!   message (or `null`), and the body.
+//!   message (or `null`), and the body. If a node wrote the message under another's name, that node follows.
 //! - A receive event has no more fields.
 //! - Any other event, such as a loss, has one more field: the name of the message's [`Fate`].
 //!
@@ -38,7 +38,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::message::Message;
+use super::message::{EndpointId, Message};
 use crate::limits::Quota;
 
 /// The time between flushes of the log.
@@ -185,11 +185,8 @@ impl MessageLog {
             return;
         }
         self.begin_event(at, message.id);
-        for endpoint in [message.src, message.dest] {
-            self.push_str(",");
-            let name = &self.names[endpoint.index()];
-            self.buffer.extend_from_slice(name.as_bytes());
-        }
+        self.push_endpoint(message.src);
+        self.push_endpoint(message.dest);
         self.push_str(",");
         match operation {
             Some(operation) => self.push_number(operation as u64),
@@ -197,6 +194,9 @@ impl MessageLog {
         }
         self.push_str(",");
         self.push_str(&message.body);
+        if message.writer != message.src {
+            self.push_endpoint(message.writer);
+        }
         self.push_str("]\n");
         self.flush_if_due(at);
     }
@@ -221,6 +221,12 @@ impl MessageLog {
         self.push_micros(at);
         self.push_str(",");
         self.push_number(id);
+    }
+
+    fn push_endpoint(&mut self, endpoint: EndpointId) {
+        self.push_str(",");
+        let name = &self.names[endpoint.index()];
+        self.buffer.extend_from_slice(name.as_bytes());
     }
 
     fn push_str(&mut self, text: &str) {

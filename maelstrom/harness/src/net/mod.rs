@@ -196,16 +196,6 @@ impl Net {
         &self.endpoints[id.index()].causal_past
     }
 
-    /// Records that `author` is about to send a message in the name of `src`. This happens when a node forwards a
-    /// request without changing the sender. Every operation that may have influenced `author` then also counts as an
-    /// influence on `src` and on the message.
-    pub(crate) fn record_author(&mut self, author: EndpointId, src: EndpointId) {
-        if author != src {
-            let past = self.causal_past(author).clone();
-            self.endpoints[src.index()].causal_past.merge(&past);
-        }
-    }
-
     /// Returns a shared handle to the active faults. A nemesis uses the handle to change the faults during a run.
     pub fn faults(&self) -> Rc<RefCell<Faults>> {
         self.faults.clone()
@@ -226,10 +216,16 @@ impl Net {
     /// a log in memory, which [`take_later_messages`](Net::take_later_messages) returns.
     pub(crate) fn take_journal(&mut self, origin: Duration) -> Journal {
         self.journal.origin = origin;
+        self.faults.borrow_mut().is_history_over = true;
         let mut later_journal = Journal::new(Recording::First(0));
         let log = self.journal.log.as_ref();
         later_journal.log = log.map(|log| log.continuation(self.later_messages.clone()));
         std::mem::replace(&mut self.journal, later_journal)
+    }
+
+    /// Returns whether [`take_journal`](Net::take_journal) has ended the part of the run that must match Maelstrom.
+    pub(crate) fn is_history_over(&self) -> bool {
+        self.faults.borrow().is_history_over
     }
 
     /// Returns the log of the messages after `take_journal`, and whether the log had to omit some.
@@ -276,14 +272,27 @@ impl Net {
         dest: EndpointId,
         body: Body,
     ) -> u64 {
+        self.send_as(operation, now, src, [src, dest], body)
+    }
+
+    /// Like [`send_for`](Net::send_for), for a message that `writer` sends under the name of `src`.
+    pub(crate) fn send_as(
+        &mut self,
+        operation: Option<usize>,
+        now: Duration,
+        writer: EndpointId,
+        [src, dest]: [EndpointId; 2],
+        body: Body,
+    ) -> u64 {
         self.unmeasured_bytes += backlog::size_in_memory(&body);
         let id = self.next_id;
-        let past = &mut self.endpoints[src.index()].causal_past;
+        let past = &mut self.endpoints[writer.index()].causal_past;
         if let Some(operation) = operation {
             let node = dest.index();
             past.add(Request { node, operation });
         }
         let message = Message {
+            writer,
             causal_past: past.clone(),
             ..Message::new(id, src, dest, body)
         };
@@ -464,6 +473,9 @@ impl Net {
 
     fn enqueue(&mut self, now: Duration, deadline: Duration, message: Message) {
         let dest = message.dest;
+        if matches!(self.endpoints[dest.index()].pump, Pump::Unregistered) {
+            return self.journal.log_fate(now, message.id, Fate::ReceiverDown);
+        }
         if let Some(in_flight) = self.in_flight.clone()
             && self.traffic_kind(&message) == Traffic::Server
         {

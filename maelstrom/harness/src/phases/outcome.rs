@@ -95,6 +95,7 @@ impl Outcome {
         }
 
         let mut journal = runner.net.take_journal(runner.origin());
+        journal.nodes_owing_replies = audits.borrow().nodes_owing_replies();
         if let Some(error) = journal.close_log() {
             runner.show_warning(&format!("the message log is incomplete: {error}"));
         }
@@ -163,6 +164,7 @@ impl Outcome {
 
     /// Counts the history's unanswered requests again, because a slow node may have replied during the later phases.
     pub(super) fn recount_unanswered_requests(&mut self, plan: &Plan, audits: &Audits) {
+        self.journal.nodes_owing_replies = audits.nodes_owing_replies();
         let is_unanswered = |warning: &Warning| warning.kind == WarningKind::UnansweredRequest;
         let Some(index) = self.warnings.iter().position(is_unanswered) else {
             return;

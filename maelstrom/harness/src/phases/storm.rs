@@ -113,14 +113,14 @@ impl Observer for StormWatch {
         let elapsed = sent.at.saturating_sub(self.refilled_at);
         self.refilled_at = sent.at;
         self.refill(elapsed.as_secs_f64() * self.refill_per_second as f64);
-        match sent.author.role {
+        match sent.src.role {
             Role::Client => {
                 self.request_count += 1;
                 self.refill(MESSAGES_PER_REQUEST as f64);
             }
             Role::Service => {}
             Role::Node => {
-                self.remember([sent.author, sent.dest], sent.body, sent.at);
+                self.remember([sent.src, sent.dest], sent.body, sent.at);
                 self.tokens -= 1.0;
                 if self.tokens < 0.0 {
                     self.raise_alarm(sent.at);

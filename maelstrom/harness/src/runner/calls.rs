@@ -336,7 +336,7 @@ impl Runner<'_> {
         let Some((call, _)) = self.calls.by_client.get_mut(&client) else {
             return Ok(());
         };
-        call.replier = message.src;
+        call.replier = message.writer;
         let (node, msg_id) = (call.node, call.msg_id);
         let body = match parse_json(&message.body) {
             Ok(body) => body,
@@ -362,10 +362,10 @@ impl Runner<'_> {
             }
         }
         // A reply from a different node (a *foreign reply*) is accepted, but causes a warning.
-        if message.src != EndpointId::of_node(node) {
+        if message.writer != EndpointId::of_node(node) {
             let requested_node = &self.settings.nodes[node];
             let text = format!("the reply to a request that was sent to {requested_node}");
-            self.warn_about(message.src, WarningKind::ForeignReply, &text);
+            self.warn_about(message.writer, WarningKind::ForeignReply, &text);
         }
         self.end_call(client, Some(body))
     }

@@ -41,7 +41,7 @@ impl Symptoms {
         match &self.last_delivered {
             None => "It had received no message.".to_owned(),
             Some(message) => {
-                let src = net.name(message.src);
+                let src = net.name(message.writer);
                 let body = excerpt(&message.body);
                 format!("The last message that Eddy delivered to it, from {src}:\n  {body}")
             }

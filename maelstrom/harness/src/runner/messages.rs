@@ -21,25 +21,29 @@ const MAX_PRINTED_WARNINGS: u64 = 5;
 const REPEATED_INIT_OK: &str = "init_ok twice. If the second one comes after Maelstrom has closed the client, \
     Maelstrom ignores all later output of the node. Do both your library and your handler reply to init?";
 
+const RELAY_EFFECT: &str = "They cross partitions and do not count in msgs/op";
+
 impl Runner<'_> {
-    /// Puts a message that `author` wrote into the network. If the message belongs to a client operation, `operation`
+    /// Puts a message that `writer` wrote into the network. If the message belongs to a client operation, `operation`
     /// is that operation's index in the history.
     pub(super) fn send(
         &mut self,
         operation: Option<usize>,
-        author: EndpointId,
+        writer: EndpointId,
         [src, dest]: [EndpointId; 2],
         body: Body,
     ) {
         let now = self.host.now();
-        let id = self.net.send_for(operation, now, src, dest, body.clone());
+        let id = self
+            .net
+            .send_as(operation, now, writer, [src, dest], body.clone());
         self.observers.notify(Event::Sent(Transit {
             at: now.saturating_sub(self.origin),
             id,
-            src: self.endpoint(src),
+            src: self.endpoint(writer),
             dest: self.endpoint(dest),
             body: &body,
-            author: self.endpoint(author),
+            named_src: self.endpoint(src),
         }));
     }
 
@@ -53,17 +57,17 @@ impl Runner<'_> {
         self.observers.notify(Event::Delivered(Transit {
             at: now.saturating_sub(self.origin),
             id: message.id,
-            src: self.endpoint(message.src),
+            src: self.endpoint(message.writer),
             dest: self.endpoint(receiver),
             body: &message.body,
-            author: self.endpoint(message.src),
+            named_src: self.endpoint(message.src),
         }));
         match self.net.role(receiver) {
             Role::Node => self.deliver_to_node(receiver.index(), message),
             Role::Service => match self.services.handle(&message, &self.net) {
                 Ok(reply) => self.send(None, receiver, [receiver, message.src], body_text(&reply)),
                 Err(text) => {
-                    self.warn_about(message.src, WarningKind::BadServiceRequest, &text);
+                    self.warn_about(message.writer, WarningKind::BadServiceRequest, &text);
                 }
             },
             Role::Client => return self.deliver_to_client(receiver, &message),
@@ -156,17 +160,25 @@ impl Runner<'_> {
                 return;
             }
         }
-        let (src, dest) = (
-            self.net.resolve(&parsed.src),
-            self.net.resolve(&parsed.dest),
-        );
-        let (kind, problem) = match (src, dest) {
+        let writer = EndpointId::of_node(node);
+        // The recovery check closes a client after each request, which Maelstrom's clients would outlive.
+        let closed_client = |name| self.net.id_of(name).filter(|_| self.net.is_history_over());
+        let src = self
+            .net
+            .resolve(&parsed.src)
+            .or_else(|error| closed_client(&parsed.src).ok_or(error));
+        let (kind, problem) = match (src, self.net.resolve(&parsed.dest)) {
             (Ok(src), Ok(dest)) => {
                 self.warn_if_before_init(node, dest, line);
-                // A node that forwards a request may keep the original `src`, so record the actual sender.
-                let author = EndpointId::of_node(node);
-                self.net.record_author(author, src);
-                return self.send(None, author, [src, dest], parsed.body.into());
+                if self.net.role(src) == Role::Client && dest != writer {
+                    let text = format!(
+                        "{} to {}. {RELAY_EFFECT}",
+                        self.net.name(writer),
+                        parsed.dest
+                    );
+                    self.warnings.add(WarningKind::RelayedMessage, None, &text);
+                }
+                return self.send(None, writer, [src, dest], parsed.body.into());
             }
             (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
                 WarningKind::UnknownSource,
@@ -178,7 +190,12 @@ impl Runner<'_> {
             ),
             // The destination is a client that has been closed, for example after a timeout. Such late replies are
             // common, so count the warning but do not print it.
-            (_, Err(SendError::Gone(name))) => {
+            (Ok(src), Err(SendError::Gone(name))) => {
+                if let Some(dest) = closed_client(&name) {
+                    // The record must show that the node did reply.
+                    let (now, body) = (self.host.now(), parsed.body.into());
+                    self.net.send_as(None, now, writer, [src, dest], body);
+                }
                 self.observers.notify(Event::SentToGoneClient {
                     client: &name,
                     body: parsed.body,

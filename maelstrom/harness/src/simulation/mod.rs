@@ -425,7 +425,8 @@ impl<L> Builder<L> {
 
     /// Executes the run with the nodes on `host`, and checks the result. Fault scripts and clock skew are not handled
     /// here. `SimulatedHost` is responsible for them.
-    fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
+    #[doc(hidden)]
+    pub fn run_on(self, host: &mut dyn Host, load: Load) -> Run {
         // Only the last replay of the shrinker is shown, and only that one records its messages.
         let is_trial = closure::is_replaying_to_shrink() && self.recording != Recording::All;
         let (plan, check_outcome) = self.into_plan(load);

@@ -92,6 +92,8 @@ pub struct Dump {
     pub(crate) running_threads: Vec<RunningThread>,
     /// Whether the node serves its clients while another node does not.
     pub(crate) is_bystander: bool,
+    /// Whether the run shows that the node owes a reply, hangs or retries forever.
+    pub(crate) is_stuck: bool,
 }
 
 /// A thread that was not waiting for anything.
@@ -115,6 +117,7 @@ impl Dump {
             obstacle: None,
             running_threads: Vec::new(),
             is_bystander: false,
+            is_stuck: true,
         }
     }
 

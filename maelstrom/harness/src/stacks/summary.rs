@@ -35,7 +35,7 @@ pub(crate) enum Focus {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Stacks {
     pub(super) nodes: Vec<NodeStacks>,
-    /// Whether the nodes answer their clients, and all have the same waiting threads.
+    /// Whether no node is known to be stuck, and a healthy cluster could have the same threads.
     #[serde(default, rename = "looks-idle")]
     pub(crate) looks_idle: bool,
     /// The name and the whole dump of each node that answered.
@@ -63,6 +63,9 @@ pub(super) struct NodeStacks {
     /// Whether the node serves its clients while another node does not.
     #[serde(skip)]
     is_bystander: bool,
+    /// Whether something never happened, and the run shows that this node is stuck.
+    #[serde(skip)]
+    is_stuck: bool,
     /// The groups, the most unusual first.
     pub groups: Vec<Group>,
     /// What the dump is known to lack, with advice.
@@ -105,17 +108,18 @@ impl Stacks {
                 stacks.dumps.push((name.clone(), dump.text().into_owned()));
             }
         }
-        let is_everywhere = |group: &Group| nodes.iter().all(|node| node.has_twin(group));
-        stacks.looks_idle = focus != Focus::AnyWait
-            && nodes
-                .iter()
-                .flat_map(|node| &node.groups)
-                .all(|group| group.rank(&nodes) == Rank::Ordinary && is_everywhere(group));
         let mut ranked: Vec<(Rank, NodeStacks)> = nodes
             .iter()
             .filter_map(|node| node.ranked_among(&nodes))
             .filter(|(rank, _)| focus != Focus::Blockage || *rank <= Rank::Pile)
             .collect();
+        stacks.looks_idle = nodes.iter().all(|node| !node.is_stuck)
+            && ranked
+                .iter()
+                .all(|(_, node)| node.looks_idle(&nodes, focus));
+        if !stacks.looks_idle {
+            ranked.retain(|(_, node)| !node.looks_idle(&nodes, focus));
+        }
         ranked.sort_by_key(|(rank, _)| *rank);
         // Idle rows are not worth a second table, unless the first has nothing better.
         let best_rank = ranked.first().map(|(rank, _)| *rank);
@@ -133,6 +137,14 @@ impl Stacks {
             stacks.note = Some(dump.why_no_table(name));
         }
         stacks
+    }
+
+    /// Returns whether every thread waits in a call that an idle loop would use, or in an unknown one.
+    pub(crate) fn has_only_idle_calls(&self) -> bool {
+        self.nodes
+            .iter()
+            .flat_map(|node| &node.groups)
+            .all(|group| group.stack.is_in_idle_call() || group.stack.call.is_empty())
     }
 
     /// Drops the reason for a missing table, which matters only if a node is stuck.
@@ -189,6 +201,7 @@ impl NodeStacks {
             is_truncated,
             ignores_input,
             is_bystander: dump.is_bystander,
+            is_stuck: dump.is_stuck && focus == Focus::AnyWait,
             omission: dump.omission(&groups).map(str::to_owned),
             groups,
         }
@@ -208,7 +221,8 @@ impl NodeStacks {
         let is_idle = |group: &Group| {
             let nodes = Vec::from_iter(unblocked.iter().filter(|node| node.has_twin(group)));
             group.stack.waits_for_work()
-                && !group.is_large(cluster)
+                && group.rank(cluster) != Rank::Pile
+                && !(self.is_stuck && group.is_large(cluster))
                 && 2 * nodes.len() > unblocked.len()
                 && nodes.iter().any(|node| node.node != self.node)
         };
@@ -227,6 +241,21 @@ impl NodeStacks {
             .chain(self.ignores_input.then_some(Rank::IgnoresInput))
             .min()?;
         Some((rank, node))
+    }
+
+    /// Returns whether neither the run nor the stacks show that the node is stuck.
+    fn looks_idle(&self, cluster: &[NodeStacks], focus: Focus) -> bool {
+        let is_idle = |group: &Group| {
+            let is_everywhere = cluster.iter().all(|node| node.has_twin(group));
+            let is_loop = group.count > 0 && group.stack.waits_for_work();
+            match group.rank(cluster) {
+                _ if is_everywhere && group.stack.is_in_idle_call() => true,
+                Rank::Pile => is_loop && focus == Focus::Blockage,
+                Rank::Ordinary if is_everywhere => focus != Focus::AnyWait,
+                _ => is_loop,
+            }
+        };
+        !self.is_stuck && !self.ignores_input && self.groups.iter().all(is_idle)
     }
 
     fn is_blocked(&self, cluster: &[NodeStacks]) -> bool {
@@ -314,9 +343,12 @@ impl Stack {
     /// Returns whether the thread looks like a background loop that waits for a timer or for work. A request's handler
     /// waits in a function that it has called, such as `rpc`.
     fn waits_for_work(&self) -> bool {
+        self.frames.len() <= 1 && self.is_in_idle_call()
+    }
+
+    fn is_in_idle_call(&self) -> bool {
         let call = self.call.to_lowercase();
         self.state == State::Waits
-            && self.frames.len() <= 1
             && !self
                 .role
                 .as_ref()

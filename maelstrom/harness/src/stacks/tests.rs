@@ -85,6 +85,28 @@ fn node_that_serves_need_not_have_the_loop_of_its_peers() {
 }
 
 #[test]
+fn node_that_owes_no_reply_is_shown_only_if_it_is_blocked() {
+    for (group, expected) in [
+        (TIMER, vec![]),
+        ((1, LOCK, 200), vec![("n1", vec![(1, 200)])]),
+    ] {
+        let mut dumps = [&[READER][..], &[READER, group]].map(go_dump);
+        dumps[1].is_stuck = false;
+        let names = ["n0", "n1"].map(str::to_owned);
+        let stacks = Stacks::summarize(names.into_iter().zip(dumps).collect(), Focus::AnyWait);
+        assert_eq!(shown(&stacks), expected);
+    }
+}
+
+#[test]
+fn idle_pool_is_not_shown_after_a_wrong_reply() {
+    let pool = [READER, (8, "sync.(*Cond).Wait", 300)];
+    assert_eq!(shown(&summarize(&[&pool, &pool], Focus::MissingValues)), []);
+    assert!(summarize(&[&pool], Focus::MissingValues).looks_idle);
+    assert!(summarize(&[&pool, &[READER]], Focus::Blockage).looks_idle);
+}
+
+#[test]
 fn ordinary_waits_are_shown_only_if_something_never_happened() {
     let idle: [&[_]; 2] = [&[READER, TIMER], &[READER, TIMER, (1, RPC, 300)]];
     assert_eq!(shown(&summarize(&idle, Focus::Blockage)), []);

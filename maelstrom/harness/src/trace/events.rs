@@ -9,8 +9,8 @@ use serde_json::value::RawValue;
 use crate::net::Fate;
 
 /// The JSON array that represents one event in the log. When a message is sent, the array is
-/// `[time, message ID, sender, receiver, operation, body]`. For any other event, it is `[time, message ID, fate]`. The
-/// fate defaults to `received`.
+/// `[time, message ID, sender, receiver, operation, body]`, followed by the writer if that is not the sender. For any
+/// other event, it is `[time, message ID, fate]`. The fate defaults to `received`.
 #[derive(Deserialize)]
 struct Line<'a>(
     i64,
@@ -19,6 +19,7 @@ struct Line<'a>(
     #[serde(borrow, default)] Option<Text<'a>>,
     #[serde(default)] Option<usize>,
     #[serde(borrow, default)] Option<&'a RawValue>,
+    #[serde(borrow, default)] Option<Text<'a>>,
 );
 
 /// A string that is borrowed unless it has escapes. Serde would always copy a `Cow` that is directly inside an `Option`.
@@ -69,12 +70,19 @@ impl<'a> MessageEvent<'a> {
     ///
     /// Returns an error if the line is malformed.
     pub fn parse(line: &'a str) -> serde_json::Result<Option<MessageEvent<'a>>> {
+        Ok(MessageEvent::parse_with_writer(line)?.0)
+    }
+
+    /// Like [`parse`](MessageEvent::parse), but also returns the node that wrote a message under another's name.
+    pub(super) fn parse_with_writer(
+        line: &'a str,
+    ) -> serde_json::Result<(Option<MessageEvent<'a>>, Option<Text<'a>>)> {
         if line.starts_with('{') {
             let Origin { origin } = serde_json::from_str(line)?;
-            return Ok(Some(MessageEvent::HistoryBegan(origin)));
+            return Ok((Some(MessageEvent::HistoryBegan(origin)), None));
         }
-        let Line(at, id, src_or_fate, dest, operation, body) = serde_json::from_str(line)?;
-        Ok(match (src_or_fate, dest, body) {
+        let Line(at, id, src_or_fate, dest, operation, body, writer) = serde_json::from_str(line)?;
+        let event = match (src_or_fate, dest, body) {
             (Some(Text(src)), Some(Text(dest)), Some(body)) => Some(MessageEvent::Sent {
                 at,
                 id,
@@ -88,6 +96,7 @@ impl<'a> MessageEvent<'a> {
                 let fate = Fate::ALL.into_iter().find(|fate| fate.name() == name);
                 fate.map(|fate| MessageEvent::Ended { at, id, fate })
             }
-        })
+        };
+        Ok((event, writer))
     }
 }

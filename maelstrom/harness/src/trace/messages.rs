@@ -4,6 +4,9 @@
 //! A table has two possible sources: a run's message log (a file), or the network's in-memory `Journal`. The log can be
 //! read all at once, or line by line during the run. The log records which operation each client request belongs to. A
 //! reply belongs to the same operation as its request.
+//!
+//! A node may *relay* a request under the name of its client. The row belongs to the node that wrote it, and the reply
+//! answers both the copy and the original.
 
 use std::collections::BTreeMap;
 use std::io::BufRead;
@@ -39,8 +42,13 @@ pub struct MessageRow {
     pub received_us: Option<i64>,
     /// The time at which the message was received or dropped, or `None` if it was still in flight when the run ended.
     pub ended_us: Option<i64>,
-    /// The sender, as an index into the table's `endpoints`.
+    /// The endpoint that wrote the message, as an index into the table's `endpoints`.
     pub src: usize,
+    /// The sender that the message names, by which msgs/op goes.
+    #[doc(hidden)]
+    pub named_src: usize,
+    /// The row of the request that this message relays.
+    original: Option<usize>,
     /// The receiver, as an index into the table's `endpoints`.
     pub dest: usize,
     /// The message's fate, or `None` if it was still in flight at the end of the run.
@@ -59,8 +67,17 @@ pub struct MessageRow {
     body: Range<usize>,
 }
 
-/// Maps a sender, a receiver and a `msg_id` to the row of the latest matching request.
-type RequestIndex = foldhash::HashMap<(usize, usize, u64), usize>;
+impl MessageRow {
+    /// Returns whether a node wrote the message under another's name.
+    #[doc(hidden)]
+    pub fn is_relayed(&self) -> bool {
+        self.src != self.named_src
+    }
+}
+
+/// Maps a named sender, a receiver and a `msg_id` to the row of the latest matching request. A client's own request has
+/// no receiver here, because any node may answer it.
+type RequestIndex = foldhash::HashMap<(usize, Option<usize>, u64), usize>;
 
 /// The messages of a run.
 #[derive(Clone, Debug, Default)]
@@ -117,9 +134,11 @@ impl MessageTable {
         let mut quota = Quota::MESSAGES;
         while read_recorded_line(&mut log, &mut line).context("reading the messages")? {
             line_number += 1;
-            match MessageEvent::parse(&line) {
-                Ok(Some(MessageEvent::Sent { body, .. })) if !quota.try_charge(body.len()) => break,
-                Ok(event) => table.add_event(event),
+            match MessageEvent::parse_with_writer(&line) {
+                Ok((Some(MessageEvent::Sent { body, .. }), _)) if !quota.try_charge(body.len()) => {
+                    break;
+                }
+                Ok((event, writer)) => table.add_event(event, writer),
                 Err(_) if !line.ends_with('\n') => table.is_truncated = true,
                 Err(error) => return Err(error).with_context(|| format!("line {line_number}")),
             }
@@ -142,7 +161,8 @@ impl MessageTable {
             let (at, message) = (micros(event.time), &event.message);
             match event.kind {
                 EventKind::Send => {
-                    let endpoint_names = [message.src, message.dest].map(|id| journal.name(id));
+                    let endpoint_names =
+                        [message.writer, message.src, message.dest].map(|id| journal.name(id));
                     table.add_sent(at, message.id, endpoint_names, None, &message.body);
                 }
                 EventKind::Receive => table.add_fate(at, message.id, Fate::Received),
@@ -157,7 +177,8 @@ impl MessageTable {
     ///
     /// Returns an error if the line is malformed.
     pub fn add(&mut self, line: &str) -> serde_json::Result<()> {
-        self.add_event(MessageEvent::parse(line)?);
+        let (event, writer) = MessageEvent::parse_with_writer(line)?;
+        self.add_event(event, writer);
         Ok(())
     }
 
@@ -167,7 +188,7 @@ impl MessageTable {
         self.is_truncated
     }
 
-    fn add_event(&mut self, event: Option<MessageEvent<'_>>) {
+    fn add_event(&mut self, event: Option<MessageEvent<'_>>, writer: Option<Text<'_>>) {
         match event {
             Some(MessageEvent::HistoryBegan(origin)) => self.begin_history(origin),
             Some(MessageEvent::Sent {
@@ -177,23 +198,34 @@ impl MessageTable {
                 dest,
                 operation,
                 body,
-            }) => self.add_sent(at, id, [&src, &dest], operation, body),
+            }) => {
+                let writer = writer.as_ref().map_or(&src, |writer| &writer.0);
+                self.add_sent(at, id, [writer, &src, &dest], operation, body);
+            }
             Some(MessageEvent::Ended { at, id, fate }) => self.add_fate(at, id, fate),
             None => {}
         }
     }
 
+    /// Returns the latest request that `receiver` got under the name `src`, or else that client's own request.
+    fn find_request(&self, src: usize, receiver: usize, msg_id: Option<u64>) -> Option<usize> {
+        [Some(receiver), None]
+            .into_iter()
+            .find_map(|receiver| self.requests.get(&(src, receiver, msg_id?)).copied())
+    }
+
+    /// Adds a message. `endpoint_names` holds its writer, the sender that it names, and its receiver.
     fn add_sent(
         &mut self,
         at: i64,
         id: u64,
-        endpoint_names: [&str; 2],
+        endpoint_names: [&str; 3],
         operation: Option<usize>,
         body: &str,
     ) {
         let at = at - self.origin_us;
         let header: BodyHeader<'_> = serde_json::from_str(body).unwrap_or_default();
-        let [src, dest] = endpoint_names
+        let [mut src, named_src, dest] = endpoint_names
             .map(|name| intern(name, &mut self.endpoints, &mut self.endpoint_indices));
         let kind: Option<Text<'_>> = header
             .kind
@@ -202,16 +234,30 @@ impl MessageTable {
         let parse_number =
             |field: Option<&RawValue>| field.and_then(|value| value.get().parse().ok());
         let row = self.rows.len();
-        let request = parse_number(header.in_reply_to);
-        let request = request.and_then(|id| self.requests.get(&(dest, src, id)).copied());
-        let inherited_operation = request.and_then(|request| {
-            let request = &mut self.rows[request];
+        let in_reply_to = parse_number(header.in_reply_to);
+        let mut answered = self
+            .find_request(dest, src, in_reply_to)
+            .or_else(|| self.find_request(dest, named_src, in_reply_to));
+        let mut inherited_operation = None;
+        while let Some(request) = answered.map(|index| &mut self.rows[index]) {
             request.answer.get_or_insert(row);
-            request.operation
-        });
+            (answered, inherited_operation) = (request.original, request.operation);
+        }
         let msg_id = parse_number(header.msg_id);
+        let names_client = role(endpoint_names[1]) == EndpointRole::Client;
+        let mut original = None;
+        if src != named_src {
+            original = self.find_request(named_src, src, msg_id);
+        } else if names_client {
+            // Maelstrom and Eddy 0.2.4 record no writer. A client sends a request only once, so a copy stems from its node.
+            original = self
+                .find_request(src, src, msg_id)
+                .filter(|&first| self.rows[first].dest != dest);
+            src = original.map_or(src, |first| self.rows[first].dest);
+        }
         if let Some(id) = msg_id {
-            self.requests.insert((src, dest, id), row);
+            let receiver = (!names_client || src != named_src).then_some(dest);
+            self.requests.insert((named_src, receiver, id), row);
         }
         if row == 0 {
             self.first_id = id;
@@ -228,6 +274,8 @@ impl MessageTable {
             received_us: None,
             ended_us: None,
             src,
+            named_src,
+            original,
             dest,
             fate: None,
             is_duplicated: false,
@@ -286,7 +334,7 @@ impl MessageTable {
         self.body(row).ends_with('…')
     }
 
-    /// Returns the names of the sender and the receiver of a message.
+    /// Returns the names of the writer and the receiver of a message.
     pub fn ends(&self, row: &MessageRow) -> [&str; 2] {
         [row.src, row.dest].map(|end| self.endpoints[end].as_str())
     }
@@ -445,6 +493,22 @@ mod tests {
         let order = table.order().into_iter();
         let order: Vec<_> = order.map(|i| table.endpoints[i].as_str()).collect();
         assert_eq!(order, ["n1", "n10", "lin-kv", "c0", "c3"]);
+    }
+
+    #[test]
+    fn relayed_request_belongs_to_its_writer_even_in_a_log_without_writers() {
+        let log = r#"[0,0,"c3","n1",12,{"type":"read","msg_id":1}]
+[1,1,"c3","n0",null,{"type":"read","msg_id":1},"n1"]
+[2,2,"n0","c3",null,{"type":"read_ok","in_reply_to":1}]
+"#;
+        for log in [log, &log.replace(r#","n1"]"#, "]")] {
+            let table = MessageTable::read(log.as_bytes()).unwrap();
+            let [request, copy, reply] = [0, 1, 2].map(|row| &table.rows[row]);
+            assert_eq!(table.ends(copy), ["n1", "n0"]);
+            assert_eq!(copy.named_src, request.src);
+            assert_eq!([request.answer, copy.answer], [Some(2); 2]);
+            assert_eq!(reply.operation, Some(12));
+        }
     }
 
     #[test]

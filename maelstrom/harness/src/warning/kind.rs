@@ -248,6 +248,9 @@ warning_kinds! {
     UnusableReplies => Proof("unusable-replies", "unusable reply", "unusable replies"),
     /// A line on standard output that may come from the build tool that starts the node, because it precedes `init_ok`.
     BuildToolOutput => Note("build-tool-output", "line that may be a build tool's", "lines that may be a build tool's"),
+    /// A message that a node wrote with a client's `src`. As in Maelstrom, it crosses partitions and does not count in
+    /// msgs/op.
+    RelayedMessage => Note("relayed-message", "message with a client's src", "messages with a client's src"),
 }
 
 impl WarningKind {

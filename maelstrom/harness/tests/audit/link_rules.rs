@@ -36,7 +36,7 @@ pub const RULES: &[(&str, Rule)] = &[
     }),
     ("% forwarded the % to %.", |s, w| {
         s.cited()
-            .is_some_and(|it| it.goes(w[0], w[2]) && s.is_linked(it))
+            .is_some_and(|it| it.goes(w[0], w[2]) && (it.is_relayed || s.is_linked(it)))
     }),
     // Replays.
     ("with the dropped message delivered", |s, _| {
@@ -81,7 +81,7 @@ impl<'a> Sentence<'a> {
     }
 
     /// Returns the requests that the story cites, directly or through a reply or an operation.
-    fn cited_requests(&self) -> impl Iterator<Item = &'a Message> {
+    pub fn cited_requests(&self) -> impl Iterator<Item = &'a Message> {
         let events = items(&self.story()["events"]);
         let invocations = events.iter().filter_map(|it| self.record.invocation(it));
         let invocations = Vec::from_iter(invocations);
@@ -161,7 +161,7 @@ impl<'a> Sentence<'a> {
 }
 
 /// Returns the key and the value of each write that a client requests.
-fn writes(request: &Message) -> Vec<[&Json; 2]> {
+pub fn writes(request: &Message) -> Vec<[&Json; 2]> {
     let body = &request.body;
     let steps = items(&body["txn"]).iter().filter(|step| step[0] != "r");
     ["value", "to", "msg", "element", "message"]

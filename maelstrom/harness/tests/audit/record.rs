@@ -14,7 +14,10 @@ use super::items;
 /// A message. Times are in microseconds since the history began.
 pub struct Message {
     pub id: u64,
+    /// The endpoint that wrote the message.
     pub src: String,
+    /// Whether the message names another sender.
+    pub is_relayed: bool,
     pub dest: String,
     pub body: Json,
     pub sent: i64,
@@ -114,7 +117,7 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
         .find_map(|line| line["origin"].as_i64())
         .unwrap_or(0);
     let mut messages: BTreeMap<u64, Message> = BTreeMap::new();
-    let mut requests = BTreeMap::new();
+    let mut requests: BTreeMap<_, Vec<u64>> = BTreeMap::new();
     for mut line in lines.into_iter().filter(Json::is_array) {
         let (at, id) = (
             line[0].as_i64().unwrap() - origin,
@@ -124,25 +127,31 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
             let message = messages.get_mut(&id).unwrap();
             message.received.get_or_insert(at);
             message.arrivals += 1;
-        } else if items(&line).len() == 6 {
-            let [src, dest] = [2, 3].map(|at| line[at].as_str().unwrap().to_owned());
+        } else if items(&line).len() >= 6 {
+            let [name, dest] = [2, 3].map(|at| line[at].as_str().unwrap().to_owned());
             let body = line[5].take();
-            if let Some(request) = body["in_reply_to"]
+            let is_relayed = line[6].is_string();
+            let src = line[6].as_str().unwrap_or(&name).to_owned();
+            let answered = body["in_reply_to"]
                 .as_u64()
-                .and_then(|msg_id| requests.get(&(dest.clone(), msg_id)))
-            {
+                .and_then(|msg_id| requests.get(&(dest.clone(), msg_id)));
+            for request in answered.into_iter().flatten() {
                 messages.get_mut(request).unwrap().reply.get_or_insert(id);
             }
-            requests.extend(
-                body["msg_id"]
-                    .as_u64()
-                    .map(|msg_id| ((src.clone(), msg_id), id)),
-            );
+            if let Some(msg_id) = body["msg_id"].as_u64() {
+                // One reply answers a request and its relayed copies.
+                let copies = requests.entry((name, msg_id)).or_default();
+                if !is_relayed {
+                    copies.clear();
+                }
+                copies.push(id);
+            }
             messages.insert(
                 id,
                 Message {
                     id,
                     src,
+                    is_relayed,
                     dest,
                     body,
                     sent: at,

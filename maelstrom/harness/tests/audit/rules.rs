@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::items;
+use super::link_rules::writes;
 use super::record::{Message, Record};
 
 /// Decides whether a sentence is true, given the words that the pattern's wildcards matched.
@@ -175,11 +176,6 @@ pub const RULES: &[(&str, Rule)] = &[
                     .any(|pair| is(&pair[1], w[0]))
         })
     }),
-    ("% never returned message % of key %", |s, w| {
-        !s.answers(w[0], "poll")
-            .flat_map(|it| items(&it.body["msgs"][w[2]]))
-            .any(|pair| is(&pair[1], w[1]))
-    }),
     (
         "final polls on % did not return message % of key % at its acknowledged offset %",
         |s, w| {
@@ -234,10 +230,35 @@ pub const RULES: &[(&str, Rule)] = &[
             counts(w[0], later().skip(1)) && later().all(|it| s.is_ignored(it))
         })
     }),
-    ("% refused every % for", |s, w| {
-        s.requests(w[0], w[1])
-            .all(|it| it.sent <= s.stalled_since() || !s.is_served(it))
+    ("% every % for % s", |s, w| {
+        s.during_stall(w[1]).all(|it| s.has_failed(it))
     }),
+    ("% of % % requests in % s", |s, w| {
+        s.source["kind"] == "unavailable-majority"
+            || counts(w[1], s.during_stall(w[2]))
+                && counts(w[0], s.during_stall(w[2]).filter(|it| s.has_failed(it)))
+    }),
+    ("% ignored every % for", |s, w| {
+        w[0] == "or" || s.during_stall(w[1]).all(|it| s.record.reply(it).is_none())
+    }),
+    ("% refused every % for", |s, w| {
+        s.during_stall(w[1]).all(|it| s.record.reply(it).is_some())
+    }),
+    // Writes that the recovery check missed.
+    (
+        "% had no value for key %, although % had acknowledged the write of value %",
+        |s, w| s.cites_write(w[1], w[3]),
+    ),
+    ("% lacked value % in list %", |s, w| {
+        s.cites_write(w[2], w[1])
+    }),
+    ("% lacked value %, which", |s, w| {
+        s.cites_write("null", w[1])
+    }),
+    (
+        "final polls on % did not return message % of key %",
+        |s, w| s.cites_write(w[2], w[1]),
+    ),
     ("% sent nothing after * s", |s, w| {
         s.messages().all(|it| {
             it.src != w[0] || it.sent as f64 <= w[1].parse::<f64>().unwrap() * 1e6 + 500.0
@@ -412,6 +433,30 @@ impl<'a> Sentence<'a> {
                     && first.received < it.received
                     && it.received < second.received
             })
+    }
+
+    /// Returns the requests of one type to the stalled nodes. A warning about an outage may have no stall.
+    fn during_stall(&self, kind: &str) -> impl Iterator<Item = &'a Message> {
+        items(&self.record.recovery["stall"]["nodes"])
+            .iter()
+            .flat_map(move |node| self.requests(node.as_str().unwrap(), kind))
+            .filter(|it| it.sent > self.stalled_since())
+    }
+
+    fn has_failed(&self, request: &Message) -> bool {
+        self.record.reply(request).is_none_or(|it| {
+            let is_missing_key = request.is("read") && it.body["code"] == 20;
+            it.is("error") && !is_missing_key || it.received.is_none()
+        })
+    }
+
+    /// Returns whether the events below a headline have a client's write. A warning has no events.
+    fn cites_write(&self, key: &str, value: &str) -> bool {
+        self.source["headline"].is_null()
+            || self
+                .cited_requests()
+                .flat_map(writes)
+                .any(|write| is(write[0], key) && is(write[1], value))
     }
 
     fn stalled_since(&self) -> i64 {

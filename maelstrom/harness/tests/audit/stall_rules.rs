@@ -11,7 +11,7 @@ use super::{items, search};
 /// Decides whether a fact is true, given the words that the pattern's wildcards matched.
 type Rule = fn(&Record, &[&str]) -> bool;
 
-const RULES: [(&str, Rule); 4] = [
+const RULES: [(&str, Rule); 5] = [
     (
         "* never answered % % % from other nodes. % received the first from % at * s: ",
         were_never_answered,
@@ -19,6 +19,10 @@ const RULES: [(&str, Rule); 4] = [
     (
         "% answered %'s last % % requests for key * with error %, from * s on",
         were_refused,
+    ),
+    (
+        "% answered %'s last % % requests with error %, from * s on",
+        |record, words| were_refused(record, &[&words[..4], &["null"], &words[4..]].concat()),
     ),
     (
         "* sent no message to another node or a service in the whole run",
@@ -51,7 +55,8 @@ fn were_never_answered(record: &Record, words: &[&str]) -> bool {
         return false;
     };
     let mut requests: BTreeMap<_, &Message> = BTreeMap::new();
-    for it in between_servers(record).filter(|it| it.is(kind) && it.is_request()) {
+    for it in between_servers(record).filter(|it| it.is(kind) && it.is_request() && !it.is_relayed)
+    {
         if let Some(msg_id) = it.body["msg_id"].as_u64().filter(|_| it.received.is_some()) {
             requests.entry((&it.src, &it.dest, msg_id)).or_insert(it);
         }
@@ -78,7 +83,8 @@ fn were_refused(record: &Record, words: &[&str]) -> bool {
     };
     let (key, code): (Json, Json) = (key.parse().unwrap(), code.parse().unwrap());
     let refused: Vec<&Message> = (record.messages.values().rev())
-        .filter(|it| it.goes(node, service) && it.is(kind) && it.body["key"] == key)
+        .filter(|it| it.goes(node, service) && it.is(kind))
+        .filter(|it| key.is_null() || it.body["key"] == key)
         .filter_map(|it| Some((it, record.reply(it)?)))
         .map_while(|(it, reply)| (reply.is("error") && reply.body["code"] == code).then_some(it))
         .collect();

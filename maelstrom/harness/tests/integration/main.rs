@@ -10,6 +10,7 @@ mod layers;
 mod panics;
 mod real_time;
 mod recovery;
+mod relays;
 mod restarts;
 mod rule_coverage;
 mod sentences;

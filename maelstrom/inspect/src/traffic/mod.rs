@@ -102,7 +102,9 @@ impl Traffic {
             .rows
             .iter()
             .enumerate()
-            .filter(|(_, row)| ![roles[row.src], roles[row.dest]].contains(&EndpointRole::Client))
+            .filter(|(_, row)| {
+                ![roles[row.named_src], roles[row.dest]].contains(&EndpointRole::Client)
+            })
             .map(|(row_index, row)| Message {
                 row_index,
                 row,

@@ -67,7 +67,8 @@ impl Exchanges {
         let Some([from, to]) = delivered.peers().filter(|_| !is_reply_body(body)) else {
             return;
         };
-        let id = IdField::find(body, &MSG_ID);
+        // The reply to a relayed request does not return over this link.
+        let id = IdField::find(body, &MSG_ID).filter(|_| !delivered.is_relayed());
         let delivery_count = self
             .retries
             .record_delivery(at, [from, to], id.as_ref(), body);

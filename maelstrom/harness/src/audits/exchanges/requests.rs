@@ -7,6 +7,8 @@
 //! A request does not count if a fault was active within one client timeout before or after it. Eddy does not check
 //! runs that follow commands or a schedule, or runs on Maelstrom.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -20,19 +22,12 @@ use crate::observer::{Event, Observer, Transit};
 use crate::warning::{Warning, WarningKind, format_seconds, short_excerpt};
 use crate::workload::{Audit, CompletedRun};
 
-/// The requests of one client.
-#[derive(Default)]
-struct ClientRequests {
-    /// The `msg_id` of the latest request.
-    latest_id: u64,
-    /// The requests that may cause a warning, sorted by `msg_id`.
-    open: Vec<Request>,
-}
-
 /// A request that reached a node, and that has no reply yet or got the error `crash`.
 struct Request {
     msg_id: u64,
     node: usize,
+    /// The last node that received the request or a relayed copy, unless that node has been killed since.
+    holder: Option<usize>,
     delivered_at: Duration,
     body: Body,
     /// The kind of warning that the request causes if nothing else happens to it.
@@ -43,19 +38,28 @@ pub(in crate::audits) struct Requests {
     node_names: Vec<String>,
     /// How long a client waits for a reply.
     timeout: Duration,
-    by_client: foldhash::HashMap<String, ClientRequests>,
+    /// The requests of each client that may cause a warning, sorted by `msg_id`.
+    by_client: foldhash::HashMap<String, Vec<Request>>,
 }
 
 impl Observer for Requests {
     fn observe(&mut self, event: Event<'_>) {
         match event {
-            Event::Sent(sent) if sent.roles() == (Role::Node, Role::Client) => {
+            Event::Sent(sent) if sent.dest.role == Role::Client => {
                 self.record_reply(sent.dest.name, sent.body);
             }
-            Event::Delivered(delivered) if delivered.roles() == (Role::Client, Role::Node) => {
+            Event::Delivered(delivered)
+                if (delivered.named_src.role, delivered.dest.role)
+                    == (Role::Client, Role::Node) =>
+            {
                 self.record_delivery(delivered);
             }
             Event::SentToGoneClient { client, body } => self.record_reply(client, body),
+            Event::NodeDown(node) => {
+                for request in self.by_client.values_mut().flatten() {
+                    request.holder.take_if(|holder| *holder == node);
+                }
+            }
             _ => {}
         }
     }
@@ -79,7 +83,7 @@ impl Audit for Requests {
             let requests: Vec<(&String, &Request)> = self
                 .by_client
                 .iter()
-                .flat_map(|(name, client)| client.open.iter().map(move |request| (name, request)))
+                .flat_map(|(name, open)| open.iter().map(move |request| (name, request)))
                 .filter(|(_, request)| request.problem == kind && is_unexcused(request))
                 .collect();
             let (_, first) = requests
@@ -107,31 +111,39 @@ impl Requests {
         }
     }
 
+    /// Returns the node that holds each unanswered request, from the latest request to the earliest. The latest is the
+    /// least likely to have been dropped because of a fault.
+    pub fn nodes_owing_replies(&self) -> Vec<usize> {
+        let holders: BTreeSet<_> = self
+            .by_client
+            .values()
+            .flatten()
+            .filter(|request| request.problem == WarningKind::UnansweredRequest)
+            .filter_map(|request| Some((Reverse(request.delivered_at), request.holder?)))
+            .collect();
+        holders.into_iter().map(|(_, node)| node).collect()
+    }
+
     fn record_delivery(&mut self, delivered: Transit<'_>) {
-        let Transit {
-            at,
-            src,
-            dest,
-            body,
-            ..
-        } = delivered;
-        let Some(IdField { value: msg_id, .. }) = IdField::find(body, &MSG_ID) else {
+        let Some(IdField { value: msg_id, .. }) = IdField::find(delivered.body, &MSG_ID) else {
             return;
         };
-        let client = match self.by_client.get_mut(src.name) {
-            Some(client) => client,
-            None => self.by_client.entry(src.name.to_owned()).or_default(),
+        let (client, node) = (delivered.named_src.name, delivered.dest.id.index());
+        let open = match self.by_client.get_mut(client) {
+            Some(open) => open,
+            None => self.by_client.entry(client.to_owned()).or_default(),
         };
-        // A node may forward a request under the client's name, so the same request can be delivered again.
-        if msg_id > client.latest_id {
-            client.latest_id = msg_id;
-            client.open.push(Request {
+        if !delivered.is_relayed() {
+            open.push(Request {
                 msg_id,
-                node: dest.id.index(),
-                delivered_at: at,
-                body: body.clone(),
+                node,
+                holder: Some(node),
+                delivered_at: delivered.at,
+                body: delivered.body.clone(),
                 problem: WarningKind::UnansweredRequest,
             });
+        } else if let Some(request) = open.iter_mut().rfind(|it| it.msg_id == msg_id) {
+            request.holder = Some(node);
         }
     }
 
@@ -141,7 +153,7 @@ impl Requests {
             .map(|field| field.value)
             .or_else(|| serde_json::from_str::<Json>(body).ok()?["in_reply_to"].as_u64());
         if let Some(msg_id) = msg_id
-            && let Some(ClientRequests { open, .. }) = self.by_client.get_mut(client)
+            && let Some(open) = self.by_client.get_mut(client)
             && let Ok(index) = open.binary_search_by_key(&msg_id, |request| request.msg_id)
         {
             if is_crash(body) {

@@ -165,11 +165,13 @@ impl RetryCheck {
                 let expects_replies = !self.nodes_with_ids_in_replies.contains(&from);
                 retries.retain(|message| expects_replies && message.has_id && !message.is_answered);
             }
-            let oldest = retries.iter().min_by_key(|message| (message.first_at, &message.body))?;
+            let oldest = retries
+                .iter()
+                .min_by_key(|message| (message.first_at, &message.body))?;
             let (sender, receiver) = (&nodes[from], &nodes[to]);
             let outcome = match (oldest.has_id, oldest.is_answered) {
                 (true, true) => format!(", although {receiver} replied"),
-                (true, false) => format!(", and {receiver} never replied"),
+                (true, false) => ", without a reply".to_owned(),
                 (false, _) => String::new(),
             };
             Some(Warning {
@@ -177,10 +179,11 @@ impl RetryCheck {
                 node: Some(sender.clone()),
                 count: retries.len() as u64,
                 first: format!(
-                    "{sender} delivered {} to {receiver} {} times from {} until the end of the run{outcome}",
+                    "{sender} delivered {} to {receiver} {} times from {} to {}{outcome}",
                     short_excerpt(oldest.body.as_deref()?),
                     oldest.count,
-                    format_seconds(oldest.first_at)
+                    format_seconds(oldest.first_at),
+                    format_seconds(oldest.last_at)
                 ),
             })
         });

@@ -468,7 +468,7 @@ impl<'a> AffectedMessages<'a> {
                     .first()
                     .map(Value::to_prose)
                     .unwrap_or_default();
-                let poll_phrase = phrase_for_last_poll(["never returned", "never polled"]);
+                let poll_phrase = phrase_for_last_poll(["did not return", "did not poll"]);
                 let detail = "it was acknowledged, and other polls returned it".to_owned();
                 (
                     format!("{poll_phrase} message {first_message} of key {key}"),

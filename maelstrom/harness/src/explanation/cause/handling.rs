@@ -26,7 +26,7 @@ pub(super) fn detect_premature_error<'a>(
     let records = draft.records;
     let table = records.table;
     let request = records.request_row(operation)?;
-    let error = table.rows[request].answer?;
+    let error = own_reply(table, request)?;
     let message = rows_sent_while_handling(table, request, error)
         .filter(|&row| {
             table.rows[row].received_us.is_some() && !records.is_refused(&table.rows[row])
@@ -95,12 +95,20 @@ pub(super) fn execution_on_last_node(
         request,
         hops,
         arrived_at: to_history_time(message.received_us?),
-        replied_at: to_history_time(table.rows[message.answer?].sent_us),
+        replied_at: to_history_time(table.rows[own_reply(table, request)?].sent_us),
     })
 }
 
+/// Returns the reply to `request`, unless another server than its receiver wrote it.
+fn own_reply(table: &MessageTable, request: Row) -> Option<Row> {
+    let request = &table.rows[request];
+    request
+        .answer
+        .filter(|&reply| table.rows[reply].src == request.dest)
+}
+
 /// Returns the forwarded copy of `request`, if there is one. A request counts as forwarded if its receiver sent a copy
-/// to exactly one other node, and then relayed that node's reply.
+/// to exactly one other node, whose reply reached the client directly or through the receiver.
 fn find_forwarded_request(
     records: &Records<'_>,
     operation: &Operation,
@@ -132,7 +140,8 @@ fn find_forwarded_request(
                 .is_some_and(|at_us| at_us <= rows[reply].sent_us)
                 && repeats(table, answer, reply)
         });
-        is_relayed && (has_unique_write || records.is_sent_for(copy, &[request]))
+        rows[copy].answer == Some(reply)
+            || is_relayed && (has_unique_write || records.is_sent_for(copy, &[request]))
     })
 }
 

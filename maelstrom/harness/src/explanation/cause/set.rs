@@ -66,6 +66,13 @@ pub(super) fn find_cause<'a>(
     // `spread` records which nodes the element reached, and by which messages.
     let spread = fields.spread(&element(missing.element)?)?;
     let node = records.endpoint_index(&records.node(missing.read))?;
+    // A node that relays its reads does not need the element.
+    let reply = records
+        .request_row(missing.read)
+        .and_then(|row| records.answer(&records.table.rows[row]));
+    if reply.is_some_and(|reply| reply.src != node) {
+        return None;
+    }
     let absence = Absence {
         draft: draft.clone(),
         missing,

@@ -1,81 +1,111 @@
-//! Explains transactions whose writes some node never returned, from the last reads of a stall.
+//! Explains the write that a node still lacked at the end of a stall.
 
 use std::collections::BTreeMap;
 
+use serde_json::Value as Json;
+
 use super::{Cause, Draft, Finding, Wait};
 use crate::edn::Value;
+use crate::explanation::access::KEY_DOES_NOT_EXIST;
 use crate::explanation::loss::{Loss, Lost};
 use crate::explanation::records::Row;
 use crate::explanation::{Spread, Tone};
+use crate::history::{Kind, Process};
 use crate::values::{ValueKind, entry};
-use crate::workload::{DataModel, normalize};
+use crate::workload::read_back::describe_missing;
+use crate::workload::{DataModel, Effect, normalize};
 
-/// The clients' successful requests that concern one key.
+/// The clients' requests that concern one key.
 #[derive(Default)]
 struct Key {
-    /// The request that wrote each value.
-    writes: BTreeMap<Value, Row>,
+    /// The requests that wrote each value, in order.
+    writes: Vec<(Value, Row)>,
     /// Each node's last read in the recovery check, with its result.
     reads: BTreeMap<usize, (Value, Row)>,
 }
 
-/// Explains the lowest key whose last read on some node lacks a write. Like the recovery check, prefers an element that
-/// no node has.
-pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'a>> {
-    let model = wait
-        .records
-        .workload
-        .data_model()
-        .filter(|it| it.is_transactional())?;
-    let (stalled, keys) = (*wait.stalled.first()?, keys(wait));
-    let gaps = keys
-        .iter()
-        .flat_map(|(&name, key)| key.writes.keys().map(move |value| (name, key, value)))
-        .filter_map(|(name, key, value)| {
-            let has_value = |node: &usize| model.values_in(&key.reads[node].0).contains(value);
-            let nodes = || key.reads.keys().copied();
-            let holder = nodes().find(has_value);
-            let node = nodes()
-                .filter(|node| !has_value(node))
-                .min_by_key(|node| (!key.reads[node].0.is_nil(), *node != stalled))?;
-            let is_list = model == DataModel::Lists;
-            // A register's value may have been overwritten.
-            let is_gap =
-                is_list || holder.is_some() || key.reads.values().all(|(held, _)| held.is_nil());
-            is_gap.then_some(Gap {
-                name,
-                value,
-                node,
-                holder,
-            })
-        });
+impl Key {
+    fn write_of(&self, value: &Value) -> Option<Row> {
+        Some(self.writes.iter().rfind(|(it, _)| it == value)?.1)
+    }
+}
+
+/// Shows the write and the read that `claim` is about, and follows the write of a transaction.
+pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>, claim: &str) -> Option<Finding<'a>> {
+    let (records, rows) = (wait.records, &wait.table.rows);
+    let (model, keys) = (records.workload.data_model()?, keys(wait));
     let Gap {
         name,
         value,
-        node,
-        holder,
-    } = gaps.min_by_key(|gap| {
-        (
-            model == DataModel::Lists && gap.holder.is_some(),
-            gap.name,
-            gap.node != stalled,
-        )
-    })?;
-    let (key, name) = (&keys[&name], Value::from(name));
-    holder
-        .and_then(|holder| compare_arrivals(draft, &name, key, [node, holder]))
-        .or_else(|| {
-            let requests = [key.writes[value], key.reads[&node].1];
-            Loss::new(wait.records, requests, Some(&name), Lost::Element(value))?.follow(draft)
-        })
+        requests,
+    } = claimed_gap(wait, model, &keys, claim)
+        .or_else(|| disagreement(&keys).filter(|_| model == DataModel::TxnRegisters))?;
+    let (key, node) = (&keys[name], rows[requests[1]].dest);
+    let mut draft = draft.clone();
+    draft.subject.key = (name != Effect::NO_KEY).then(|| name.clone());
+    draft.subject.member = Some(value.clone());
+    let follow = || {
+        let holder = key.reads.iter().find(|(_, (held, _))| held == value);
+        holder
+            .and_then(|(&holder, _)| compare_arrivals(&draft, name, key, [node, holder]))
+            .or_else(|| {
+                Loss::new(records, requests, Some(name), Lost::Element(value))?.follow(&draft)
+            })
+    };
+    model.is_transactional().then(follow).flatten().or_else(|| {
+        draft.add_client_request(&rows[requests[0]], Tone::Established);
+        draft.add_client_request(&rows[requests[1]], Tone::Wrong);
+        Some(draft.without_cause())
+    })
 }
 
-/// A value of the key `name` that `node` lacks.
+/// A value of the key `name`, with the request that wrote it and one that missed it.
 struct Gap<'a> {
-    name: i64,
+    name: &'a Value,
     value: &'a Value,
-    node: usize,
-    holder: Option<usize>,
+    requests: [Row; 2],
+}
+
+fn claimed_gap<'a>(
+    wait: &Wait<'_>,
+    model: DataModel,
+    keys: &'a BTreeMap<Value, Key>,
+    claim: &str,
+) -> Option<Gap<'a>> {
+    let rows = &wait.table.rows;
+    for (name, key) in keys {
+        for &(_, read) in key.reads.values() {
+            for (value, write) in key.writes.iter().rev() {
+                let nodes = [read, *write].map(|row| wait.table.ends(&rows[row])[1]);
+                let sentence = describe_missing(model, nodes, name.to_prose(), value.as_int()?);
+                if claim
+                    .strip_prefix(&sentence)
+                    .is_some_and(|rest| rest.starts_with([',', ' ']))
+                {
+                    return Some(Gap {
+                        name,
+                        value,
+                        requests: [*write, read],
+                    });
+                }
+            }
+        }
+    }
+    None
+}
+
+/// Like the recovery check, finds the lowest key on which the first node differs from another, and the first such node.
+fn disagreement(keys: &BTreeMap<Value, Key>) -> Option<Gap<'_>> {
+    let (name, key, read, value) = keys.iter().find_map(|(name, key)| {
+        let (first, read) = key.reads.values().next()?;
+        let (other, _) = key.reads.values().find(|(held, _)| held != first)?;
+        Some((name, key, *read, other))
+    })?;
+    Some(Gap {
+        name,
+        value,
+        requests: [key.write_of(value)?, read],
+    })
 }
 
 /// Detects that one of two nodes never got the other's value, or that they got the two values in opposite orders.
@@ -86,14 +116,13 @@ fn compare_arrivals<'a>(
     nodes: [usize; 2],
 ) -> Option<Finding<'a>> {
     let (mut draft, records, table) = (draft.clone(), draft.records, draft.records.table);
-    draft.subject.key = Some(name.clone());
     let values = nodes.map(|node| &key.reads[&node].0);
     let entries = Vec::from_iter(values.iter().filter_map(|value| entry(name, value)));
     let fields = records.trace(ValueKind::Entries, &entries)?;
     let spreads = values.map(|value| fields.spread(&entry(name, value)?));
     let mut dropped = None;
     for (value, spread) in values.iter().zip(&spreads) {
-        let (Some(spread), Some(&write)) = (spread, key.writes.get(value)) else {
+        let (Some(spread), Some(write)) = (spread, key.write_of(value)) else {
             continue;
         };
         draft.add_client_request(&table.rows[write], Tone::Plain);
@@ -135,32 +164,51 @@ fn compare_arrivals<'a>(
 }
 
 /// Decodes the clients' requests. The history lacks those of the recovery check.
-fn keys(wait: &Wait<'_>) -> BTreeMap<i64, Key> {
+fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
     let (records, table) = (wait.records, wait.table);
-    let mut keys: BTreeMap<i64, Key> = BTreeMap::new();
+    let mut keys: BTreeMap<Value, Key> = BTreeMap::new();
     for (index, row) in table.rows.iter().enumerate() {
-        let Some(reply) = records.answer(row).filter(|_| wait.is_from_client(row)) else {
+        let Some(reply) = records
+            .answer(row)
+            .filter(|reply| wait.is_from_client(row) && reply.received_us.is_some())
+        else {
             continue;
         };
-        let bodies = [row, reply].map(|row| table.body(row));
-        let completion =
-            records
-                .workload
-                .completion(records.results.settings(), table.ends(row)[1], bodies);
-        for effect in completion
-            .iter()
-            .flat_map(|it| records.workload.effects(it))
+        let (node, bodies) = (table.ends(row)[1], [row, reply].map(|row| table.body(row)));
+        let [request, result] = bodies.map(|body| body.parse::<Json>().unwrap_or_default());
+        let is_refused = records.is_refused(row);
+        if is_refused && result["code"] != KEY_DOES_NOT_EXIST {
+            continue;
+        }
+        let is_probe = row.operation.is_none();
+        // A poll depends on its client's state, so it is not an operation by itself.
+        if let Some(offsets) = request["offsets"]
+            .as_object()
+            .filter(|_| is_probe && request["type"] == "poll")
         {
-            let Some(name) = effect.key_number() else {
-                continue;
-            };
-            let (key, value) = (
-                keys.entry(name).or_default(),
-                normalize(effect.value).into_owned(),
-            );
-            if effect.is_write() {
-                key.writes.insert(value, index);
-            } else if row.operation.is_none() {
+            for name in offsets.keys() {
+                let key = keys.entry(name.as_str().into()).or_default();
+                key.reads.insert(row.dest, (Value::Nil, index));
+            }
+        }
+        let invocation = || {
+            Some(
+                records
+                    .workload
+                    .operation(node, &request)?
+                    .to_entry(Process::Nemesis, Kind::Invoke),
+            )
+        };
+        let operation = records
+            .workload
+            .completion(records.results.settings(), node, bodies)
+            .or_else(invocation);
+        for effect in operation.iter().flat_map(|it| records.workload.effects(it)) {
+            let [name, value] = [effect.key, effect.value].map(|it| normalize(it).into_owned());
+            let key = keys.entry(name).or_default();
+            if effect.is_write() && !is_refused {
+                key.writes.push((value, index));
+            } else if effect.is_read() && is_probe {
                 key.reads.insert(row.dest, (value, index));
             }
         }

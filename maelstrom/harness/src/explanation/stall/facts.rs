@@ -10,7 +10,7 @@ use crate::explanation::WholeRun;
 use crate::explanation::records::{Records, to_history_time};
 use crate::net::is_reply;
 use crate::text::{counted, list_nodes};
-use crate::trace::{EndpointRole, MessageRow, role};
+use crate::trace::{EndpointRole, MessageRow, Stall, role};
 use crate::workload::Decoder;
 
 /// The maximum number of lines for each kind of fact.
@@ -29,15 +29,22 @@ impl Results {
     /// Finds the [facts](Results::facts) of a failed run.
     pub(crate) fn find_facts(&mut self, workload: Decoder<'_>, whole: &WholeRun<'_>) {
         let records = Records::new(workload, self, whole.history, whole.messages);
-        let (wait, mut facts) = (Wait::new(&records, &[], 0), Vec::new());
+        let wait = Wait::new(&records, &[], 0);
+        let (mut facts, mut has_ignored_peer) = (Vec::new(), false);
         if records.has_linked_messages() {
-            for lines in [unanswered(&wait), refusals(&wait), silent_nodes(&wait)] {
+            let unanswered = unanswered(&wait);
+            has_ignored_peer = !unanswered.is_empty();
+            for lines in [
+                unanswered,
+                refusals(&wait, whole.stall),
+                silent_nodes(&wait),
+            ] {
                 facts.extend(lines.into_iter().take(LINES_MAX));
             }
         }
         // The states of a cluster that makes progress differ all the time.
         facts.extend(whole.stall.iter().flat_map(|_| whole.states.side_by_side()));
-        self.facts = facts;
+        (self.facts, self.has_ignored_peer) = (facts, has_ignored_peer);
     }
 }
 
@@ -58,6 +65,7 @@ fn unanswered(wait: &Wait<'_>) -> Vec<String> {
     for row in table.rows.iter().filter(|row| row.received_us.is_some()) {
         if wait.answerable.contains(&row.kind)
             && table.is_between_servers(row)
+            && !row.is_relayed()
             && id(row).is_some_and(|id| seen.insert(id))
             && !is_reply(table.body(row))
         {
@@ -86,36 +94,62 @@ fn unanswered(wait: &Wait<'_>) -> Vec<String> {
     by_kind.into_values().filter_map(describe).collect()
 }
 
-/// Describes the writes to one key that a service refused to the last, if they were retries or a client was left waiting.
-fn refusals(wait: &Wait<'_>) -> Vec<String> {
+/// Describes the requests of one type that a service refused to the last, for all keys or else for one. Refusals are
+/// normal, unless the service accepted no such request at all, the node kept retrying, or its clients were not served.
+fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
     let (records, table) = (wait.records, wait.table);
     let ignored = wait
         .client_requests()
         .filter(|row| row.answer.is_none() && is_overdue(wait, row));
     let hanging_nodes = BTreeSet::from_iter(ignored.map(|row| row.dest));
+    let accepted: BTreeSet<_> = wait
+        .server_requests()
+        .filter(|row| row.answer.is_some() && !records.is_refused(row))
+        .map(|row| [row.dest, row.kind])
+        .collect();
+    let is_unusual = |series: &Vec<[&MessageRow; 2]>| {
+        let ([first, _], [last, _]) = (series[0], series[series.len() - 1]);
+        let is_in_stall = stall.is_some_and(|stall| last.sent_us >= stall.since_us as i64);
+        // A service answers the read of a missing key with an error.
+        let is_stuck = || {
+            records.kind(first) != "read"
+                && is_overdue(wait, first)
+                && (is_in_stall
+                    || hanging_nodes.contains(&first.src)
+                    || repetition::are_retries(wait, series))
+        };
+        series.len() >= REFUSALS_MIN
+            && records.is_refused(first)
+            && (!accepted.contains(&[first.dest, first.kind]) || is_stuck())
+    };
     let key = |row: &MessageRow| {
         let is_to_service = role(table.ends(row)[1]) == EndpointRole::Service;
-        is_to_service.then(|| table.data(row).remove("key"))?
+        is_to_service.then(|| table.data(row).remove("key").unwrap_or_default())
     };
-    let describe = |series: Vec<[&MessageRow; 2]>| {
-        let ([first, _], [last, reply]) = (*series.first()?, *series.last()?);
-        let is_stuck = series.len() >= REFUSALS_MIN
-            && records.is_refused(first)
-            && is_overdue(wait, first)
-            && (hanging_nodes.contains(&first.src) || repetition::are_retries(wait, &series));
-        let ([node, service], key) = (table.ends(last), key(last).filter(|_| is_stuck)?);
-        Some(format!(
-            "{service} answered {node}'s last {} {} requests for key {key} with {}, from {:.3} s on. The last was {}",
-            series.len(),
-            records.kind(last),
-            repetition::outcome(wait, reply),
-            to_history_time(first.sent_us).as_secs_f64(),
-            records.quote(last)
-        ))
-    };
-    repetition::last_series(wait, key)
-        .filter_map(describe)
-        .collect()
+    let mut lines = BTreeMap::new();
+    for is_per_key in [false, true] {
+        let subject = |row: &MessageRow| key(row).map(|key| is_per_key.then_some(key).into());
+        for series in repetition::last_series(wait, subject).filter(is_unusual) {
+            let ([first, _], [last, reply]) = (series[0], series[series.len() - 1]);
+            let ([node, service], kind) = (table.ends(last), records.kind(last));
+            let scope = key(last)
+                .filter(|_| is_per_key)
+                .map(|key| format!(" for key {key}"));
+            let line = format!(
+                "{service} answered {node}'s last {} {kind} requests{} with {}, from {:.3} s on. The last was {}",
+                series.len(),
+                scope.unwrap_or_default(),
+                repetition::outcome(wait, reply),
+                to_history_time(first.sent_us).as_secs_f64(),
+                records.quote(last)
+            );
+            // Writes come first, because reads fail if nothing was written.
+            lines
+                .entry((kind == "read", [last.src, last.dest, last.kind]))
+                .or_insert(line);
+        }
+    }
+    lines.into_values().collect()
 }
 
 /// Describes the nodes that received a client's write after their last message to another node or a service.
@@ -125,11 +159,14 @@ fn silent_nodes(wait: &Wait<'_>) -> Vec<String> {
         .rows
         .iter()
         .filter(|row| table.is_between_servers(row));
+    // A node that serves relayed requests answers their clients instead of its peers.
+    let relayed = sent.clone().filter(|row| row.is_relayed());
+    let serving = BTreeSet::from_iter(relayed.filter_map(|row| Some(records.answer(row)?.src)));
     let last_sent = BTreeMap::from_iter(sent.map(|row| (row.src, row.sent_us)));
     let mut nodes_by_time: BTreeMap<Option<i64>, BTreeSet<usize>> = BTreeMap::new();
     for row in wait.client_requests().filter(|row| is_overdue(wait, row)) {
         let last_us = last_sent.get(&row.dest).copied();
-        if last_us < row.received_us
+        if last_us < row.received_us&& !serving.contains(&row.dest)
             && records.results.settings().nodes.len() > 1
             && let Some(operation) = row.operation.and_then(|index| records.history.get(index))
             // Adding 0 to a counter needs no message.

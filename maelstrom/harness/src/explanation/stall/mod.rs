@@ -33,39 +33,70 @@ pub(super) fn explain_stall(
     warnings: &[Warning],
 ) -> Explanation {
     let wait = Wait::new(records, &stall.nodes, stall.since_us as i64);
-    let empty = Draft::new(records);
-    let mut draft = empty.clone();
-    let last_request = wait.client_requests().rfind(|row| {
-        let is_served = row.answer.is_some() && !records.is_refused(row);
-        wait.stalled.contains(&row.dest) && is_served == (stall.symptom == Symptom::MissingValues)
-    });
-    if let Some(request) = last_request.filter(|row| row.answer.is_some()) {
-        draft.add_client_request(request, Tone::Wrong);
-    }
-    let (anomaly, finding) = match stall.symptom {
-        Symptom::FailedRequests => {
-            let unanswered = Unanswered::find(records, warnings);
-            (
-                "failed-requests",
-                best([
-                    unanswered.detect_silence(&wait, &draft),
-                    repetition::detect(&wait, &draft),
-                ]),
-            )
-        }
+    let (anomaly, mut finding) = match stall.symptom {
+        Symptom::FailedRequests => (
+            "failed-requests",
+            explain_failed_requests(&wait, stall, warnings),
+        ),
         Symptom::MissingValues => (
             "missing-values",
-            best([
-                commit::follow_unreplicated(&empty, stall, warnings),
-                divergence::detect(&wait, &empty),
-                repetition::detect(&wait, &draft),
-                abandoned::detect_silent_link(&wait, &draft),
-            ]),
+            explain_missing_values(&wait, stall, warnings),
         ),
     };
-    let mut finding = finding.unwrap_or_else(|| draft.without_cause());
     finding.evidence.get_or_insert(Evidence::NoCause);
     finding.explain(anomaly, &stall.claim)
+}
+
+fn explain_failed_requests<'a>(
+    wait: &Wait<'a>,
+    stall: &Stall,
+    warnings: &[Warning],
+) -> Finding<'a> {
+    let (records, empty) = (wait.records, Draft::new(wait.records));
+    let has_failed = |row| {
+        records.is_refused(row)
+            || records
+                .answer(row)
+                .is_none_or(|it| it.received_us.is_none())
+    };
+    let last_failure = wait
+        .client_requests()
+        .filter(|row| wait.stalled.contains(&row.dest) && has_failed(row))
+        .max_by_key(|row| stall.claim.contains(records.kind(row)));
+    let mut draft = empty.clone();
+    if let Some(request) = last_failure {
+        draft.add_client_request(request, Tone::Wrong);
+    }
+    // The event about a silence counts the last request too.
+    let is_ignored = last_failure.is_some_and(|row| row.answer.is_none());
+    let silence = Unanswered::find(records, warnings)
+        .detect_silence(wait, if is_ignored { &empty } else { &draft });
+    best([silence, repetition::detect(wait, &draft)]).unwrap_or_else(|| draft.without_cause())
+}
+
+fn explain_missing_values<'a>(wait: &Wait<'a>, stall: &Stall, warnings: &[Warning]) -> Finding<'a> {
+    let (records, mut draft) = (wait.records, Draft::new(wait.records));
+    let finding = commit::follow_unreplicated(&draft, stall, warnings)
+        .or_else(|| divergence::detect(wait, &draft, &stall.claim))
+        .unwrap_or_else(|| {
+            // With keys, the last read may be about another one than the claim.
+            let has_keys = records.workload.data_model().is_none_or(|it| it.has_keys());
+            let last_read = wait.client_requests().rfind(|row| {
+                wait.stalled.contains(&row.dest) && row.answer.is_some() && !records.is_refused(row)
+            });
+            if let Some(read) = last_read.filter(|_| !has_keys) {
+                draft.add_client_request(read, Tone::Wrong);
+            }
+            draft.without_cause()
+        });
+    if finding.cause.is_some() {
+        return finding;
+    }
+    best([
+        repetition::detect(wait, &finding.draft),
+        abandoned::detect_silent_link(wait, &finding.draft),
+    ])
+    .unwrap_or(finding)
 }
 
 /// Explains the first request that no node answered, if the messages show a cause.

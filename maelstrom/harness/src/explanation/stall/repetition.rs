@@ -27,7 +27,11 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
     }
     let data = |row: &MessageRow| {
         let is_involved = wait.stalled.contains(&row.src) || wait.stalled.contains(&row.dest);
-        (is_involved && !table.is_body_truncated(row)).then(|| table.data(row).into())
+        // A service answers the read of a missing key with an error, which is not a refusal.
+        let is_service_read =
+            role(table.ends(row)[1]) == EndpointRole::Service && records.kind(row) == "read";
+        (is_involved && !is_service_read && !table.is_body_truncated(row))
+            .then(|| table.data(row).into())
     };
     let says_no = |reply: &MessageRow| {
         table.data(reply).values().filter_map(Json::as_bool).max() == Some(false)
@@ -82,11 +86,7 @@ pub(super) fn last_series<'a>(
 ) -> impl Iterator<Item = Vec<[&'a MessageRow; 2]>> {
     let mut groups: BTreeMap<([usize; 3], String), Vec<[&MessageRow; 2]>> = BTreeMap::new();
     for row in wait.server_requests() {
-        // A service answers the read of a missing key with an error, which is not a refusal.
-        let is_service_read = role(wait.table.ends(row)[1]) == EndpointRole::Service
-            && wait.records.kind(row) == "read";
         if row.sent_us >= wait.since_us
-            && !is_service_read
             && let Some(reply) = wait.records.answer(row)
             && let Some(subject) = subject(row)
         {

@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
-
 use super::{Cause, Draft, Finding, Wait, abandoned};
 use crate::explanation::records::{Records, to_history_time};
 use crate::explanation::{Record, Shape, Tone};
@@ -23,39 +21,27 @@ impl<'a> Unanswered<'a> {
     pub fn find(records: &Records<'a>, warnings: &[Warning]) -> Unanswered<'a> {
         let table = records.table;
         let replies = BTreeSet::from_iter(table.rows.iter().filter_map(|row| row.answer));
-        let in_reply_to = |row| table.body(row).parse::<Json>().ok()?["in_reply_to"].as_u64();
-        let mut open: BTreeMap<(usize, Option<u64>), &MessageRow> = BTreeMap::new();
+        let mut requests = BTreeMap::new();
         let mut latest = BTreeMap::new();
         for (index, row) in table.rows.iter().enumerate() {
-            let [from, to] = table.ends(row).map(role);
-            if from == EndpointRole::Client {
-                latest.insert(row.src, row.msg_id);
-                if row.answer.is_some() {
-                    // A node may have forwarded the request under the client's name.
-                    open.remove(&(row.src, row.msg_id));
-                } else if row.received_us.is_some() {
-                    open.insert((row.src, row.msg_id), row);
+            if role(table.ends(row)[0]) == EndpointRole::Client {
+                latest.insert(row.src, row.id);
+                if row.answer.is_none() && row.received_us.is_some() {
+                    requests.insert(row.id, row);
                 }
-            } else if to == EndpointRole::Client
-                && !replies.contains(&index)
-                && open.remove(&(row.dest, in_reply_to(row))).is_none()
-            {
+            } else if let Some(id) = latest.get(&row.dest).filter(|_| !replies.contains(&index)) {
                 // The node did not ignore the request, although the client could not match the reply.
-                open.remove(&(row.dest, latest.get(&row.dest).copied().flatten()));
+                requests.remove(id);
             }
         }
-        // A reply to a client that has closed is not recorded, so the messages cannot show that such a node was silent.
-        let is_recorded = |row: &&MessageRow| {
+        // The history lacks the replies to clients that had closed, so it cannot show that their writer was silent.
+        let has_relays = table.rows.iter().any(MessageRow::is_relayed);
+        requests.retain(|_, row| {
             !warnings.iter().any(|it| {
                 it.kind == WarningKind::ReplyToGoneClient
-                    && it.node.as_deref() == Some(table.ends(row)[1])
+                    && (has_relays || it.node.as_deref() == Some(table.ends(row)[1]))
             })
-        };
-        let requests: BTreeMap<_, _> = open
-            .into_values()
-            .filter(is_recorded)
-            .map(|row| (row.id, row))
-            .collect();
+        });
         Unanswered { requests }
     }
 

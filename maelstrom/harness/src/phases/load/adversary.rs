@@ -50,6 +50,7 @@ impl Observer for CurrentAttack {
     fn observe(&mut self, event: Event<'_>) {
         if let (Some(attack), Event::Sent(sent)) = (&mut self.0, event)
             && sent.peers().is_some()
+            && !sent.is_relayed()
         {
             let message = Message::new(sent.id, sent.src.id, sent.dest.id, sent.body.clone());
             attack.on_message_sent(sent.at, &message);

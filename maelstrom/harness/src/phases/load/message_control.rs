@@ -47,10 +47,10 @@ pub(super) struct MessageControl {
 impl Observer for MessageControl {
     fn observe(&mut self, event: Event<'_>) {
         if let Event::Sent(sent) = event
-            && sent.src.role != Role::Client
+            && sent.named_src.role != Role::Client
             && sent.dest.role != Role::Client
         {
-            self.record_sent(sent.src.id, sent.dest.id, sent.id, sent.body);
+            self.record_sent(sent.named_src.id, sent.dest.id, sent.id, sent.body);
         }
     }
 }

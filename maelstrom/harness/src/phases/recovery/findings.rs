@@ -72,10 +72,7 @@ impl RecoveryCheck<'_, '_> {
         };
         self.report(kind, warning.count, &warning.first);
         let (symptom, nodes) = match failure {
-            Failure::RequestsFailed(attempts) => {
-                let nodes = attempts.iter().map(|attempt| attempt.node);
-                (Symptom::FailedRequests, nodes.collect())
-            }
+            Failure::RequestsFailed { nodes, .. } => (Symptom::FailedRequests, nodes.clone()),
             Failure::MissingData(node, _) => (Symptom::MissingValues, vec![*node]),
         };
         self.record.stall = Some(Stall {

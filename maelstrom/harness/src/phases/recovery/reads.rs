@@ -55,11 +55,12 @@ impl QueryState {
 
     /// Records the result of a request. Returns `true` if the node made progress, that is, if its deficit reached a new
     /// minimum.
-    fn observe(&mut self, result: RequestResult) -> Result<bool> {
+    fn observe(&mut self, result: RequestResult, wait: &mut Wait) -> Result<bool> {
         let node = result.node;
         let reply = result.reply.as_ref();
-        // `Query::observe` returns whether the reply is usable.
-        if !reply.is_some_and(|reply| self.query.observe(node, reply)) {
+        let is_usable = reply.is_some_and(|reply| self.query.observe(node, reply));
+        wait.record_attempt(&result, is_usable);
+        if !is_usable {
             self.failed_requests.insert(node, result);
             return Ok(false);
         }
@@ -114,7 +115,7 @@ impl RecoveryCheck<'_, '_> {
                 return Ok(WaitOutcome::Succeeded(timing));
             }
             if let Some(stall_time) = wait.stalled_for(now) {
-                let failure = self.diagnose_failure(states)?;
+                let failure = self.diagnose_failure(states, &wait, now - stall_time)?;
                 return Ok(WaitOutcome::Failed(Stalled(stall_time, failure)));
             }
             if wait.exhausted_after(now).is_some() {
@@ -139,7 +140,7 @@ impl RecoveryCheck<'_, '_> {
         let results = self.send_requests(wait, requests, is_sequential).await?;
         let duration = results.iter().map(|result| result.duration).max();
         for result in results {
-            if state.observe(result)? {
+            if state.observe(result, wait)? {
                 wait.record_progress(self.runner.now());
             }
         }
@@ -152,11 +153,20 @@ impl RecoveryCheck<'_, '_> {
 
     /// Explains why some queries were never answered completely. Failed requests take precedence over missing values,
     /// because an unresponsive node may hold the values that the other nodes lack.
-    fn diagnose_failure(&self, mut states: Vec<QueryState>) -> Result<Failure> {
+    fn diagnose_failure(
+        &self,
+        mut states: Vec<QueryState>,
+        wait: &Wait,
+        since: Duration,
+    ) -> Result<Failure> {
         let mut discrepancies: Vec<(usize, Warning)> = Vec::new();
         let mut first_lagging_node = None;
         for state in &mut states {
             let pending = self.pending_nodes(state);
+            // If a node fails only some requests, its other replies show what it lacks.
+            state.failed_requests.retain(|&node, _| {
+                !wait.is_responsive(node) || state.query.deficit(node).is_none()
+            });
             // A lagging node replies to the query, but lacks some of the data.
             let lagging_node = pending.iter().find(|node| {
                 !state.failed_requests.contains_key(node) && state.query.deficit(**node).is_some()
@@ -169,7 +179,7 @@ impl RecoveryCheck<'_, '_> {
                 .filter(|result| !(are_redirects_expected && result.may_be_redirect()))
                 .collect();
             if !failures.is_empty() {
-                return Ok(Failure::RequestsFailed(failures));
+                return Ok(wait.failure(&failures, since));
             }
             discrepancies.extend(
                 lagging_node.and_then(|&node| {

@@ -70,6 +70,7 @@ pub(super) struct RequestResult {
     pub request_type: String,
     /// The reply, which may be an error, or `None` after a timeout.
     pub reply: Option<Json>,
+    pub sent_at: Duration,
     /// How long the request took. If several requests were sent concurrently, this is the latency of the slowest one.
     pub duration: Duration,
 }
@@ -119,8 +120,14 @@ pub(super) struct SuccessTiming {
 
 /// The reason why a wait failed.
 pub(super) enum Failure {
-    /// On some nodes, every read or every write failed. The field holds the last attempt on each of those nodes.
-    RequestsFailed(Vec<RequestResult>),
+    /// Reads or writes kept failing on some nodes.
+    RequestsFailed {
+        nodes: Vec<usize>,
+        /// A phrase such as `refused every read for` or `ignored 3 of 9 read requests in`, which a duration completes.
+        tally: String,
+        /// The reply to a failed request as a remark, or an empty string.
+        reason: String,
+    },
     /// The nodes replied, but the replies of this node lacked acknowledged writes.
     MissingData(usize, Warning),
 }
@@ -138,25 +145,14 @@ impl Failure {
                 ),
                 ..discrepancy.clone()
             },
-            Failure::RequestsFailed(attempts) => {
-                let request_type = attempts.first().map_or("request", |it| &it.request_type);
-                let mut replies = attempts.iter().filter_map(|attempt| attempt.reply.as_ref());
-                let reply = replies.next();
-                let verb = match reply {
-                    None => "ignored",
-                    Some(_) if attempts.iter().all(|attempt| attempt.reply.is_some()) => "refused",
-                    Some(_) => "refused or ignored",
-                };
-                let nodes = list(attempts.iter().map(|attempt| names[attempt.node].clone()));
-                let reason = reply.map(format_reason).unwrap_or_default();
-                Warning {
-                    node: None,
-                    kind: WarningKind::Stuck,
-                    count: 1,
-                    first: format!(
-                        "{nodes} {verb} every {request_type} for {stall_time} s {when}{reason}"
-                    ),
-                }
+            Failure::RequestsFailed {
+                nodes,
+                tally,
+                reason,
+            } => {
+                let nodes = list(nodes.iter().map(|node| names[*node].clone()));
+                let text = format!("{nodes} {tally} {stall_time} s {when}{reason}");
+                Warning::of_cluster(WarningKind::Stuck, 1, text)
             }
         }
     }
@@ -171,13 +167,24 @@ fn format_reason(reply: &Json) -> String {
     }
 }
 
-/// The timing state of one wait.
+/// A request of a wait, without its reply.
+struct Attempt {
+    node: usize,
+    request_type: String,
+    sent_at: Duration,
+    has_reply: bool,
+    is_served: bool,
+}
+
+/// The state of one wait.
 pub(super) struct Wait {
     started_at: Duration,
     last_progress_at: Duration,
     /// The wait fails if the cluster makes no progress for this long.
     stall_timeout: Duration,
     request_timeout: Duration,
+    attempts: Vec<Attempt>,
+    last_late_reply_at: Option<Duration>,
 }
 
 impl Wait {
@@ -193,10 +200,64 @@ impl Wait {
         self.last_progress_at = now;
     }
 
+    pub fn record_attempt(&mut self, result: &RequestResult, is_served: bool) {
+        self.attempts.push(Attempt {
+            node: result.node,
+            request_type: result.request_type.clone(),
+            sent_at: result.sent_at,
+            has_reply: result.reply.is_some(),
+            is_served,
+        });
+    }
+
+    /// Returns whether a node served a request in the second half of the stall.
+    pub fn is_responsive(&self, node: usize) -> bool {
+        let middle = self.last_progress_at + self.stall_timeout / 2;
+        self.attempts
+            .iter()
+            .any(|it| it.node == node && it.is_served && it.sent_at > middle)
+    }
+
+    /// Counts the requests after `since` that have the node and the type of one of the `last` failures.
+    pub fn failure(&self, last: &[RequestResult], since: Duration) -> Failure {
+        let request_type = last.first().map_or("request", |it| &it.request_type);
+        let attempts = self.attempts.iter().filter(|it| {
+            it.request_type == request_type
+                && last.iter().any(|last| {
+                    it.node == last.node && (it.sent_at > since || it.sent_at == last.sent_at)
+                })
+        });
+        let failed = Vec::from_iter(attempts.clone().filter(|it| !it.is_served));
+        let silence = if self.last_late_reply_at > Some(since) {
+            "timed out on"
+        } else {
+            "ignored"
+        };
+        let verb = match failed.iter().filter(|it| it.has_reply).count() {
+            0 => silence,
+            refused if refused == failed.len() => "refused",
+            _ => &format!("refused or {silence}"),
+        };
+        let tally = match attempts.count() {
+            total if total == failed.len() => format!("{verb} every {request_type} for"),
+            total => format!(
+                "{verb} {} of {total} {request_type} requests in",
+                failed.len()
+            ),
+        };
+        let reply = last.iter().rev().find_map(|it| it.reply.as_ref());
+        Failure::RequestsFailed {
+            nodes: last.iter().map(|it| it.node).collect(),
+            tally,
+            reason: reply.map(format_reason).unwrap_or_default(),
+        }
+    }
+
     /// Records the first reply to a request that had timed out. It counts as progress if the node is working through a
     /// backlog from before this wait, or if a longer timeout may help. Both can happen only so often, so late replies
     /// cannot keep a wait alive.
     fn record_late_reply(&mut self, timed_out_at: Duration, now: Duration) {
+        self.last_late_reply_at = Some(now);
         if timed_out_at <= self.started_at || self.request_timeout < MAX_REQUEST_TIMEOUT {
             self.record_progress(now);
         }
@@ -230,6 +291,8 @@ impl RecoveryCheck<'_, '_> {
             last_progress_at: now,
             stall_timeout,
             request_timeout: MIN_REQUEST_TIMEOUT.max(self.plan.latency.mean() * 10),
+            attempts: Vec::new(),
+            last_late_reply_at: None,
         }
     }
 
@@ -265,6 +328,7 @@ impl RecoveryCheck<'_, '_> {
                     node,
                     request_type,
                     reply: response.try_recv().ok().flatten(),
+                    sent_at: started_at,
                     duration: self.runner.now() - started_at,
                 }
             }));

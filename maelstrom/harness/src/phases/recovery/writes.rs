@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 
 use super::RecoveryCheck;
 use super::early_end::EarlyEnd;
-use super::wait::{Failure, RequestResult, Stalled, SuccessTiming, Wait};
+use super::wait::{RequestResult, Stalled, SuccessTiming, Wait};
 use crate::history::{Kind, Operation, Process};
 use crate::workload::Step;
 use crate::workload::read_back::{DependentWrites, Query, Requests};
@@ -75,7 +75,7 @@ impl RecoveryCheck<'_, '_> {
             if let Some(stall_time) = (wait.stalled_for(now).or(wait.exhausted_after(now)))
                 .filter(|_| first_redirect_timing.is_none())
             {
-                let failure = Failure::RequestsFailed(round.failed);
+                let failure = wait.failure(&round.failed, now - stall_time);
                 return Ok(Err(Stalled(stall_time, failure)));
             }
             is_first_round = false;
@@ -155,7 +155,9 @@ impl RecoveryCheck<'_, '_> {
                 ..invocation.to_entry(Process::Nemesis, kind)
             };
             self.record_writes(result.node, &operation);
-            if kind == Kind::Ok && workload.shows_progress(&operation) {
+            let is_accepted = kind == Kind::Ok && workload.shows_progress(&operation);
+            wait.record_attempt(&result, is_accepted);
+            if is_accepted {
                 round.accepting_nodes.push(result.node);
             } else {
                 round.failed.push(result);

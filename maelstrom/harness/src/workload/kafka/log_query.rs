@@ -8,7 +8,10 @@ use serde_json::{Value as Json, json};
 use crate::edn::Value;
 use crate::history::Operation;
 use crate::warning::Warning;
-use crate::workload::read_back::{KeyWrites, Query, describe_holder, parse_integer};
+use crate::workload::DataModel;
+use crate::workload::read_back::{
+    KeyWrites, Query, describe_holder, describe_missing, parse_integer,
+};
 
 /// An entry of the key's log, as an `(offset, message)` pair.
 type LogEntry = (i64, i64);
@@ -129,14 +132,13 @@ impl Query for LogQuery {
             }
             None => String::new(),
         };
-        Some(Warning {
-            kind,
-            node: None,
-            count: missing.len() as u64,
-            first: format!(
-                "the final polls on {} did not return message {message} of key {} at its acknowledged offset {offset}{others}",
-                node_names[node], self.key
-            ),
-        })
+        let problem = describe_missing(
+            DataModel::Logs,
+            [&node_names[node], ""],
+            &self.key,
+            *message,
+        );
+        let text = format!("{problem} at its acknowledged offset {offset}{others}");
+        Some(Warning::of_cluster(kind, missing.len() as u64, text))
     }
 }

@@ -112,7 +112,8 @@ impl LostCommits {
     ) -> Option<RequestId> {
         let (keys, msg_id) = match Message::parse(body) {
             Some(Message::CommitOffsets { offsets, msg_id }) => {
-                for (key, &offset) in &offsets {
+                // A client commits a negative offset only after a broken reply.
+                for (key, &offset) in offsets.iter().filter(|(_, offset)| **offset >= 0) {
                     self.commits.entry(key.clone()).or_default().push(Commit {
                         request_id: (client, msg_id),
                         node: Some(node),

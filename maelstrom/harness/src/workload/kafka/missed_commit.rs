@@ -60,7 +60,8 @@ impl MissedCommit {
         for (index, row) in table.rows.iter().enumerate() {
             let is_probe =
                 row.operation.is_none() && role(table.ends(row)[0]) == EndpointRole::Client;
-            let Some(reply) = row.answer.filter(|_| is_probe) else {
+            let has_arrived = |reply: &usize| table.rows[*reply].received_us.is_some();
+            let Some(reply) = row.answer.filter(|reply| is_probe && has_arrived(reply)) else {
                 continue;
             };
             match [row, &table.rows[reply]].map(|row| Message::parse(table.body(row))) {

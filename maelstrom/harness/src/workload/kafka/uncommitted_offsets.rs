@@ -125,7 +125,9 @@ fn message_offsets<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, BTreeSet<i64
     let successes = run.history.clients().filter(|op| op.kind == Kind::Ok);
     for effect in successes.flat_map(|op| run.workload.effects(op)) {
         if let Some(key) = effect.key.as_str() {
-            logs.entry(key).or_default().extend(effect.offset);
+            // A negative offset is a broken reply, not the place of a message.
+            let offset = effect.offset.filter(|offset| *offset >= 0);
+            logs.entry(key).or_default().extend(offset);
         }
     }
     logs

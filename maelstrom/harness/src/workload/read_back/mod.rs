@@ -7,6 +7,8 @@ mod reader;
 mod sum;
 mod values;
 
+use std::fmt::Display;
+
 use anyhow::Result;
 use serde_json::Value as Json;
 
@@ -134,11 +136,37 @@ pub(super) fn parse_integer(json: &Json) -> Option<i64> {
     super::as_integer(&crate::edn::Value::from_json(json))
 }
 
+/// States that the node `reader` lacks a write that `writer` acknowledged. The sentence identifies that write, so the
+/// explanation of a stall also uses it to select its events.
+pub(crate) fn describe_missing(
+    model: DataModel,
+    [reader, writer]: [&str; 2],
+    key: impl Display,
+    value: i64,
+) -> String {
+    let acknowledged = format!("{writer} had acknowledged");
+    match model {
+        DataModel::Set => format!("{reader} lacked value {value}, which {acknowledged}"),
+        DataModel::Lists => {
+            format!("{reader} lacked value {value} in list {key}, which {acknowledged}")
+        }
+        DataModel::Logs => {
+            format!("the final polls on {reader} did not return message {value} of key {key}")
+        }
+        _ => format!(
+            "{reader} had no value for key {key}, although {acknowledged} the write of value {value}"
+        ),
+    }
+}
+
 /// Returns the kind of warning for a value that some node lacks, and a phrase that says which node has the value.
 /// `holder` is the name of such a node, or `None` if no node has the value.
 pub(super) fn describe_holder(holder: Option<&String>) -> (WarningKind, String) {
     match holder {
         Some(holder) => (WarningKind::Stuck, format!("{holder} had it")),
-        None => (WarningKind::LostValues, "no node had it".to_owned()),
+        None => (
+            WarningKind::LostValues,
+            "no node returned it in the end".to_owned(),
+        ),
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers::ErrorCode;
 use serde_json::Value as Json;
 
-use super::{KeyWrites, Query, Reader, Write, describe_holder};
+use super::{KeyWrites, Query, Reader, Write, describe_holder, describe_missing};
 use crate::history::Operation;
 use crate::warning::Warning;
 use crate::workload::{DataModel, as_integer};
@@ -118,20 +118,9 @@ impl Query for ValuesQuery {
         let position = lost_position.or(missing.first())?;
         let (kind, holder_clause) = describe_holder(holder(position));
         let (key, write) = self.acked_writes[*position];
-        let (name, writer, value) = (&names[node], &names[write.node], write.value);
-        let problem = match self.model {
-            DataModel::Set => format!("lacked value {value}, which {writer} had acknowledged"),
-            DataModel::Lists => {
-                format!("lacked value {value} in list {key}, which {writer} had acknowledged")
-            }
-            DataModel::Logs => {
-                format!("lacked value {value} in log {key}, which {writer} had acknowledged")
-            }
-            _ => {
-                format!("did not know key {key}, although {writer} had acknowledged a write of it")
-            }
-        };
-        let text = format!("{name} {problem}, and {holder_clause}");
+        let nodes = [node, write.node].map(|node| &*names[node]);
+        let problem = describe_missing(self.model, nodes, key, write.value);
+        let text = format!("{problem}, and {holder_clause}");
         Some(Warning::of_cluster(kind, missing.len() as u64, text))
     }
 }

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use crate::warning::{Warning, WarningKind, short_excerpt};
-use crate::workload::as_integer;
-use crate::workload::read_back::{KeyWrites, Query, Reader};
+use crate::workload::read_back::{KeyWrites, Query, Reader, describe_missing};
+use crate::workload::{DataModel, as_integer};
 
 pub(super) struct AgreementQuery {
     reader: Reader,
@@ -91,10 +91,10 @@ impl Query for AgreementQuery {
             )
         };
         let text = match self.values_at(position).find(|(_, value)| value.is_null()) {
-            Some((node, _)) => format!(
-                "{} had no value for key {key}, although {} had acknowledged the write of value {}",
-                node_names[node], node_names[last_write.node], last_write.value
-            ),
+            Some((node, _)) => {
+                let nodes = [node, last_write.node].map(|node| &*node_names[node]);
+                describe_missing(DataModel::TxnRegisters, nodes, key, last_write.value)
+            }
             None => {
                 let first = self.values_at(position).next()?;
                 let other = self
