@@ -89,7 +89,7 @@ impl Reference {
         let mut rankable_suites = Suite::named("all")?;
         // A ranking needs steps besides our two solutions.
         rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 2);
-        let Ok(mut selected_suites) = Suite::select(rankable_suites.clone(), name) else {
+        let Ok(group) = Suite::select(rankable_suites.clone(), name) else {
             let known_names: Vec<&str> = rankable_suites.iter().map(|suite| &*suite.name).collect();
             bail!(
                 "there is no ranking for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
@@ -98,9 +98,10 @@ impl Reference {
             );
         };
         // A name such as `lin-kv` is both a suite and a group of suites.
-        if let Some(suite) = rankable_suites.iter().find(|suite| suite.has_name(name)) {
-            selected_suites = vec![suite.clone()];
-        }
+        let selected_suites = match group.iter().find(|suite| suite.has_name(name)) {
+            Some(suite) => vec![suite.clone()],
+            None => Suite::filter_for_user_program(group),
+        };
         if selected_suites
             .iter()
             .any(|suite| suite.options != selected_suites[0].options)

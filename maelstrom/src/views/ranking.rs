@@ -279,7 +279,7 @@ impl Ranking {
         // Without faults and latency, even a step with stale reads passes.
         notes.extend(self.suites[0].challenge.is_none().then(|| {
             let lesson = self.suites[0].lesson();
-            format!("✓ covers only this test. {lesson} shows where each step fails.")
+            format!("✓ covers only this test. {lesson} explains the limits of each step.")
         }));
         notes
     }

@@ -333,6 +333,7 @@ fn every_workload_with_messages_ranks_both_solutions() {
         ("g-counter", "versions"),
         ("kafka", "in-sync"),
         ("txn-rw-register", "rounds"),
+        ("txn", "rounds"),
         ("g-set", "rounds"),
         ("pn-counter", "rounds"),
         ("lin-kv", "raft"),
