@@ -70,7 +70,8 @@ export class Lesson {
   open() {
     const query = new URLSearchParams(location.search);
     /** @param {string} key */
-    const stepIn = (key) => this.challenge.steps.find((step) => [step.name, ...step.aliases].includes(query.get(key) ?? ''))?.name;
+    const stepIn = (key) =>
+      this.challenge.steps.find((step) => [step.name, ...step.aliases].includes(query.get(key) ?? ''))?.name;
     const step = stepIn('step') ?? this.step;
     // A scenario that is named after a step has that step's aliases too.
     const run = [query.get('run'), stepIn('run')].find((name) => name && Object.keys(this.about.runs).includes(name));

@@ -15,6 +15,10 @@ pub type Offsets = BTreeMap<Key, u64>;
 /// The result of a poll: for each key, a list of `(offset, message)` pairs.
 pub type MessagesByKey = BTreeMap<Key, Vec<(u64, Value)>>;
 
+/// Deprecated name of [`MessagesByKey`].
+#[deprecated(since = "0.2.0", note = "renamed to `MessagesByKey`")]
+pub type Found = MessagesByKey;
+
 /// A node's logs, indexed by key. A message's offset is its position in its log.
 #[derive(Default)]
 pub struct Logs(RefCell<BTreeMap<Key, Vec<Value>>>);
@@ -103,7 +107,3 @@ mod tests {
         assert_eq!(logs.tail(&key, 1), [11, 12]);
     }
 }
-
-/// Deprecated name of [`MessagesByKey`].
-#[deprecated(since = "0.2.0", note = "renamed to `MessagesByKey`")]
-pub type Found = MessagesByKey;
