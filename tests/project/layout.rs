@@ -17,14 +17,18 @@ fn names_in(directory: &Path) -> BTreeSet<String> {
 /// Panics unless the challenge in `folder` has the common layout.
 pub fn assert_layout(folder: &Path) {
     let read = |file| fs::read_to_string(folder.join(file)).unwrap();
-    let mut expected = vec!["lib.rs", "main.rs", "programs", "simple.rs", "strategy.rs"];
-    if !folder.ends_with("echo") {
-        expected.insert(0, "hardened");
-        assert!(
-            read("src/main.rs").contains(r#"default_value = "hardened""#),
-            "{folder:?} must run the hardened solution by default"
-        );
-    }
+    let expected = [
+        "hardened",
+        "lib.rs",
+        "main.rs",
+        "programs",
+        "simple.rs",
+        "strategy.rs",
+    ];
+    assert!(
+        read("src/main.rs").contains(r#"default_value = "hardened""#),
+        "{folder:?} must run the hardened solution by default"
+    );
     let mut names = names_in(&folder.join("src"));
     names.remove("watched.rs");
     assert_eq!(Vec::from_iter(names), expected, "{folder:?}");

@@ -24,7 +24,7 @@ const ROUND: Duration = Duration::from_millis(350);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Topology,
     Broadcast { message: i64 },

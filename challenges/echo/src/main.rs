@@ -1,19 +1,19 @@
-//! The `echo` binary, which runs either the final solution or the first step of the lesson.
+//! The `echo` binary, which runs a step of the lesson or the hardened solution.
 
 mod strategy;
 
 use std::process::ExitCode;
 
 use clap::Parser;
-use echo::Echo;
+use echo::{Echo, SimpleEcho};
 
 use crate::strategy::Strategy;
 
 /// Challenge 1: a node that echoes each request.
 #[derive(Parser)]
 struct Args {
-    /// Which step of the lesson to run. The default is the final solution.
-    #[arg(long, visible_alias = "policy", value_enum, default_value = "simple")]
+    /// Which step of the lesson to run. The default is the hardened solution.
+    #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Strategy,
 
     /// Any remaining arguments are accepted and ignored.
@@ -23,7 +23,8 @@ struct Args {
 
 fn main() -> ExitCode {
     match Args::parse().strategy {
-        Strategy::Simple => glomers::run(|_| Echo),
+        Strategy::Hardened => glomers::run(|_| Echo),
+        Strategy::Simple => glomers::run(|_| SimpleEcho),
         Strategy::ByHand => match echo::by_hand::run() {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {

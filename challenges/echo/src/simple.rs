@@ -7,7 +7,7 @@ use glomers::prelude::*;
 
 /// A request from a client.
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     /// Asks the node to send a value back.
     Echo {

@@ -5,7 +5,9 @@
 pub enum Strategy {
     /// Read and write JSON lines by hand. Wrong, because unknown request types get no reply.
     ByHand,
-    /// The one-file solution, which uses the glomers runtime. Echo needs no other, so `hardened` selects it too.
-    #[value(aliases = ["runtime", "hardened"])]
+    /// The one-file solution, which uses the glomers runtime.
     Simple,
+    /// The same node, with a request type that the runtime parses faster.
+    #[value(alias = "runtime")]
+    Hardened,
 }

@@ -24,7 +24,7 @@ use glomers::prelude::*;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(4);
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Add { delta: u64 },
     Read,

@@ -22,7 +22,7 @@ use glomers::prelude::*;
 const GOSSIP_INTERVAL: Duration = Duration::from_millis(600);
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Add { delta: i64 },
     Read,
@@ -47,6 +47,7 @@ pub struct Gossip {
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct Total {
     version: u64,
+    #[serde(serialize_with = "write_sum", deserialize_with = "read_sum")]
     sum: i128,
 }
 
@@ -120,6 +121,22 @@ impl MyNode {
     fn sum(&self) -> i128 {
         self.totals.borrow().values().map(|total| total.sum).sum()
     }
+}
+
+/// Serde cannot read an `i128` inside a tagged enum, so a sum beyond 64 bits is sent as a string.
+fn write_sum<S: serde::Serializer>(sum: &i128, serializer: S) -> Result<S::Ok, S::Error> {
+    match i64::try_from(*sum) {
+        Ok(sum) => serializer.serialize_i64(sum),
+        Err(_) => serializer.collect_str(sum),
+    }
+}
+
+fn read_sum<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<i128, D::Error> {
+    let digits = match Value::deserialize(deserializer)? {
+        Value::String(digits) => digits,
+        number => number.to_string(),
+    };
+    digits.parse().map_err(serde::de::Error::custom)
 }
 
 fn main() -> std::process::ExitCode {

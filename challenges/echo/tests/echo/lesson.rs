@@ -26,7 +26,7 @@ fn run_pipeline(printf_command: &str, arguments: &str) -> String {
 }
 
 /// The lesson's command sends `init`, and then a request of an unknown type. The first JSON block shows the output with
-/// `--strategy by-hand`. The second block shows the error reply from the default strategy.
+/// `--strategy by-hand`. The second block shows the error reply from the other strategies.
 #[test]
 fn output_for_unknown_request_matches_lesson() {
     let (printf_command, outputs) = printf_command_and_outputs();
@@ -34,6 +34,8 @@ fn output_for_unknown_request_matches_lesson() {
         run_pipeline(printf_command, "--strategy by-hand"),
         outputs[0]
     );
-    let default_output = run_pipeline(printf_command, "");
-    assert!(default_output.ends_with(outputs[1]), "{default_output}");
+    for arguments in ["", "--strategy simple", "--strategy runtime"] {
+        let output = run_pipeline(printf_command, arguments);
+        assert!(output.ends_with(outputs[1]), "{output}");
+    }
 }

@@ -6,7 +6,7 @@
 use glomers::prelude::*;
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Add { delta: u64 },
     Read,

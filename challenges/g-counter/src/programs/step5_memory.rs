@@ -9,7 +9,7 @@ use glomers::prelude::*;
 const REFRESH_INTERVAL: Duration = Duration::from_millis(1500);
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Add { delta: u64 },
     Read,

@@ -10,7 +10,7 @@ use glomers::prelude::*;
 const GOSSIP_INTERVAL: Duration = Duration::from_millis(400);
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Add { delta: i64 },
     Read,
@@ -28,6 +28,7 @@ pub enum Reply {
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Gossip {
+    #[serde(serialize_with = "write_sum", deserialize_with = "read_sum")]
     total: i128,
 }
 
@@ -85,4 +86,20 @@ impl MyNode {
     pub fn sum(&self) -> i128 {
         self.own_total.get() + self.other_totals.borrow().values().sum::<i128>()
     }
+}
+
+/// Serde cannot read an `i128` inside a tagged enum, so a sum beyond 64 bits is sent as a string.
+fn write_sum<S: serde::Serializer>(sum: &i128, serializer: S) -> Result<S::Ok, S::Error> {
+    match i64::try_from(*sum) {
+        Ok(sum) => serializer.serialize_i64(sum),
+        Err(_) => serializer.collect_str(sum),
+    }
+}
+
+fn read_sum<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<i128, D::Error> {
+    let digits = match Value::deserialize(deserializer)? {
+        Value::String(digits) => digits,
+        number => number.to_string(),
+    };
+    digits.parse().map_err(serde::de::Error::custom)
 }

@@ -77,3 +77,21 @@ fn sum_beyond_64_bits_is_exact_in_every_strategy() {
         assert_eq!(read(&mut node)["value"], 1_u64 << 63, "{strategy:?}");
     }
 }
+
+#[test]
+fn total_beyond_64_bits_reaches_a_peer_exactly_in_every_strategy() {
+    for &strategy in Strategy::value_variants() {
+        let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
+            let make_node = move |cx: &_| strategy.node(cx);
+            ControlledNode::start(id, &["n0", "n1"], make_node).expect("the node starts")
+        });
+        for _ in 0..3 {
+            // These requests get no reply, so the nodes write only to each other.
+            n0.send("c1", json!({"type": "add", "delta": i64::MAX}));
+            n1.send("c1", json!({"type": "add", "delta": i64::MIN}));
+        }
+        exchange_messages(&mut n0, &mut n1);
+        assert_eq!(read(&mut n0)["value"], -3, "{strategy:?}");
+        assert_eq!(read(&mut n1)["value"], -3, "{strategy:?}");
+    }
+}

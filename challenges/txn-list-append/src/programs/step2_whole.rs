@@ -14,7 +14,7 @@ const MAX_ATTEMPTS: u32 = 100;
 type Lists = BTreeMap<String, Vec<Value>>;
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Txn { txn: Vec<MicroOp> },
 }

@@ -24,7 +24,7 @@ type Leaf = BTreeMap<String, Vec<Value>>;
 type Cache = BTreeMap<String, Leaf>;
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Txn { txn: Vec<MicroOp> },
 }

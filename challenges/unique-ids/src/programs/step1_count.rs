@@ -5,7 +5,7 @@
 use glomers::prelude::*;
 
 #[derive(Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Generate,
 }
