@@ -16,6 +16,7 @@ CARGO_SETTINGS = $(foreach name,CARGO CARGO_TARGET_DIR CARGO_BUILD_TARGET_DIR CA
 built = $(or $(shell path=$$($(CARGO_SETTINGS) scripts/target-dir $1) && printf %q "$$path"),$(error Cargo does not run here))
 EDDY = $(call built,release)/eddy
 SHARDED = EDDY_SHARD=$(SHARD) $(if $(RESULTS),EDDY_RESULTS="$(RESULTS)" scripts/shards/run)
+ONE_FILE_RUNTIME := --manifest-path examples/runtime/Cargo.toml
 HARNESS = $(BENCH:%=--bench %)
 # BIN is one path, which may contain spaces, or else a list of paths.
 BIN_OPTIONS = $(if $(shell test -f "$(BIN)" && echo yes),--bin "$(BIN)",$(BIN:%=--bin %))
@@ -87,12 +88,15 @@ examples: ## Runs the tests of examples/, which are projects of their own
 lint: ## Checks format and lints
 	@echo '== format'
 	$(CARGO) fmt --all --check
+	$(CARGO) fmt $(ONE_FILE_RUNTIME) --check
 	@echo '== lints'
 	$(CARGO) clippy --workspace --all-targets --locked -- -D warnings
+	$(CARGO) clippy $(ONE_FILE_RUNTIME) --target-dir $(call built)/runtime --locked -- -D warnings
 
 .PHONY: fmt
 fmt: ## Formats everything
 	$(CARGO) fmt --all
+	$(CARGO) fmt $(ONE_FILE_RUNTIME)
 
 .PHONY: doc
 doc: ## Builds the documentation; warnings are errors
@@ -146,6 +150,7 @@ mutants: ## Runs every broken node over SEEDS seeds, and prints how many runs ar
 .PHONY: bench
 bench: build ## Benchmarks the runtime and Eddy; ARGS="echo --rounds 3" runs one part
 	$(CARGO) build --release --locked --manifest-path benchmarks/peer/Cargo.toml --target-dir $(call built)/peer
+	$(CARGO) build --release --locked $(ONE_FILE_RUNTIME) --bin echo --target-dir $(call built)/runtime
 	$(if $(findstring check,$(ARGS)),$(CARGO) build --release --locked --manifest-path benchmarks/judges/Cargo.toml \
 		--target-dir $(call built)/judges)
 	$(CARGO) run --release --locked --bin bench -- $(ARGS)
@@ -159,7 +164,7 @@ pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadca
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --include-ignored --nocapture lesson_pictures lesson_code
 
 .PHONY: results
-results: ## Regenerates the tables of README.md and docs/ from the stored results
+results: ## Regenerates the tables of README.md and docs/, and the lessons' Maelstrom commands
 	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers --test project results
 
 .PHONY: manual

@@ -1,4 +1,4 @@
-//! Measures echo throughput over pipes, for the `glomers` runtime and two baselines.
+//! Measures echo throughput over pipes, for the `glomers` runtime and three baselines.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -48,6 +48,7 @@ pub fn measure(table: &mut Table, rounds: u32, request_count: usize) -> Result<(
             "../peer/release/peer-echo",
             false,
         ),
+        new_node("the one-file runtime", "../runtime/release/echo", false),
     ];
     let input = generate_requests(request_count);
     let mut startup_times = Vec::new();
@@ -65,7 +66,7 @@ pub fn measure(table: &mut Table, rounds: u32, request_count: usize) -> Result<(
         let label = format!("echo through pipes: {}", node.name);
         table.add_row(&label, "replies/s", &node.rates, Target::None);
     }
-    let [our_rate, bare_loop_rate, maelstrom_node_rate] = nodes.map(|node| median(&node.rates));
+    let [our_rate, bare_loop_rate, maelstrom_node_rate, _] = nodes.map(|node| median(&node.rates));
     table.add_row(
         "  this runtime, relative to the bare loop",
         "×",

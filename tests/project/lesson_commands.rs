@@ -1,7 +1,8 @@
 //! Runs the lessons' `eddy test` commands on the programs that a reader has typed at that point.
 //!
 //! A command's comment starts with its result: an assessment (`solved`, `not solved` or `inconclusive`) or, where only
-//! the checker tells two steps apart, a verdict (`valid` or `invalid`).
+//! the checker tells two steps apart, a verdict (`valid` or `invalid`). It ends with `needs Eddy` if Maelstrom cannot
+//! run the test, or would not see the failure.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,6 +14,9 @@ use serde_json::Value;
 
 use crate::compile::{compile_in_starter, eddy};
 use crate::lesson_steps::{Command, Step, all_pages};
+use crate::suites::{runs_on_maelstrom, suites};
+
+const NEEDS_EDDY: &str = ", needs Eddy";
 
 /// The steps after the first that fix no failure of a test, with what they do instead.
 const STEPS_WITHOUT_A_FIX: &[(&str, &str)] = &[
@@ -67,6 +71,20 @@ impl Claim {
     }
 }
 
+/// Returns whether a challenge is not solved although Maelstrom's checker accepts every run and no limit is missed.
+fn only_eddy_rejects(challenge: &Value) -> bool {
+    let misses_limit = |metric: &Value| {
+        metric["limit"].is_number() && metric["worst"].as_f64() > metric["limit"].as_f64()
+    };
+    Claim::NotSolved.holds(challenge)
+        && Claim::Valid.holds(challenge)
+        && !challenge["metrics"]
+            .as_object()
+            .unwrap()
+            .values()
+            .any(misses_limit)
+}
+
 /// Returns the first command that rejects `before` and accepts `after`, as each of the two steps shows it.
 fn fix<'a>(before: &'a Step, after: &'a Step) -> Option<[&'a Command; 2]> {
     after.commands.iter().find_map(|accepts| {
@@ -94,14 +112,14 @@ impl Reader {
             let program = compile_in_starter(&self.name, &command.source);
             (command.source.clone(), program)
         });
-        // An earlier run would be a "previous build", and could make Eddy try more seeds.
-        let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-        let build_directory = directory.path().join("target/debug");
-        fs::create_dir_all(&build_directory).unwrap();
-        fs::hard_link(program, build_directory.join("my-node")).unwrap();
-
-        let report = eddy_report(arguments, directory.path());
+        let report = assess(program, arguments);
         let challenges = report["challenges"].as_array().unwrap();
+        if challenges.iter().any(only_eddy_rejects) && !command.comment.ends_with(NEEDS_EDDY) {
+            return Err(format!(
+                "{}: the comment of `{arguments}` should end with `{NEEDS_EDDY}`",
+                self.name
+            ));
+        }
         if challenges.iter().all(|it| Claim::of(command).holds(it)) {
             return Ok(());
         }
@@ -110,6 +128,16 @@ impl Reader {
             self.name, command.comment
         ))
     }
+}
+
+/// Runs an `eddy test` line with `program` as `target/debug/my-node`, and returns the output of `--json`.
+pub fn assess(program: &Path, line: &str) -> Value {
+    // An earlier run would be a "previous build", and could make Eddy try more seeds.
+    let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let build_directory = directory.path().join("target/debug");
+    fs::create_dir_all(&build_directory).unwrap();
+    fs::hard_link(program, build_directory.join("my-node")).unwrap();
+    eddy_report(line, directory.path())
 }
 
 fn eddy_report(line: &str, directory: &Path) -> Value {
@@ -123,7 +151,7 @@ fn eddy_report(line: &str, directory: &Path) -> Value {
 }
 
 /// Returns whether Eddy chooses simulation for a challenge. The results in the lessons depend on its seeds.
-fn can_simulate() -> bool {
+pub fn can_simulate() -> bool {
     let directory = tempfile::tempdir().unwrap();
     let report = eddy_report(
         "eddy test 1 --bin /usr/bin/true --seeds 1",
@@ -183,6 +211,24 @@ fn each_step_shows_a_test_and_each_fix_one_that_rejects_the_step_before() {
                 .iter()
                 .any(|(title, _)| after.title.starts_with(title));
             assert_eq!(fix(before, after).is_some(), should_fix, "{}", after.title);
+        }
+    }
+}
+
+#[test]
+fn test_that_maelstrom_cannot_run_is_marked() {
+    let suites = suites();
+    for step in all_pages().iter().flatten() {
+        for Command { line, comment, .. } in &step.commands {
+            let name = line.split_whitespace().nth(2).unwrap();
+            let suite = suites.iter().find(|suite| suite.name == name);
+            let runs =
+                runs_on_maelstrom(line) && suite.is_none_or(|it| runs_on_maelstrom(&it.options));
+            assert!(
+                runs || comment.ends_with(NEEDS_EDDY),
+                "{}: {line}",
+                step.title
+            );
         }
     }
 }

@@ -42,7 +42,7 @@ pub fn follow_lesson(folder: &Path) -> Vec<Vec<Step>> {
         .flatten()
         .map(|step| folder.join(&step.file))
         .collect();
-    for file in step_files(&folder.join("src/programs")) {
+    for file in program_files(&folder.join("src/programs"), "step") {
         assert!(reached.contains(&file), "no step leads to {file:?}");
     }
     pages
@@ -65,16 +65,17 @@ fn files_in(directory: &Path) -> BTreeSet<PathBuf> {
         .collect()
 }
 
-fn step_files(directory: &Path) -> Vec<PathBuf> {
+/// Returns the files under a directory whose names start with `prefix`.
+pub fn program_files(directory: &Path, prefix: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for path in files_in(directory) {
         if path.is_dir() {
-            files.extend(step_files(&path));
+            files.extend(program_files(&path, prefix));
         } else if path
             .file_name()
             .unwrap()
             .to_string_lossy()
-            .starts_with("step")
+            .starts_with(prefix)
         {
             files.push(path);
         }

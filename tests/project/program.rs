@@ -1,4 +1,4 @@
-//! The reader's `src/lib.rs`, and the edits that a lesson's "Following along" describes.
+//! A file of the reader's project, and the edits that a lesson's "Following along" describes.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ const INHERENT_IMPL: &str = "impl MyNode {";
 /// Identifies an item of a program.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Name {
-    /// The first line of the `impl` block that contains the item.
+    /// The first line of the `impl` block that contains the item, after its attributes.
     block: Option<String>,
     /// The keyword and the name, such as `fn learn`, or a whole import.
     declaration: String,
@@ -31,11 +31,13 @@ impl Program {
         let mut block = None;
         let mut item: Vec<&str> = Vec::new();
         for line in code.lines() {
+            if line.starts_with("impl") {
+                item.push(line);
+                block = Some(item.join("\n"));
+                item.clear();
+                continue;
+            }
             if item.is_empty() {
-                if line.starts_with("impl") {
-                    block = Some(line);
-                    continue;
-                }
                 if line == "}" {
                     block = None;
                     continue;
@@ -48,7 +50,7 @@ impl Program {
             item.push(line);
             if indentation(line) == indentation(item[0]) && line.ends_with(['}', ';']) {
                 let lines: Vec<&str> = item.drain(..).map(str::trim).collect();
-                self.insert(block, &lines);
+                self.insert(block.as_deref(), &lines);
             }
         }
         assert!(item.is_empty(), "an item is incomplete: {item:#?}");
@@ -121,7 +123,8 @@ impl Program {
 fn default_block(declaration: &str, text: &str) -> Option<&'static str> {
     match declaration {
         "fn handle" | "fn background" | "type Request" | "type Reply" => Some(NODE_IMPL),
-        _ if declaration == "fn new" || text.contains("&self") => Some(INHERENT_IMPL),
+        "fn new" => Some(INHERENT_IMPL),
+        _ if declaration.starts_with("fn ") && text.contains("&self") => Some(INHERENT_IMPL),
         _ => None,
     }
 }
@@ -132,7 +135,7 @@ fn single_imports(import: &str) -> Vec<String> {
         Some((prefix, names)) => names
             .trim_end_matches("};")
             .split(", ")
-            .map(|name| format!("{prefix}{name};"))
+            .map(|name| format!("{prefix}{name};").replace("::self;", ";"))
             .collect(),
         None => vec![import.to_owned()],
     }

@@ -1,7 +1,8 @@
-//! Generates the parts of the docs that depend on stored results, or on the repository's address.
+//! Generates the parts of the docs that depend on stored results, the suites, or the repository's address.
 //!
 //! The tests fail if such a part is out of date. `make results` rewrites them.
 
+mod maelstrom_commands;
 mod sources;
 mod tables;
 
@@ -10,7 +11,7 @@ use std::path::Path;
 
 use expect_test::expect_file;
 
-use crate::suites::suites;
+use crate::suites::{MAELSTROM_WORKLOADS, suites};
 use sources::{MAELSTROM, SIMULATED, SuiteResult};
 
 fn root() -> &'static Path {
@@ -33,6 +34,7 @@ fn regenerated(document: &str) -> String {
     const END: &str = "<!-- end of generated text -->";
     let text = fs::read_to_string(root().join(document)).unwrap();
     assert!(text.contains(START), "{document} has no generated part");
+    let challenge = || document.split('/').nth(1).unwrap();
     let mut parts = text.split(START);
     let mut expected = parts.next().unwrap().to_owned();
     for part in parts {
@@ -48,6 +50,9 @@ fn regenerated(document: &str) -> String {
             "reference" => tables::reference(),
             "simulated" => tables::simulated(),
             "maelstrom" => tables::maelstrom(),
+            "short-way" => maelstrom_commands::short_way(),
+            "maelstrom-commands" => maelstrom_commands::commands(challenge()),
+            "without-eddy" => maelstrom_commands::without_eddy(challenge()),
             _ => panic!("{document} asks for the unknown text {name}"),
         };
         expected += &format!("{START}{name} -->\n\n{generated}\n{END}{after}");
@@ -78,6 +83,14 @@ fn readme_is_up_to_date() {
 fn manual_is_up_to_date() {
     for page in ["docs/install.md", "docs/performance.md"] {
         expect_file![root().join(page)].assert_eq(&regenerated(page));
+    }
+}
+
+#[test]
+fn lessons_have_the_maelstrom_commands_of_their_suites() {
+    for challenge in MAELSTROM_WORKLOADS {
+        let page = format!("challenges/{challenge}/README.md");
+        expect_file![root().join(&page)].assert_eq(&regenerated(&page));
     }
 }
 

@@ -1,12 +1,22 @@
-//! Reads `suites.toml`, and checks that Maelstrom commands in the docs use its official options.
+//! Reads `suites.toml`.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
 
 use serde::Deserialize;
 
-use crate::links::documents;
+/// The challenges that Maelstrom can test.
+pub const MAELSTROM_WORKLOADS: [&str; 10] = [
+    "echo",
+    "unique-ids",
+    "broadcast",
+    "g-counter",
+    "kafka",
+    "txn-rw-register",
+    "g-set",
+    "pn-counter",
+    "lin-kv",
+    "txn-list-append",
+];
 
 #[derive(Clone, Deserialize)]
 pub struct Suite {
@@ -27,34 +37,22 @@ pub fn suites() -> Vec<Suite> {
     file.remove("suite").unwrap()
 }
 
-/// A command that tests one of our programs follows the `make test-SUITE` that builds the program.
-#[test]
-fn maelstrom_commands_have_the_options_of_their_suites() {
-    let suites = suites();
-    let mut found = Vec::new();
-    documents(Path::new(env!("CARGO_MANIFEST_DIR")), &mut found);
-    let mut count = 0;
-    for document in found {
-        let text = fs::read_to_string(&document).unwrap();
-        let lines: Vec<&str> = text.lines().collect();
-        for pair in lines.windows(2) {
-            if !(pair[1].starts_with("maelstrom test") && pair[1].contains("target/release/")) {
-                continue;
-            }
-            let (make, arguments) = match pair[0].split_once(" ARGS=") {
-                Some((make, arguments)) => (make, format!(" -- {}", arguments.trim_matches('\''))),
-                None => (pair[0], String::new()),
-            };
-            let suite = suites
-                .iter()
-                .find(|suite| make == format!("make test-{}", suite.name))
-                .unwrap_or_else(|| panic!("{document:?}: no suite precedes {}", pair[1]));
-            let Suite { bin, options, .. } = suite;
-            let official =
-                format!("maelstrom test --bin target/release/{bin} {options}{arguments}");
-            assert_eq!(pair[1], official, "{document:?}");
-            count += 1;
-        }
+/// Returns Fly.io's parts of a challenge. If there are none, returns the suites that Maelstrom can run.
+pub fn lesson_suites(challenge: &str) -> Vec<Suite> {
+    let mut suites = suites();
+    suites.retain(|suite| suite.bin == challenge && runs_on_maelstrom(&suite.options));
+    if suites.iter().any(|suite| suite.challenge.is_some()) {
+        suites.retain(|suite| suite.challenge.is_some());
     }
-    assert!(count >= 10, "only {count} commands");
+    suites
+}
+
+/// Returns whether Maelstrom has the workload and the faults that `options` name.
+pub fn runs_on_maelstrom(options: &str) -> bool {
+    let words: Vec<&str> = options.split_whitespace().collect();
+    words.windows(2).all(|pair| match pair {
+        ["-w", workload] => MAELSTROM_WORKLOADS.contains(workload),
+        ["--nemesis", faults] => *faults == "partition",
+        _ => true,
+    })
 }

@@ -286,13 +286,14 @@ impl Site<'_> {
         self.write_page(Path::new("index.html"), page)
     }
 
-    /// Returns the URLs of the introduction ("lesson 0"), the glossary and the README, relative to `page`.
+    /// Returns the URLs that the index and the navigation link to, relative to `page`.
     fn common_links(&mut self, page: &Path) -> Links {
         // The targets are relative to the repository root, so pretend that the links appear in a top-level file named
         // `index`.
         let mut link = |target| self.resolve_link(Path::new("index"), page, target);
         Links {
             basics: link(BASICS_PATH),
+            runtime: link("examples/runtime/README.md"),
             glossary: link("docs/glossary.md"),
             readme: link("README.md"),
         }

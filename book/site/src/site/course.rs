@@ -63,9 +63,10 @@ pub struct Card {
     pub step_count: usize,
 }
 
-/// The URLs of lesson 0, the glossary and the top-level README.
+/// The URLs of lesson 0, the runtime's lesson, the glossary and the top-level README.
 pub struct Links {
     pub basics: String,
+    pub runtime: String,
     pub glossary: String,
     pub readme: String,
 }
@@ -89,7 +90,8 @@ pub fn render_index(cards: &[Card], links: &Links) -> Markup {
             p { a #start href=(links.basics) { "Start with lesson 0" } }
             p {
                 "The lessons solve Fly.io's Gossip Glomers challenges and every other Maelstrom workload in Rust. You can "
-                a href=(links.readme) { "run the solutions yourself" } ", or write your own in JavaScript without installing anything. The "
+                a href=(links.readme) { "run the solutions yourself" } ", "
+                a href=(links.runtime) { "build their runtime" } ", or write your own solutions in JavaScript without installing anything. The "
                 a href=(links.glossary) { "glossary" } " defines every term."
             }
         }

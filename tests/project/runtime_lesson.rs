@@ -1,0 +1,106 @@
+//! Follows the lesson of `examples/runtime` as a reader does. Eddy stands in for Maelstrom.
+
+use std::collections::BTreeMap;
+
+use eddy_harness::skip::skipped;
+
+use crate::compile::Runtime;
+use crate::lesson_commands::{assess, can_simulate};
+use crate::program::Program;
+use crate::suites::suites;
+
+const LESSON: &str = include_str!("../../examples/runtime/README.md");
+const LIBRARY: &str = "src/lib.rs";
+
+/// A `maelstrom test` command, with the reader's code at that point of the text.
+struct Test {
+    suite: String,
+    result: &'static str,
+    runtime: String,
+    node: String,
+}
+
+/// The reader's files, by their paths.
+#[derive(Default)]
+struct Project(BTreeMap<String, Program>);
+
+impl Project {
+    /// Pastes each Rust block of a text into the file that its fence names, and returns the text's tests.
+    fn follow(&mut self, text: &'static str) -> Vec<Test> {
+        let mut tests = Vec::new();
+        for block in text.split("\n```").skip(1).step_by(2) {
+            let (info, content) = block.split_once('\n').unwrap();
+            if let Some(file) = info.strip_prefix("rust ") {
+                self.file(file).paste(content);
+            }
+            tests.extend(content.lines().filter_map(|line| self.test(line)));
+        }
+        tests
+    }
+
+    fn file(&mut self, path: &str) -> &mut Program {
+        self.0.entry(path.to_owned()).or_default()
+    }
+
+    fn test(&mut self, line: &'static str) -> Option<Test> {
+        let rest = line.strip_prefix("maelstrom test --bin target/debug/")?;
+        let (node, rest) = rest.split_once(' ').unwrap();
+        let (options, result) = rest.split_once(" # ").unwrap();
+        let suite = suites()
+            .into_iter()
+            .find(|suite| suite.options == options.trim())
+            .unwrap_or_else(|| panic!("no suite has the options of `{line}`"));
+        Some(Test {
+            suite: suite.name,
+            result,
+            runtime: self.file(LIBRARY).source(),
+            node: self.file(&format!("src/bin/{node}.rs")).source(),
+        })
+    }
+}
+
+#[test]
+fn following_the_lesson_produces_the_runtime() {
+    let mut project = Project::default();
+    project.follow(LESSON);
+    let runtime = Program::parse(crate::one_file_runtime::SOURCE);
+    let message = "the lesson (left) does not lead to src/lib.rs";
+    project.file(LIBRARY).assert_eq(&runtime, message);
+}
+
+#[test]
+fn each_step_fails_a_challenge_and_then_passes_it() {
+    let mut project = Project::default();
+    let steps: Vec<Vec<Test>> = LESSON
+        .split("\n## ")
+        .filter(|section| section.starts_with(|c: char| c.is_ascii_digit()))
+        .map(|section| project.follow(section))
+        .collect();
+    assert!(steps.len() >= 4);
+    for tests in steps {
+        let results: Vec<&str> = tests.iter().map(|test| test.result).collect();
+        assert_eq!(results, ["not solved", "solved"]);
+        assert_eq!(tests[0].suite, tests[1].suite);
+    }
+}
+
+#[test]
+#[ignore = "compiles and simulates every step; `make ci` runs it"]
+fn each_test_of_the_runtime_lesson_gives_the_result_in_its_comment() {
+    if !can_simulate() {
+        return skipped("the lessons' commands need ptrace on Linux");
+    }
+    for (number, test) in Project::default().follow(LESSON).iter().enumerate() {
+        let name = format!("runtime-lesson-{number}");
+        let program = Runtime::compile(&name, &test.runtime).compile_node(&name, &test.node);
+        let line = format!(
+            "eddy test {} --bin target/debug/my-node --seeds 1",
+            test.suite
+        );
+        let report = assess(&program, &line);
+        assert_eq!(
+            report["challenges"][0]["status"], test.result,
+            "{name}: {report:#}"
+        );
+    }
+}
