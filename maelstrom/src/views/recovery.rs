@@ -16,13 +16,14 @@ use crate::results::RunResult;
 use crate::workload::{DataModel, Workload};
 
 /// Kinds of warning and their labels. These warnings do not prove a bug, so the summary prints them as notes.
-const WARNING_LABELS: [(WarningKind, &str); 6] = [
+const WARNING_LABELS: [(WarningKind, &str); 7] = [
     (WarningKind::LateValues, "slow"),
     (WarningKind::SlowRecovery, "slow"),
     (WarningKind::UnavailableMajority, "no failover"),
     (WarningKind::GrowingTraffic, "growing traffic"),
     (WarningKind::EndlessRetry, "endless retries"),
     (WarningKind::UnfinishedCheck, "recovery unknown"),
+    (WarningKind::RelayedMessage, "messages with a client's src"),
 ];
 
 /// The runs whose recovery checks are summarized.

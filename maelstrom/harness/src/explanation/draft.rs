@@ -180,7 +180,10 @@ impl<'a> Draft<'a> {
                     format!("{replier} answered a client's {quote} with {result}."),
                 )
             }
-            None => (request, format!("a client sent {node} {quote}.")),
+            None => (
+                request,
+                format!("a client sent {node} {quote}, and got no usable reply."),
+            ),
         };
         let event = self.add_event(
             to_history_time(row.sent_us),

@@ -124,7 +124,7 @@ fn parse_entry(
     let source = frames[0].source.as_deref().unwrap_or_default();
     // The main loop waits for the next message, and so does the event loop of asyncio.
     let is_idle = STDIN_READS.iter().any(|read| source.contains(read))
-        || source.contains("select.select(")
+        || !is_running && source.contains("select.select(")
         || library.first().is_some_and(|call| {
             call.module() == "selectors" || call.file.ends_with("/asyncio/streams.py")
         });

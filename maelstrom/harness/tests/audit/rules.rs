@@ -210,6 +210,10 @@ pub const RULES: &[(&str, Rule)] = &[
             .any(|it| is(&it.body["offsets"][w[2]], w[1]) && s.is_served(it))
     }),
     // Requests that failed.
+    ("client sent % *, and got no usable reply", |s, w| {
+        s.cited()
+            .is_some_and(|it| it.dest == w[0] && s.has_failed(it))
+    }),
     ("unanswered-request:", |s, _| {
         // A fault excuses a request, so the warning may count fewer.
         let unanswered = s.messages().filter(|it| {

@@ -52,7 +52,7 @@ fn explain_failed_requests<'a>(
     stall: &Stall,
     warnings: &[Warning],
 ) -> Finding<'a> {
-    let (records, empty) = (wait.records, Draft::new(wait.records));
+    let (records, mut draft) = (wait.records, Draft::new(wait.records));
     let has_failed = |row| {
         records.is_refused(row)
             || records
@@ -63,14 +63,11 @@ fn explain_failed_requests<'a>(
         .client_requests()
         .filter(|row| wait.stalled.contains(&row.dest) && has_failed(row))
         .max_by_key(|row| stall.claim.contains(records.kind(row)));
-    let mut draft = empty.clone();
+
     if let Some(request) = last_failure {
         draft.add_client_request(request, Tone::Wrong);
     }
-    // The event about a silence counts the last request too.
-    let is_ignored = last_failure.is_some_and(|row| row.answer.is_none());
-    let silence = Unanswered::find(records, warnings)
-        .detect_silence(wait, if is_ignored { &empty } else { &draft });
+    let silence = Unanswered::find(records, warnings).detect_silence(wait, &draft);
     best([silence, repetition::detect(wait, &draft)]).unwrap_or_else(|| draft.without_cause())
 }
 
