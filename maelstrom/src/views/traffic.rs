@@ -52,7 +52,7 @@ impl Report<'_> {
         let traffic = self.traffic;
         let mut parts = vec![self.heading()];
         if traffic.messages == 0 {
-            parts.push("The servers sent each other no messages.".to_owned());
+            parts.push("The run has no messages that count in msgs/op.".to_owned());
         } else {
             parts.extend([
                 message_type_table(traffic).to_text(),
