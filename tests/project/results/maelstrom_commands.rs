@@ -4,7 +4,8 @@ use crate::suites::{Suite, lesson_suites, suites};
 
 const START: &str = "\
 Cargo and [Maelstrom](../../docs/running.md#on-your-own-maelstrom) are enough. The project depends on a runtime in the directory beside it. That is
-`../glomers` for a clone of this repository, or `../my-runtime` if you have [built your own](../../examples/runtime/README.md). One project serves for all lessons.
+`../glomers` for a clone of this repository, or `../my-runtime` if you have [built your own](../../examples/runtime/README.md).
+If you keep the project of an earlier lesson, step 1 replaces its node.
 
 ```sh
 cargo new --lib my-node && cd my-node
@@ -44,7 +45,7 @@ pub fn commands(challenge: &str) -> String {
 /// Returns the text of a lesson's section "Without Eddy".
 pub fn without_eddy(challenge: &str) -> String {
     let latencies = if ["broadcast", "g-set"].contains(&challenge) {
-        "Under `:workload`, `:stable-latencies` has the median at `0.5` and the maximum at `1`, in milliseconds. Maelstrom enforces no\nlimit on these metrics."
+        "Under `:workload`, `:stable-latencies` has the median at `0.5` and the maximum at `1`, in milliseconds. Maelstrom enforces no\nlimit on these metrics. With partitions, latencies of many seconds and `:stale` values are normal, but `:lost` values are a failure."
     } else {
         "The latencies are plotted in `store/latest/latency-quantiles.png`."
     };
