@@ -221,15 +221,19 @@ impl Message {
         })
     }
 
-    /// Sends a reply, if there is one and the sender asked for it with a `msg_id`.
+    /// Sends a reply, if the sender asked for one with a `msg_id`.
     fn reply(&self, reply: impl Serialize) {
-        let is_none = serde_json::to_string(&reply).is_ok_and(|json| json == "null");
-        if self.header.msg_id.is_some() && !is_none {
-            let header = Header {
-                in_reply_to: self.header.msg_id.clone(),
-                ..Header::default()
-            };
-            write_message(&self.dest, &self.src, header, reply);
+        if self.header.msg_id.is_none() {
+            return;
+        }
+        let header = Header {
+            in_reply_to: self.header.msg_id.clone(),
+            ..Header::default()
+        };
+        match serde_json::to_string(&reply).as_deref() {
+            Ok("null") => eprintln!("the handler returned no reply: {}", self.line),
+            Ok(_) => write_message(&self.dest, &self.src, header, reply),
+            Err(error) => self.refuse(Error::crash(error.to_string())),
         }
     }
 

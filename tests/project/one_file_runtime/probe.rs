@@ -7,14 +7,22 @@ use glomers::prelude::*;
 enum Request {
     Double { number: u64 },
     Panic,
+    Ignore,
+    BadReply,
     Call { limit_ms: u64 },
     DropCall,
     Retry,
 }
 
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Reply {
+    Ok(Number),
+    Unserializable(Vec<u8>),
+}
+
 #[derive(Serialize, Deserialize)]
-#[serde(tag = "type", rename = "ok")]
-struct Reply {
+struct Number {
     number: u128,
 }
 
@@ -22,22 +30,25 @@ struct Probe;
 
 impl Node for Probe {
     type Request = Request;
-    type Reply = Reply;
+    type Reply = Option<Reply>;
 
-    async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let call = |limit| cx.call_within(limit, "n1", &json!({"type": "ping"}));
-        match request {
-            Request::Double { number } => Ok(Reply {
+        let number = match request {
+            Request::Double { number } => Number {
                 number: 2 * u128::from(number),
-            }),
+            },
             Request::Panic => panic!("on request"),
-            Request::Call { limit_ms } => call(Duration::from_millis(limit_ms)).await,
+            Request::Ignore => return Ok(None),
+            Request::BadReply => return Ok(Some(Reply::Unserializable(Vec::new()))),
+            Request::Call { limit_ms } => call(Duration::from_millis(limit_ms)).await?,
             Request::DropCall => {
                 drop(call(Duration::MAX));
-                Ok(Reply { number: 0 })
+                Number { number: 0 }
             }
-            Request::Retry => cx.retry(Backoff::default(), || call(Duration::MAX)).await,
-        }
+            Request::Retry => cx.retry(Backoff::default(), || call(Duration::MAX)).await?,
+        };
+        Ok(Some(Reply::Ok(number)))
     }
 }
 

@@ -83,13 +83,14 @@ fn message_that_cannot_be_answered_is_logged() {
     let mut node = Probe::spawn().initialized();
     node.write(b"hello\n\xff\n\n{\"src\":\"c1\"}\n");
     node.send("n1", json!({"type": "double"}));
+    node.send("n1", json!({"type": "ignore", "msg_id": 1}));
     node.send("n1", json!({"type": "ok", "in_reply_to": "nothing"}));
     assert_eq!(
         node.ask(json!({"type": "double", "number": 2}))["number"],
         4
     );
     let log = node.finish();
-    assert_eq!(log.lines().count(), 6, "{log}");
+    assert_eq!(log.lines().count(), 7, "{log}");
 }
 
 #[test]
@@ -100,6 +101,7 @@ fn failed_request_gets_an_error_and_the_node_continues() {
     let mut node = node.initialized();
     for (request, code) in [
         (json!({"type": "panic"}), 13),
+        (json!({"type": "bad_reply"}), 13),
         (json!({"type": "shout"}), 10),
         (json!({"type": "double", "number": "two"}), 12),
         (json!({"type": 1}), 12),
