@@ -14,7 +14,7 @@ cargo add glomers --path ../glomers
 echo 'fn main() -> std::process::ExitCode { glomers::run(my_node::MyNode::new) }' > src/main.rs
 ```
 
-In place of `eddy test NAME`, run the command of that name below. Append the step's other options, except `--seeds`. If an option appears twice,
+Where a step runs `eddy test`, run the command below that has the same name. Append the step's other options, except `--seeds`. If an option appears twice,
 the last one counts. Skip a test whose comment says \"needs Eddy\".
 ";
 
