@@ -114,7 +114,10 @@ impl Reader {
         });
         let report = assess(program, arguments);
         let challenges = report["challenges"].as_array().unwrap();
-        if challenges.iter().any(only_eddy_rejects) && !command.comment.ends_with(NEEDS_EDDY) {
+        if Claim::of(command) == Claim::NotSolved
+            && challenges.iter().any(only_eddy_rejects)
+            && !command.comment.ends_with(NEEDS_EDDY)
+        {
             return Err(format!(
                 "{}: the comment of `{arguments}` should end with `{NEEDS_EDDY}`",
                 self.name
