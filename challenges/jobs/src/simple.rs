@@ -2,26 +2,28 @@
 //!
 //! Every node is both a *balancer* and a *worker*. The balancer samples two live workers, and sends a client's job to
 //! the less loaded one. The worker queues the job until one of its *slots* is free. Workers report their load in
-//! heartbeats, and in each reply to a job.
+//! answer to each ping and each job. Only an answer shows that the network works in both directions.
 //!
 //! If a reply is overdue, the balancer sends the job to the same worker again, which runs it only once. If the worker
-//! has fallen silent, the balancer stops using it and moves the job to another worker.
+//! has stopped answering, the balancer stops using it and moves the job to another worker.
 //!
-//! This design tolerates crashes, partitions, pauses, and lost, duplicated or reordered messages, as long as a round
-//! trip takes less than a second. It runs a job *at least once*: a silent worker may have run the job before it moved.
-//! Queues are only in memory, so a node that crashes never replies to the clients that were waiting for it. A job also
-//! stays in its queue while a slot is free elsewhere, so short jobs can wait behind long ones.
+//! This design tolerates crashes, pauses, partitions (also one-way), and lost, duplicated or reordered messages, as
+//! long as a round trip takes less than a second. It runs a job *at least once*: a silent worker may have run the job
+//! before it moved. Nothing is stored, so a node that restarts forgets which jobs it ran, and loses the jobs of the
+//! clients that were waiting for it.
+//!
+//! A job stays in a live worker's queue even if a slot is free elsewhere. Short jobs therefore wait behind long ones,
+//! and a node that was cut off works through its backlog alone. A worker keeps the ID of every job that it ran.
 
-use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::collections::{BTreeMap, BTreeSet};
 
 use glomers::prelude::*;
-use glomers::sync::{OnceCell, Semaphore};
+use glomers::sync::Semaphore;
 
-/// The time between heartbeats. A shorter interval costs more messages, and a longer one delays failure detection.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(250);
+/// The time between pings. A shorter interval costs more messages, and a longer one delays failure detection.
+const PING_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A peer is suspected after this many intervals of silence. With fewer, a few lost heartbeats would make jobs run
+/// A peer is suspected after this many intervals of silence. With fewer, a few lost pings would make jobs run
 /// twice. Counting intervals instead of time keeps a node that was paused from suspecting all of its peers.
 const MAX_SILENT_INTERVALS: u32 = 4;
 
@@ -32,7 +34,8 @@ pub enum Request {
     Job(Job),
     Executed,
     Run(Job),
-    Heartbeat(Load),
+    Ping,
+    Report(Load),
 }
 
 #[derive(Serialize)]
@@ -62,7 +65,7 @@ pub struct Capacity {
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Load {
     /// The number of running and queued jobs.
-    jobs: u32,
+    jobs: usize,
     capacity: Capacity,
 }
 
@@ -70,7 +73,7 @@ impl Load {
     /// Returns a number that grows with the expected response time of one more job.
     fn cost(self) -> f64 {
         let Capacity { slots, ms_per_unit } = self.capacity;
-        f64::from(self.jobs + 1) * f64::from(ms_per_unit) / f64::from(slots)
+        (self.jobs + 1) as f64 * f64::from(ms_per_unit) / f64::from(slots)
     }
 }
 
@@ -86,9 +89,9 @@ pub struct Balancer {
     capacity: Cell<Capacity>,
     /// Has one permit per free slot. Jobs get their permits in the order in which they arrived.
     free_slots: Semaphore,
-    unfinished_jobs: Cell<u32>,
-    /// Every job that this worker has accepted. A job's cell is set when the job has run.
-    accepted_jobs: RefCell<BTreeMap<String, Rc<OnceCell<()>>>>,
+    /// The IDs of the jobs that are queued or running on this worker.
+    unfinished_jobs: RefCell<BTreeSet<String>>,
+    finished_jobs: RefCell<BTreeSet<String>>,
 }
 
 impl Node for Balancer {
@@ -99,7 +102,10 @@ impl Node for Balancer {
         Ok(match request {
             Request::Capacity(capacity) => {
                 self.set_capacity(capacity)?;
-                self.send_heartbeats(cx);
+                // Otherwise the peers would not know the new capacity until their next ping.
+                for peer in cx.peers() {
+                    self.report_load(peer, cx);
+                }
                 Some(Reply::CapacityOk)
             }
             Request::Job(job) => Some(Reply::JobOk {
@@ -110,10 +116,15 @@ impl Node for Balancer {
             }),
             Request::Run(job) => {
                 cx.refuse_clients()?;
-                self.run_once(job, cx).await;
-                Some(Reply::RunOk(self.load()))
+                let is_finished = self.run_once(&job, cx).await;
+                is_finished.then(|| Reply::RunOk(self.load()))
             }
-            Request::Heartbeat(load) => {
+            Request::Ping => {
+                cx.refuse_clients()?;
+                self.report_load(cx.sender(), cx);
+                None
+            }
+            Request::Report(load) => {
                 cx.refuse_clients()?;
                 self.record_load(cx.sender(), load);
                 None
@@ -123,8 +134,10 @@ impl Node for Balancer {
 
     async fn background(&self, cx: &Context) {
         loop {
-            cx.sleep(HEARTBEAT_INTERVAL).await;
-            self.send_heartbeats(cx);
+            cx.sleep(PING_INTERVAL).await;
+            for peer in cx.peers() {
+                cx.send(peer, &Request::Ping);
+            }
             self.live_peers.borrow_mut().retain(|_, peer| {
                 peer.silent_intervals += 1;
                 peer.silent_intervals < MAX_SILENT_INTERVALS
@@ -139,8 +152,8 @@ impl Balancer {
             live_peers: RefCell::default(),
             capacity: Cell::default(),
             free_slots: Semaphore::new(0),
-            unfinished_jobs: Cell::new(0),
-            accepted_jobs: RefCell::default(),
+            unfinished_jobs: RefCell::default(),
+            finished_jobs: RefCell::default(),
         }
     }
 
@@ -152,7 +165,10 @@ impl Balancer {
         loop {
             let worker = self.choose_worker(cx);
             if *worker == *cx.id() {
-                self.run_once(job, cx).await;
+                // The job is already in the queue if its client has sent it twice.
+                while !self.run_once(&job, cx).await {
+                    cx.sleep(PING_INTERVAL).await;
+                }
                 return Ok(worker);
             }
             // A timeout may only mean that the queue is long, so the job stays with its worker while that is live.
@@ -173,11 +189,9 @@ impl Balancer {
             .map(|(id, peer)| (id.clone(), peer.load))
             .chain([(cx.id().into(), self.load())])
             .collect();
-        // Shuffling makes the two samples differ, so the most loaded worker is never chosen.
-        workers.sort_by_cached_key(|_| cx.rng().random::<u32>());
-        let (worker, _) = workers
-            .into_iter()
-            .take(2)
+        // The two samples differ, so the most loaded worker is never chosen.
+        let (worker, _) = (0..workers.len().min(2))
+            .map(|_| workers.swap_remove(cx.rng().random_range(0..workers.len())))
             .min_by(|(_, a), (_, b)| a.cost().total_cmp(&b.cost()))
             .expect("this node is a worker");
         // The peer's next report is not here yet, and it must not look idle until then.
@@ -196,27 +210,27 @@ impl Balancer {
         self.live_peers.borrow_mut().insert(id.into(), peer);
     }
 
-    /// Runs a job in the next free slot. A second call for the same job only waits for the first to finish.
-    async fn run_once(&self, Job { id, units }: Job, cx: &Context) {
-        let finished = Rc::clone(self.accepted_jobs.borrow_mut().entry(id).or_default());
-        let run = async || {
-            self.unfinished_jobs.set(self.unfinished_jobs.get() + 1);
-            let _slot = self.free_slots.acquire().await;
-            let time_per_unit = Duration::from_millis(self.capacity.get().ms_per_unit.into());
-            cx.sleep(time_per_unit * units.into()).await;
-            self.unfinished_jobs.set(self.unfinished_jobs.get() - 1);
-        };
-        finished.get_or_init(run).await;
+    /// Runs a new job in the next free slot, and returns whether the job has finished. For a known job it returns at
+    /// once, so that retries do not pile up behind a long queue.
+    async fn run_once(&self, Job { id, units }: &Job, cx: &Context) -> bool {
+        if self.finished_jobs.borrow().contains(id) {
+            return true;
+        }
+        if !self.unfinished_jobs.borrow_mut().insert(id.clone()) {
+            return false;
+        }
+        let _slot = self.free_slots.acquire().await;
+        let time_per_unit = Duration::from_millis(self.capacity.get().ms_per_unit.into());
+        cx.sleep(time_per_unit * u32::from(*units)).await;
+        self.unfinished_jobs.borrow_mut().remove(id);
+        self.finished_jobs.borrow_mut().insert(id.clone());
+        true
     }
 
     /// Returns each job that this worker has finished, with the number of times that it ran.
     fn executed_jobs(&self) -> Vec<(String, u32)> {
-        self.accepted_jobs
-            .borrow()
-            .iter()
-            .filter(|(_, finished)| finished.initialized())
-            .map(|(id, _)| (id.clone(), 1))
-            .collect()
+        let finished_jobs = self.finished_jobs.borrow();
+        finished_jobs.iter().map(|id| (id.clone(), 1)).collect()
     }
 
     /// Creates the slots on the first call. Later calls may change only the speed.
@@ -233,17 +247,15 @@ impl Balancer {
 
     fn load(&self) -> Load {
         Load {
-            jobs: self.unfinished_jobs.get(),
+            jobs: self.unfinished_jobs.borrow().len(),
             capacity: self.capacity.get(),
         }
     }
 
-    /// Reports this worker's load to all peers. A worker without slots stays silent, so that it gets no jobs.
-    fn send_heartbeats(&self, cx: &Context) {
+    /// Reports this worker's load to a peer. A worker without slots stays silent, so that it gets no jobs.
+    fn report_load(&self, peer: &str, cx: &Context) {
         if self.capacity.get().slots > 0 {
-            for peer in cx.peers() {
-                cx.send(peer, &Request::Heartbeat(self.load()));
-            }
+            cx.send(peer, &Request::Report(self.load()));
         }
     }
 }

@@ -86,7 +86,7 @@ impl ValueEnum for Variant {
             Self::Step(step) => step.to_possible_value(),
             Self::Simple => Some(
                 PossibleValue::new("simple")
-                    .help("The one-file solution: two choices, with heartbeats"),
+                    .help("The one-file solution: two choices, with a failure detector"),
             ),
         }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use eddy_harness::check::{Analysis, Verdict};
 use eddy_harness::history::{Kind, Operation};
-use eddy_harness::nemesis::{Fault, Kill, Partition, Target};
+use eddy_harness::nemesis::{Fault, Kill, Partition, PartitionKind, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
@@ -88,6 +88,17 @@ fn partition_can_make_a_job_run_twice() {
     assert!(repeated.expect("the checker counts them").value > Some(0.0));
 }
 
+/// The fault outlasts the clients' timeout of 10 s, so a job that waits for the network to heal gets no answer.
+#[test]
+fn every_job_is_answered_while_a_link_works_in_one_direction() {
+    let load = load(Scenario::Equal, 0.05).option("skew", 0.2);
+    let run = cluster()
+        .nemesis(Partition::of([PartitionKind::OneWay]).between(secs(1), secs(16)))
+        .run(load);
+    run.assert_valid();
+    assert_eq!(analysis(&run).unanswered(), 0);
+}
+
 #[test]
 fn random_faults_are_tolerated() {
     swarm().for_each(4, |config| {
@@ -101,20 +112,22 @@ fn random_faults_are_tolerated() {
 }
 
 #[test]
-fn retried_job_runs_once_and_both_requests_are_answered() {
+fn retry_neither_waits_for_its_job_nor_runs_it_again() {
     let mut worker = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
     worker.send(
         "c1",
         json!({"type": "capacity", "slots": 1, "ms_per_unit": 100}),
     );
-    for msg_id in [1, 2] {
-        worker.send(
-            "n1",
-            json!({"type": "run", "msg_id": msg_id, "job": "j1", "units": 1}),
-        );
-    }
-    // A second run would end after 200 ms.
-    worker.run_for(ms(110));
-    let bodies = std::iter::from_fn(|| worker.next_body());
-    assert_eq!(bodies.filter(|body| body["type"] == "run_ok").count(), 2);
+    let run = |msg_id| json!({"type": "run", "msg_id": msg_id, "job": "j1", "units": 1});
+    worker.send("n1", run(1));
+    worker.send("n1", run(2));
+    worker.run_for(ms(210));
+    // A second run of the job would take 100 ms.
+    worker.send("n1", run(3));
+    worker.run_for(ms(10));
+    let answered: Vec<_> = std::iter::from_fn(|| worker.next_body())
+        .filter(|body| body["type"] == "run_ok")
+        .map(|body| body["in_reply_to"].clone())
+        .collect();
+    assert_eq!(answered, [1, 3]);
 }
