@@ -1,15 +1,14 @@
 //! Leader election in one file: a quorum grants one node a lease.
 //!
-//! A node that votes for a candidate, or renews a leader's lease, makes a *promise*: it supports no other node for a
-//! fixed time. Promises from a *quorum* (a majority of the nodes) are a *lease*, the right to lead for a slightly
-//! shorter time. Any two quorums share a node, so two leases never overlap.
+//! A vote is a *promise* to vote for no other node for a fixed time. Promises from a *quorum* (a majority of the nodes)
+//! are a *lease*, the right to lead for a slightly shorter time. Any two quorums share a node, so two leases never
+//! overlap. The leader renews its lease by winning another vote, and the other nodes ask it for a copy of the lease.
 //!
-//! This design tolerates partitions, pauses, crashes, and lost, duplicated or reordered messages. It elects a leader
-//! whenever a quorum is connected and a round trip takes less than [`CALL_TIMEOUT`]. It relies on clocks in two ways:
+//! This design tolerates partitions, pauses, crashes, and lost, duplicated or reordered messages. It has a leader only
+//! while a quorum is connected, with round trips below [`CALL_TIMEOUT`]. It needs no disk, but relies on clocks:
 //!
 //! - Two nodes can lead at once if the rates of their monotonic clocks differ by more than 1%.
-//! - Nothing is stored on disk, so the wall clock stands in for a node's memory. If wall clocks disagree, a node that has
-//!   just started can report a lower term than it did before, or no leader until it has run for as long as they differ.
+//! - A later leader can have a lower term if a wall clock is wrong by more than 400 ms.
 
 use glomers::prelude::*;
 use glomers::sync::mpsc;
@@ -30,16 +29,16 @@ const CALL_TIMEOUT: Duration = Duration::from_millis(300);
 /// the same moment and split the vote. Longer pauses delay the election.
 const CAMPAIGN_PAUSE_PER_NODE: Duration = Duration::from_millis(100);
 
-/// The number of a leadership. A later leader has a higher term.
+/// The number of a leadership: the time at which it began, in milliseconds since the Unix epoch.
 type Term = u64;
 
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
     Leader,
-    PreVote { term: Term },
-    Vote { term: Term },
-    Renew { term: Term, sent_ms: u64 },
+    PreVote,
+    Vote,
+    CopyLease,
 }
 
 #[derive(Serialize)]
@@ -47,34 +46,41 @@ pub enum Request {
 pub enum Reply {
     LeaderOk { leader: NodeId, term: Term },
     Answer(Answer),
+    CopyLeaseOk(LeaseCopy),
 }
 
-/// The reply to a pre-vote, a vote request or a renewal.
+/// The reply to a pre-vote or a vote request.
 #[derive(Serialize, Deserialize)]
 pub struct Answer {
     agrees: bool,
 }
 
-/// A node's promise to support no other node than `to`.
+/// A node's promise to vote for no other node than `to`.
 struct Promise {
     /// `None` after a start, when the node may have forgotten a promise to any node.
     to: Option<NodeId>,
     until: Instant,
 }
 
-/// The leadership that a node reports to its clients.
-struct Tenure {
+/// A node's right to lead.
+struct Lease {
     leader: NodeId,
     term: Term,
     until: Instant,
 }
 
+/// A lease in a message. It carries a duration, because an `Instant` means nothing on another node.
+#[derive(Serialize, Deserialize)]
+pub struct LeaseCopy {
+    leader: NodeId,
+    term: Term,
+    remaining: Duration,
+}
+
 pub struct Election {
-    started_at: Instant,
     promise: RefCell<Promise>,
-    /// The highest term that this node has voted in or renewed. It votes only in higher terms.
-    highest_term: Cell<Term>,
-    tenure: RefCell<Option<Tenure>>,
+    /// This node's own lease, or its copy of the leader's. It may have ended.
+    lease: RefCell<Option<Lease>>,
 }
 
 impl Node for Election {
@@ -85,13 +91,23 @@ impl Node for Election {
         if !matches!(request, Request::Leader) {
             cx.refuse_clients()?;
         }
-        let agrees = match request {
-            Request::Leader => return self.leader(),
-            Request::PreVote { term } => self.would_vote(cx.sender(), term),
-            Request::Vote { term } => self.vote(cx.sender(), term),
-            Request::Renew { term, sent_ms } => self.follow(term, sent_ms, cx),
-        };
-        Ok(Reply::Answer(Answer { agrees }))
+        let no_leader = || Error::temporarily_unavailable("no leader");
+        Ok(match request {
+            Request::Leader => {
+                let LeaseCopy { leader, term, .. } = match self.current_lease() {
+                    Some(lease) => lease,
+                    None => self.fetch_lease(cx).await.ok_or_else(no_leader)?,
+                };
+                Reply::LeaderOk { leader, term }
+            }
+            Request::PreVote => Reply::Answer(Answer {
+                agrees: self.may_vote_for(cx.sender()),
+            }),
+            Request::Vote => Reply::Answer(Answer {
+                agrees: self.vote_for(cx.sender()),
+            }),
+            Request::CopyLease => Reply::CopyLeaseOk(self.current_lease().ok_or_else(no_leader)?),
+        })
     }
 
     async fn background(&self, cx: &Context) {
@@ -104,109 +120,98 @@ impl Node for Election {
 }
 
 impl Election {
-    /// Creates a node that assumes the worst about its past: it has just made a promise, and voted in every term so far.
-    pub fn new(cx: &Context) -> Self {
+    /// Creates a node that votes for nobody at first, because it may have made a promise just before a crash.
+    pub fn new(_: &Context) -> Self {
         Self {
-            started_at: Instant::now(),
             promise: RefCell::new(Promise {
                 to: None,
                 until: Instant::now() + PROMISE,
             }),
-            highest_term: Cell::new(wall_clock_ms(cx)),
-            tenure: RefCell::new(None),
+            lease: RefCell::new(None),
         }
     }
 
-    /// Names the leader. This checks the clock, so a leader that was paused notices that its lease has ended.
-    fn leader(&self) -> Result<Reply> {
-        match &*self.tenure.borrow() {
-            Some(tenure) if Instant::now() < tenure.until => Ok(Reply::LeaderOk {
-                leader: tenure.leader.clone(),
-                term: tenure.term,
-            }),
-            _ => Err(Error::temporarily_unavailable("no leader")),
+    /// Returns whether this node's latest promise was made to `candidate`, or has expired.
+    fn may_vote_for(&self, candidate: &str) -> bool {
+        let promise = self.promise.borrow();
+        promise.to.as_deref() == Some(candidate) || Instant::now() >= promise.until
+    }
+
+    /// Makes a promise to `candidate`, unless an earlier promise forbids that. Returns whether it did.
+    fn vote_for(&self, candidate: &str) -> bool {
+        if !self.may_vote_for(candidate) {
+            return false;
         }
+        self.promise.replace(Promise {
+            to: Some(candidate.into()),
+            until: Instant::now() + PROMISE,
+        });
+        true
     }
 
     /// Runs for election, unless this node has made a promise to another node. If it wins, it leads as long as it can.
     async fn campaign(&self, cx: &Context) {
-        let term = wall_clock_ms(cx).max(self.highest_term.get() + 1);
         // A pre-vote binds nobody. Without it, a node that can send but not receive would tie up the votes forever.
-        if !self.would_vote(cx.id(), term) || !quorum_agrees(Request::PreVote { term }, cx).await {
-            return;
-        }
-        let sent_at = Instant::now();
-        if self.vote(cx.id(), term) && quorum_agrees(Request::Vote { term }, cx).await {
-            self.lead(term, sent_at + LEASE, cx).await;
+        if self.may_vote_for(cx.id())
+            && quorum_agrees(Request::PreVote, cx).await
+            && let Some(until) = self.win_lease(cx).await
+        {
+            self.lead(until, cx).await;
         }
     }
 
-    /// Renews the lease until it runs out. The first renewal also announces the new leader.
-    async fn lead(&self, term: Term, mut lease_end: Instant, cx: &Context) {
-        while Instant::now() < lease_end {
-            // Every promise begins after this moment, so the lease ends first, however late the answers arrive.
-            let sent_at = Instant::now();
-            let sent_ms = wall_clock_ms(cx);
-            let renew = Request::Renew { term, sent_ms };
-            if self.promise(cx.id(), term) && quorum_agrees(renew, cx).await {
-                lease_end = sent_at + LEASE;
-                self.record_tenure(cx.id(), term, lease_end);
+    /// Asks all nodes for their votes. If a quorum agrees, returns the time at which the lease ends.
+    async fn win_lease(&self, cx: &Context) -> Option<Instant> {
+        // Every promise begins after this moment, so the lease ends first, however late the answers arrive.
+        let sent_at = Instant::now();
+        let has_won = self.vote_for(cx.id()) && quorum_agrees(Request::Vote, cx).await;
+        has_won.then_some(sent_at + LEASE)
+    }
+
+    /// Begins a term, and renews the lease until it runs out. Clients see the term after the first renewal.
+    async fn lead(&self, mut until: Instant, cx: &Context) {
+        let term = cx.wall_clock().as_millis() as Term;
+        while Instant::now() < until {
+            // A renewal must arrive before the lease ends. After a gap, another node may have led in a higher term.
+            if let Some(renewed_until) = self.win_lease(cx).await
+                && Instant::now() < until
+            {
+                until = renewed_until;
+                self.lease.replace(Some(Lease {
+                    leader: cx.id().into(),
+                    term,
+                    until,
+                }));
             }
             cx.sleep(RENEWAL_PAUSE).await;
         }
     }
 
-    /// Returns whether this node can vote for `candidate` in `term`.
-    fn would_vote(&self, candidate: &str, term: Term) -> bool {
-        term > self.highest_term.get() && self.may_support(candidate)
+    /// Returns the lease, unless it has ended. This checks the clock, so a leader that was paused notices the end.
+    fn current_lease(&self) -> Option<LeaseCopy> {
+        let lease = self.lease.borrow();
+        let lease = lease.as_ref()?;
+        Some(LeaseCopy {
+            leader: lease.leader.clone(),
+            term: lease.term,
+            remaining: lease.until.checked_duration_since(Instant::now())?,
+        })
     }
 
-    /// Votes for `candidate` if this node can, and returns whether it did. A vote is also a promise.
-    fn vote(&self, candidate: &str, term: Term) -> bool {
-        self.would_vote(candidate, term) && self.promise(candidate, term)
-    }
-
-    /// Renews the sender's lease if this node can, and returns whether it did.
-    fn follow(&self, term: Term, sent_ms: u64, cx: &Context) -> bool {
-        let has_promised = self.promise(cx.sender(), term);
-        // A renewal from before a restart may be from a leader whose successor this node has already reported.
-        let age = Duration::from_millis(wall_clock_ms(cx).saturating_sub(sent_ms));
-        let may_be_outdated = self.tenure.borrow().is_none() && age > self.started_at.elapsed();
-        if has_promised && !may_be_outdated {
-            self.record_tenure(cx.sender(), term, Instant::now() + LEASE);
-        }
-        has_promised
-    }
-
-    /// Promises to support only `node`, unless an earlier promise forbids that. Returns whether it promised.
-    fn promise(&self, node: &str, term: Term) -> bool {
-        if !self.may_support(node) {
-            return false;
-        }
-        self.promise.replace(Promise {
-            to: Some(node.into()),
-            until: Instant::now() + PROMISE,
-        });
-        self.highest_term.set(self.highest_term.get().max(term));
-        true
-    }
-
-    /// Returns whether this node's latest promise was made to `node`, or has expired.
-    fn may_support(&self, node: &str) -> bool {
-        let promise = self.promise.borrow();
-        promise.to.as_deref() == Some(node) || Instant::now() >= promise.until
-    }
-
-    /// Records who leads. A delayed renewal must not bring back an earlier leader, so lower terms are ignored.
-    fn record_tenure(&self, leader: &str, term: Term, until: Instant) {
-        let mut tenure = self.tenure.borrow_mut();
-        if tenure.as_ref().is_none_or(|known| known.term <= term) {
-            *tenure = Some(Tenure {
-                leader: leader.into(),
-                term,
-                until,
-            });
-        }
+    /// Asks the peer that has this node's vote for a copy of the lease, and keeps the copy for later clients.
+    async fn fetch_lease(&self, cx: &Context) -> Option<LeaseCopy> {
+        let voted_for = self.promise.borrow().to.clone();
+        let peer = voted_for.filter(|node| cx.peers().contains(node))?;
+        let sent_at = Instant::now();
+        let call = cx.call_within(CALL_TIMEOUT, &peer, &Request::CopyLease);
+        let copy: LeaseCopy = call.await.ok()?;
+        self.lease.replace(Some(Lease {
+            leader: copy.leader.clone(),
+            term: copy.term,
+            // The copy must not outlast the original, so it counts from the request, and allows 1% for clock drift.
+            until: sent_at + copy.remaining.min(LEASE).mul_f64(0.99),
+        }));
+        Some(copy)
     }
 }
 
@@ -230,11 +235,6 @@ async fn quorum_agrees(request: Request, cx: &Context) -> bool {
         }
     }
     true
-}
-
-/// Returns the milliseconds since the Unix epoch. Unlike a counter in memory, they keep growing across a restart.
-fn wall_clock_ms(cx: &Context) -> u64 {
-    cx.wall_clock().as_millis() as u64
 }
 
 fn main() -> std::process::ExitCode {

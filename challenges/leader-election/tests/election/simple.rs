@@ -1,4 +1,6 @@
-//! Tests what the one-file solution, `src/simple.rs`, states that it tolerates and does not tolerate.
+//! Tests the one-file solution, `src/simple.rs`, beyond the table of faults in `challenges/README.md`.
+
+use std::collections::BTreeSet;
 
 use eddy_harness::check::Analysis;
 use eddy_harness::nemesis::{ClockSkew, Fault, Kill, Target};
@@ -9,7 +11,7 @@ use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context, Result};
 use leader_election::{Clock, Timing, Variant};
 use raft::MemoryDisk;
-use serde_json::json;
+use serde_json::{Value, json};
 use test_support::attack::{Traffic, assert_survives};
 use test_support::controlled_node::ControlledNode;
 
@@ -21,22 +23,17 @@ fn node(cx: &Context) -> Result<AnyNode> {
     Variant::Simple.node(cx, no_disk, Timing::default(), Clock::at_rate(1.0))
 }
 
+/// Runs a configuration with wall clocks that are as wrong as the solution allows.
 fn run(config: &Configuration) -> Run {
-    let simulation = config.simulation().nodes(config.nodes, node);
+    let simulation = config
+        .simulation()
+        .nodes(config.nodes, node)
+        .nemesis(ClockSkew::up_to_ms(400).every(secs(1)));
     simulation.run(config.load())
 }
 
 #[test]
-fn random_faults_are_tolerated_unless_clock_skew_meets_restarts() {
-    for omitted in [FaultKind::ClockSkew, FaultKind::Kill] {
-        swarm()
-            .without(&[omitted])
-            .for_each(3, |config| run(config).assert_valid());
-    }
-}
-
-#[test]
-fn adversary_causes_no_split_brain() {
+fn adversary_causes_no_split_brain_and_no_lower_term() {
     let swarm = swarm().without(&[FaultKind::ClockSkew]);
     assert_survives(swarm, Traffic::BetweenNodes, run);
 }
@@ -71,46 +68,83 @@ fn connected_majority_replaces_its_leader() {
 }
 
 #[test]
-fn clock_skew_with_restarts_can_lower_the_term() {
-    let has_lower_term = (1..=10).any(|seed| {
+fn large_clock_skew_can_lower_the_term_but_leaves_one_leader() {
+    let mut anomalies = BTreeSet::new();
+    for seed in 1..=10 {
         let run = Simulation::new(Seed(seed))
-            .nodes(1, node)
-            .nemesis(ClockSkew::up_to_ms(60_000).between(secs(3), secs(9)))
-            .nemesis(Kill::of(Target::Node(0)).between(secs(4), secs(5)))
-            .run(load(1).time_limit(secs(9)).fault_free_tail(secs(0)));
-        assert_eq!(analysis(&run).split_brain(), ms(0));
+            .nodes(3, node)
+            .nemesis(ClockSkew::up_to_ms(60_000).between(ms(500), secs(9)))
+            .nemesis(Kill::of(Target::Node(1)).between(secs(4), secs(5)))
+            .nemesis(Kill::of(Target::Node(2)).between(secs(4), secs(5)))
+            .run(load(3).time_limit(secs(9)).fault_free_tail(secs(0)));
         let findings = analysis(&run).findings();
-        findings.iter().any(|it| it.anomaly == "term-went-back")
-    });
-    assert!(has_lower_term);
+        anomalies.extend(findings.iter().map(|it| it.anomaly.to_string()));
+    }
+    assert_eq!(Vec::from_iter(anomalies), ["term-went-back"]);
 }
 
-/// The adversary of this seed holds back a renewal until its receiver has led, crashed and restarted.
+/// Runs the node until it sends a message of this type, and returns the body.
+fn await_message(node: &mut ControlledNode, kind: &str) -> Value {
+    for _ in 0..2000 {
+        match node.next_body() {
+            Some(body) if body["type"] == kind => return body,
+            Some(_) => {}
+            None => node.run_for(ms(1)),
+        }
+    }
+    panic!("the node sent no {kind}");
+}
+
 #[test]
-fn renewal_that_is_delayed_across_a_restart_does_not_lower_the_term() {
-    let swarm = swarm().without(&[FaultKind::ClockSkew]).adversary(1.0);
-    let run = run(&swarm.sample(Seed(32)));
-    run.assert_safe();
-    assert!(run.kills() > 0);
+fn renewal_that_arrives_after_the_lease_has_ended_does_not_revive_the_term() {
+    let mut leader = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
+    let mut agree_after = |kind, delay_ms| {
+        let id = await_message(&mut leader, kind)["msg_id"].take();
+        leader.run_for(ms(delay_ms));
+        leader.send(
+            "n1",
+            json!({"type": "answer", "agrees": true, "in_reply_to": id}),
+        );
+    };
+    agree_after("pre_vote", 0);
+    agree_after("vote", 0);
+    agree_after("vote", 0);
+    // One renewal times out, so the next is sent 100 ms before the lease ends.
+    agree_after("vote", 400);
+    agree_after("vote", 200);
+    leader.send("c1", json!({"type": "leader", "msg_id": 1}));
+    assert_eq!(await_message(&mut leader, "error")["code"], 11);
+}
+
+#[test]
+fn delayed_copy_of_a_lease_does_not_outlast_the_original() {
+    let mut voter = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
+    voter.run_for(ms(1010));
+    voter.send("n1", json!({"type": "vote", "msg_id": 1}));
+    voter.send("c1", json!({"type": "leader", "msg_id": 1}));
+    let id = await_message(&mut voter, "copy_lease")["msg_id"].take();
+    voter.run_for(ms(200));
+    voter.send("n1", json!({"type": "copy_lease_ok", "leader": "n1", "term": 7, "remaining": ms(500), "in_reply_to": id}));
+    assert_eq!(await_message(&mut voter, "leader_ok")["term"], 7);
+    voter.run_for(ms(300));
+    voter.send("c1", json!({"type": "leader", "msg_id": 2}));
+    assert_eq!(await_message(&mut voter, "error")["code"], 11);
 }
 
 /// A leader whose clock is more than 1% slower than this voter's would still claim to lead at the last request.
 #[test]
 fn voter_is_bound_for_1010_ms_after_its_start_and_after_a_promise() {
     let mut voter = ControlledNode::start("n0", &["n0", "n1", "n2"], node).expect("it starts");
-    let mut votes_after = |wait_ms, candidate, term: u64| {
+    let mut votes_after = |wait_ms, candidate| {
         voter.run_for(ms(wait_ms));
         // Discard the voter's own pre-votes.
         while voter.next_line().is_some() {}
-        voter.send(
-            candidate,
-            json!({"type": "vote", "msg_id": 1, "term": term}),
-        );
+        voter.send(candidate, json!({"type": "vote", "msg_id": 1}));
         let mut bodies = std::iter::from_fn(|| voter.next_body());
         bodies.find_map(|body| body["agrees"].as_bool())
     };
-    assert_eq!(votes_after(1005, "n1", 5000), Some(false));
-    assert_eq!(votes_after(5, "n1", 5000), Some(true));
-    assert_eq!(votes_after(1005, "n2", 6000), Some(false));
-    assert_eq!(votes_after(5, "n2", 6000), Some(true));
+    assert_eq!(votes_after(1005, "n1"), Some(false));
+    assert_eq!(votes_after(5, "n1"), Some(true));
+    assert_eq!(votes_after(1005, "n2"), Some(false));
+    assert_eq!(votes_after(5, "n2"), Some(true));
 }
