@@ -3,6 +3,7 @@
 
 #[path = "../../../maelstrom/harness/tests/audit/mod.rs"]
 mod audit;
+mod claims;
 mod limits;
 mod options;
 mod sentences;

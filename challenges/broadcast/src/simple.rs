@@ -8,8 +8,8 @@
 //! A batch carries all values in the sender's log that the receiver has not acknowledged. It also acknowledges the
 //! values that came in the opposite direction. If a batch is lost, the next batch carries the same values again.
 //!
-//! This design tolerates partitions and lost, duplicated or reordered messages. It does not tolerate a crash, because
-//! values are stored only in memory. While the hub is unreachable, each leaf holds on to its new values.
+//! This design tolerates partitions, pauses, and lost, duplicated or reordered messages. It does not tolerate a crash,
+//! because values are stored only in memory. While the hub is unreachable, each leaf holds on to its new values.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! The echo challenge in one file: an enum of requests, an enum of replies, and a handler.
 //!
 //! The `glomers` runtime does the rest. It parses each input line, answers `init`, and sends each reply to the right
-//! client. The node has no state, so a crash loses nothing.
+//! client. The node has no state, so it tolerates partitions, pauses, crashes, and lost, duplicated or reordered messages.
 
 use glomers::prelude::*;
 

@@ -8,7 +8,7 @@
 //! values forever. However, a node never reads a state from before its own last write. Each refresh
 //! of the cache therefore begins with a write.
 //!
-//! Partitions are harmless, because nodes talk only to seq-kv. Crashes lose no acknowledged add.
+//! Nodes talk only to seq-kv, so every acknowledged add survives partitions, pauses and crashes.
 //! Adds fail while seq-kv is down. If the network duplicates a compare-and-set, the second copy
 //! fails. If its error arrives before the success reply, the node retries and the add counts twice.
 //! Concurrent adds at one node are correct, but they slow each other down. A refresh reads the keys

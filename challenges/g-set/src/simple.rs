@@ -7,9 +7,9 @@
 //! converge even if messages are duplicated or reordered. Nothing is acknowledged or retried,
 //! because the next message makes up for a lost one.
 //!
-//! The set survives partitions and message loss, and a restarted node gets the set back from its
-//! peers. However, a crash loses the elements that no other node has received yet. Messages grow
-//! with the set, and elements must be integers.
+//! The set tolerates partitions, pauses, crashes, and lost, duplicated or reordered messages. A
+//! restarted node gets the set back from its peers, but loses the elements that no other node had
+//! received. Messages grow with the set, and elements must be integers.
 
 use std::collections::BTreeSet;
 

@@ -9,10 +9,10 @@
 //! peers as one [`Batch`]. A late, duplicated or reordered batch is harmless: each record carries
 //! its offset, a poll stops at the first gap, and committed offsets only grow.
 //!
-//! The design survives partitions, but a `send` times out if its key's leader is unreachable.
-//! Without a partition, replicas lag by at most one round plus one network delay. The design does
-//! not survive a crash: a restarted leader has lost its logs, and assigns the same offsets again.
-//! Also, if the network duplicates a forwarded `send`, the leader appends the message twice.
+//! The design tolerates partitions, pauses, and lost or reordered messages, but a `send` times out
+//! if its key's leader does not answer. Without faults, replicas lag by at most one round plus one
+//! network delay. It does not tolerate a crash: a restarted leader has lost its logs, and assigns the
+//! same offsets again. If the network duplicates a forwarded `send`, the leader appends it twice.
 
 use std::collections::BTreeMap;
 

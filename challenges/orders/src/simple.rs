@@ -8,7 +8,7 @@
 //! A node that takes a position and then crashes leaves a *hole*. The next reader fills the hole with an empty entry.
 //! A position can be written only once, so a writer that was merely slow is refused, and takes a new position.
 //!
-//! Nodes talk only to the two services, so this design tolerates partitions and pauses, and the crash of any number of
+//! Nodes talk only to the two services, so this design tolerates partitions, pauses, and crashes of any number of
 //! nodes. It does not tolerate an outage of either service. It also does not scale: every node reads every entry, and
 //! the log is never shortened, so a restarted node must read all of it before it replies.
 

@@ -9,9 +9,9 @@
 //! only grow, so the greater value is the later one. A signed total can also shrink, so here the
 //! version tells which is later. The two designs converge to the same sum.
 //!
-//! The counter tolerates partitions and lost, duplicated or reordered messages. A restart never
-//! overwrites a total, because each *incarnation* (one run of a node) has its own total. However, a
-//! crash loses the additions that no other node has received. The state grows with every restart.
+//! The counter tolerates partitions, pauses, crashes, and lost, duplicated or reordered messages.
+//! However, a crash loses the additions that no other node has received. Each *incarnation* (one
+//! run of a node) has its own total, so a restart overwrites nothing, but makes the state grow.
 
 use std::collections::BTreeMap;
 

@@ -6,8 +6,8 @@
 //! has committed first, the compare-and-set fails and the transaction starts over. This is
 //! *optimistic concurrency control*. A node commits its waiting transactions as one batch.
 //!
-//! Nodes talk only to lin-kv and keep only a cache, so they tolerate partitions and crashes. They
-//! do not tolerate a lin-kv outage or duplicated messages. If a compare-and-set is duplicated, the
+//! A node talks only to lin-kv and keeps only a cache, so it tolerates partitions, pauses and crashes.
+//! It does not tolerate a lin-kv outage or duplicated messages. If a compare-and-set is duplicated, the
 //! second copy fails. A node that gets this error before the success reply commits the batch twice.
 //! Also, all writers contend for the root, and old leaves are never deleted.
 

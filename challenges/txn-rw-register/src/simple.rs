@@ -8,7 +8,7 @@
 //! step, so no client sees half of a transaction. If a transaction writes a register twice, other transactions never
 //! see the first value. The result is *read atomic* isolation, which is stronger than read committed.
 //!
-//! This solution survives partitions and lost, duplicated or reordered messages. It does not survive a crash: a
+//! This solution survives partitions, pauses, and lost, duplicated or reordered messages, but not a crash. A
 //! restarted node is empty, and nobody sends it the earlier writes again. Like every totally available store, it allows
 //! stale reads and lost updates.
 

@@ -1,8 +1,8 @@
 //! A one-file solution for unique IDs. Each ID consists of the node's name and a counter.
 //!
 //! Each node has a different name, and its counter never repeats, so no coordination is needed. The
-//! IDs stay unique under any network fault. They can repeat after a restart, however, because the
-//! restarted node counts from 1 again.
+//! design tolerates partitions, pauses, and lost, duplicated or reordered messages. IDs can repeat
+//! after a restart, however, because the restarted node counts from 1 again.
 
 use glomers::prelude::*;
 

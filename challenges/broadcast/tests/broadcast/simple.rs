@@ -4,8 +4,7 @@ use broadcast::Variant;
 use eddy_harness::nemesis::{Fault, Partition};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
-use eddy_harness::workload;
+use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use glomers::{AnyNode, Context};
 
 use crate::common::{assert_converged_after, load};
@@ -61,17 +60,4 @@ fn idle_cluster_stops_sending_messages() {
     // batch of values within the first 4 s of that idle period.
     assert!(last_batch.expect("nodes send batches").time < secs(6));
     assert!(run.virtual_time() > secs(12));
-}
-
-#[test]
-fn no_value_is_lost_under_random_non_crash_faults() {
-    // A swarm test runs many seeds, and generates a random cluster, load and set of faults from each seed.
-    let swarm = Swarm::of(workload::Broadcast)
-        .nodes(1..=12)
-        .latency_up_to(ms(200))
-        .without(&[FaultKind::Kill]);
-    swarm.for_each(5, |config| {
-        let simulation = config.simulation().nodes(config.nodes, node);
-        simulation.run(config.load()).assert_valid();
-    });
 }

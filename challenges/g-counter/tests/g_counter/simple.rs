@@ -62,18 +62,6 @@ fn total_beyond_64_bits_passes_through_seq_kv_exactly() {
     }
 }
 
-#[test]
-fn sum_is_correct_despite_partitions_and_latency() {
-    for_seeds(3, |seed| {
-        Simulation::new(seed)
-            .nodes(3, node)
-            .latency(Latency::exponential(ms(50)))
-            .nemesis(Partition::any().every(secs(2)))
-            .run(load().time_limit(secs(10)).concurrency(12))
-            .assert_valid();
-    });
-}
-
 /// The nodes keep their counts in a key-value store. They restart so quickly in this test that a request from a node's
 /// old process can reach the store after a request from its new process.
 #[test]

@@ -3,9 +3,8 @@
 use eddy_harness::history::Kind;
 use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
+use eddy_harness::simulation::{Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
-use eddy_harness::workload;
 use glomers::{AnyNode, Context};
 use kafka::Variant;
 use serde_json::{Value, json};
@@ -56,29 +55,4 @@ fn offsets_committed_during_a_partition_reach_every_node() {
         .collect();
     assert!(run.net().dropped > 0, "the partition dropped no messages");
     assert_eq!(listed_offsets[..3], vec![json!({"a": 5, "b": 1}); 3]);
-}
-
-#[test]
-fn random_faults_cause_no_anomalies() {
-    // A `Swarm` generates a random test configuration from each seed: a cluster, a load and a set of faults. Each run
-    // lasts 12 s, and the last 4 s are free of faults. This test tries three seeds. It never kills nodes or duplicates
-    // messages.
-    let swarm = Swarm::of(workload::Kafka)
-        .nodes(2..=5)
-        .rate(50.0..=200.0)
-        .latency_up_to(ms(100))
-        .time_limit(secs(12), secs(4))
-        .without(&[FaultKind::Kill, FaultKind::Duplication]);
-    swarm.for_each(3, |config| {
-        let simulation = config.simulation().nodes(config.nodes, node);
-        let run = simulation.check_convergence().run(config.load());
-        run.assert_valid();
-        assert!(
-            !run.warnings()
-                .iter()
-                .any(|warning| warning.kind.proves_bug()),
-            "{:?}",
-            run.warnings()
-        );
-    });
 }

@@ -1,9 +1,9 @@
-//! Tests what the one-file solution, `src/simple.rs`, states that it tolerates and does not tolerate.
+//! Tests the one-file solution, `src/simple.rs`, beyond the table of faults in `challenges/README.md`.
 
-use eddy_harness::nemesis::{Fault, Kill, Partition, Target};
+use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{FaultKind, Simulation, secs};
+use eddy_harness::simulation::{Simulation, secs};
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
 use orders::{Options, Variant};
@@ -12,7 +12,6 @@ use serde_json::{Value, json};
 use test_support::controlled_node::ControlledNode;
 
 use crate::cluster::{LATENCY, load};
-use crate::swarm::{has_sold_nothing, swarm};
 
 fn node(cx: &Context) -> Result<AnyNode> {
     let no_storage =
@@ -27,15 +26,6 @@ fn cluster() -> Simulation {
 }
 
 #[test]
-fn every_request_succeeds_during_a_partition() {
-    let run = cluster()
-        .nemesis(Partition::halves().between(secs(1), secs(3)))
-        .run(load().time_limit(secs(3)).fault_free_tail(secs(0)));
-    run.assert_valid();
-    assert_eq!(run.ok_fraction(), 1.0);
-}
-
-#[test]
 fn crash_of_all_nodes_loses_nothing() {
     let run = (0..3)
         .map(|node| Kill::of(Target::Node(node)).between(secs(2), secs(3)))
@@ -43,19 +33,6 @@ fn crash_of_all_nodes_loses_nothing() {
         .run(load().time_limit(secs(4)).fault_free_tail(secs(0)));
     run.assert_valid();
     assert_eq!(run.kills(), 3);
-}
-
-#[test]
-fn random_faults_are_tolerated() {
-    // The nodes send each other nothing, so faults of their links would have no effect.
-    let swarm = swarm().without(&FaultKind::OF_LINKS);
-    swarm.time_limit(secs(6), secs(2)).for_each(3, |config| {
-        let simulation = config.simulation().nodes(config.nodes, node);
-        let run = simulation.run(config.load());
-        if run.failure().is_some() || !has_sold_nothing(&run) {
-            run.assert_safe();
-        }
-    });
 }
 
 /// A node whose services are played by the test.

@@ -1,0 +1,185 @@
+//! Simulates each cell of the table. The fault lasts for so long that a solution cannot pass by waiting for its end.
+
+use std::time::Duration;
+
+use eddy_harness::history::{Kind, Process};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{FaultKind, Run, Simulation, for_seeds, secs};
+use eddy_harness::steering::Command;
+use rand::RngExt;
+use rand::seq::SliceRandom;
+
+use super::super::limits::is_unserved;
+use super::table::{Row, Service, rows};
+use super::{MAX_LATENCY, RATE, cut, node_names, schedule};
+
+/// How long a cluster may take to adapt after a fault begins or ends. Maelstrom waits as long before its final reads.
+const GRACE: Duration = secs(10);
+
+/// How long requests are observed after that, and how long each of them may take.
+const WINDOW: Duration = secs(5);
+
+/// The fault outlasts the grace period, the window, and the window's last request.
+const BEGINS_AT: Duration = secs(5);
+const ENDS_AT: Duration = secs(25);
+
+/// The solutions whose nodes send each other nothing, so that a network fault has no message to hit.
+const WITHOUT_PEER_MESSAGES: [&str; 5] = [
+    "echo",
+    "unique-ids",
+    "g-counter",
+    "txn-list-append",
+    "orders",
+];
+
+#[test]
+#[ignore = "slow; `make ci` runs it"]
+fn solutions_serve_during_and_after_each_fault() {
+    for row in rows() {
+        for (&fault, &service) in &row.faults {
+            for_seeds(2, |seed| assert_tolerates(&row, fault, service, seed));
+        }
+    }
+}
+
+fn assert_tolerates(row: &Row, fault: FaultKind, service: Service, seed: Seed) {
+    let case = format!("{} under {fault:?}", row.challenge);
+    let mut rng = seed.stream(&case);
+    let mut nodes = node_names(if seed.0.is_multiple_of(2) { 3 } else { 5 });
+    nodes.shuffle(&mut rng);
+    let (minority, majority) = nodes.split_at(nodes.len() / 2);
+    let mut timeline = timeline(fault, minority, majority, &mut rng);
+    if service == Service::AllButLossy {
+        // The latest writes get time to reach another node.
+        timeline.push((BEGINS_AT - secs(2), Command::Traffic { rate: 0.0 }));
+        timeline.push((BEGINS_AT + secs(1), Command::Traffic { rate: RATE }));
+    }
+    // With more than two clients per node, the lin-kv workload sends hardly any requests to some nodes.
+    let clients_per_node = if row.has_queues() { 20 } else { 2 };
+    let load = row
+        .load()
+        .concurrency(clients_per_node * nodes.len())
+        .time_limit(ENDS_AT + GRACE + WINDOW);
+    let run = Simulation::new(seed)
+        .nodes(nodes.len(), row.node_factory())
+        .latency(Latency::constant(MAX_LATENCY / rng.random_range(1..=2)))
+        .commands(schedule(timeline))
+        .check_convergence()
+        .note(format_args!("{case}, with the minority {minority:?}"))
+        .run(load);
+    run.assert_passed();
+
+    let hits_links = FaultKind::OF_LINKS.contains(&fault);
+    let is_immune = hits_links && WITHOUT_PEER_MESSAGES.contains(&&*row.challenge);
+    assert_eq!(
+        had_effect(fault, &run),
+        !is_immune,
+        "the effect of the fault: {case}"
+    );
+
+    let running = if hits_links { &nodes } else { majority };
+    let adapted_at = BEGINS_AT + GRACE;
+    match service {
+        Service::All | Service::AllButLossy => assert_serve(&case, &run, running, adapted_at),
+        Service::Quorum => assert_serve(&case, &run, majority, adapted_at),
+        Service::Partial => {
+            let serves = |node: &String| tally(&run, node, adapted_at).served > 0;
+            assert!(running.iter().any(serves), "{case}: no node served");
+        }
+        Service::MayStall => {}
+    }
+    assert_serve(&case, &run, &nodes, ENDS_AT + GRACE);
+}
+
+/// Returns the commands that begin and end a fault.
+fn timeline(
+    fault: FaultKind,
+    minority: &[String],
+    majority: &[String],
+    rng: &mut impl RngExt,
+) -> Vec<(Duration, Command)> {
+    let on_network = |begin| vec![(BEGINS_AT, begin), (ENDS_AT, Command::Heal)];
+    let on_minority = |begin: fn(String) -> Command, end: fn(String) -> Command| {
+        minority
+            .iter()
+            .flat_map(|node| {
+                [
+                    (BEGINS_AT, begin(node.clone())),
+                    (ENDS_AT, end(node.clone())),
+                ]
+            })
+            .collect()
+    };
+    match fault {
+        FaultKind::Partition => on_network(cut(minority, majority, false)),
+        FaultKind::OneWay if rng.random() => on_network(cut(minority, majority, true)),
+        FaultKind::OneWay => on_network(cut(majority, minority, true)),
+        FaultKind::Loss => on_network(Command::Lose { share: 0.1 }),
+        FaultKind::Duplication => on_network(Command::Duplicate { share: 0.3 }),
+        // A round trip stays below the runtime's call timeout of 1 s.
+        FaultKind::Delays => on_network(Command::Delay {
+            share: 0.3,
+            up_to_ms: 400,
+        }),
+        FaultKind::Pause => on_minority(
+            |node| Command::Pause { node },
+            |node| Command::Resume { node },
+        ),
+        FaultKind::Kill => on_minority(
+            |node| Command::Kill { node },
+            |node| Command::Restart { node },
+        ),
+        _ => unreachable!("the table has no column for {fault:?}"),
+    }
+}
+
+fn had_effect(fault: FaultKind, run: &Run) -> bool {
+    match fault {
+        FaultKind::Partition | FaultKind::OneWay => run.net().dropped > 0,
+        FaultKind::Loss => run.net().lost > 0,
+        FaultKind::Duplication => run.net().duplicated > 0,
+        FaultKind::Delays => run.net().delayed > 0,
+        FaultKind::Pause => run.pauses() > 0,
+        FaultKind::Kill => run.kills() > 0,
+        _ => unreachable!("the table has no column for {fault:?}"),
+    }
+}
+
+/// Asserts that each of the nodes got requests in the window that begins at `from`, and served all of them.
+fn assert_serve(case: &str, run: &Run, nodes: &[String], from: Duration) {
+    for node in nodes {
+        let Tally { sent, served } = tally(run, node, from);
+        assert!(
+            sent > 0 && served == sent,
+            "{case} from {BEGINS_AT:?} to {ENDS_AT:?}: {node} served {served} of the {sent} requests \
+             sent in the {WINDOW:?} after {from:?}"
+        );
+    }
+}
+
+#[derive(Default)]
+struct Tally {
+    sent: usize,
+    served: usize,
+}
+
+/// Counts the requests to `node` in the window that begins at `from`.
+fn tally(run: &Run, node: &str, from: Duration) -> Tally {
+    let nodes = &run.settings().nodes;
+    let mut tally = Tally::default();
+    for completion in run.history().iter().filter(|it| it.kind != Kind::Invoke) {
+        if let Process::Client(process) = completion.process
+            && nodes[process as usize % nodes.len()] == node
+            // The kafka workload crashes its own clients, which sends no request.
+            && completion.f != "crash"
+            && let Some(invocation) = run.history().invocation(completion)
+            && (from..from + WINDOW).contains(&invocation.time)
+        {
+            let is_in_time = completion.time < invocation.time + WINDOW;
+            tally.sent += 1;
+            tally.served += usize::from(is_in_time && !is_unserved(completion));
+        }
+    }
+    tally
+}

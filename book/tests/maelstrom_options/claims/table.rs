@@ -1,0 +1,137 @@
+//! Reads the table of tolerated faults in `challenges/README.md`, and compares it with the solutions' headers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use eddy_harness::simulation::FaultKind;
+
+/// A column of the table.
+struct Column {
+    heading: &'static str,
+    fault: FaultKind,
+    /// The word with which a header claims the fault.
+    word: &'static str,
+}
+
+const fn column(heading: &'static str, fault: FaultKind, word: &'static str) -> Column {
+    Column {
+        heading,
+        fault,
+        word,
+    }
+}
+
+const COLUMNS: [Column; 7] = [
+    column("partition", FaultKind::Partition, "partitions"),
+    // Maelstrom's own partitions can cut a link in one direction.
+    column("one-way partition", FaultKind::OneWay, "partitions"),
+    column("loss", FaultKind::Loss, "lost"),
+    column("duplication", FaultKind::Duplication, "duplicated"),
+    column("reordering", FaultKind::Delays, "reordered"),
+    column("pause", FaultKind::Pause, "pauses"),
+    column("crash", FaultKind::Kill, "crashes"),
+];
+
+/// The requests that must succeed while a fault lasts. The text below the table defines the values.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Service {
+    All,
+    AllButLossy,
+    Quorum,
+    Partial,
+    MayStall,
+}
+
+/// What one solution claims.
+pub struct Row {
+    pub challenge: String,
+    pub faults: BTreeMap<FaultKind, Service>,
+}
+
+pub fn rows() -> Vec<Row> {
+    let page = fs::read_to_string(challenges().join("README.md")).expect("the page exists");
+    let headings = format!(
+        "| solution | {} |",
+        COLUMNS.map(|it| it.heading).join(" | ")
+    );
+    let (_, table) = page
+        .split_once(&headings)
+        .expect("the table has these columns");
+    table
+        .lines()
+        .skip(2)
+        .take_while(|line| line.starts_with('|'))
+        .map(parse_row)
+        .collect()
+}
+
+fn parse_row(line: &str) -> Row {
+    let cells: Vec<&str> = line.trim_matches('|').split('|').map(str::trim).collect();
+    assert_eq!(cells.len(), 1 + COLUMNS.len(), "cells in {line}");
+    let mut faults = BTreeMap::new();
+    for (column, &cell) in COLUMNS.iter().zip(&cells[1..]) {
+        let service = match cell {
+            "all" => Service::All,
+            "all, lossy" => Service::AllButLossy,
+            "quorum" => Service::Quorum,
+            "some" => Service::Partial,
+            "may stall" => Service::MayStall,
+            "–" => continue,
+            _ => panic!("{cell:?} is not in the table's legend: {line}"),
+        };
+        faults.insert(column.fault, service);
+    }
+    Row {
+        challenge: cells[0].to_owned(),
+        faults,
+    }
+}
+
+fn challenges() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges")
+}
+
+/// Returns the faults that follow "tolerates" or "survives" in a sentence of a source file's header.
+fn claimed_faults(source: &str) -> BTreeSet<FaultKind> {
+    let header: String = source
+        .lines()
+        .map_while(|line| line.strip_prefix("//!"))
+        .collect();
+    let claims: String = header
+        .split('.')
+        .filter_map(|sentence| {
+            sentence
+                .split_once("tolerates")
+                .or(sentence.split_once("survives"))
+        })
+        .map(|(_, claim)| claim)
+        .collect();
+    COLUMNS
+        .iter()
+        .filter(|column| claims.contains(column.word))
+        .map(|column| column.fault)
+        .collect()
+}
+
+#[test]
+fn every_solution_has_a_row_that_matches_its_header() {
+    let rows = rows();
+    let mut solution_count = 0;
+    for folder in fs::read_dir(challenges()).unwrap().map(Result::unwrap) {
+        let path = folder.path().join("src/simple.rs");
+        if !path.exists() {
+            continue;
+        }
+        solution_count += 1;
+        let Some(row) = rows.iter().find(|row| folder.file_name() == *row.challenge) else {
+            panic!("{path:?} needs a row in the table of faults in challenges/README.md");
+        };
+        assert_eq!(
+            claimed_faults(&fs::read_to_string(&path).unwrap()),
+            row.faults.keys().copied().collect(),
+            "what {path:?} \"tolerates\" (left) differs from its row in challenges/README.md (right)"
+        );
+    }
+    assert_eq!(rows.len(), solution_count, "a row has no solution");
+}
