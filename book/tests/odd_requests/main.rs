@@ -1,7 +1,8 @@
 //! Tests that no request halts a solution. The tests cover the one-file and the hardened solution of every challenge.
 //!
 //! Each test sends unusual requests to a cluster, which may accept or refuse them. Afterward, every node must still
-//! serve ordinary requests, and a write at any node must still reach all nodes.
+//! serve ordinary requests, and a write at any node must still reach all nodes. A message of the nodes' own protocol
+//! must be refused if a client sends it.
 
 mod cluster;
 mod odd;
@@ -58,7 +59,7 @@ fn failures_after_odd_values(solution: &Solution) -> Vec<String> {
 }
 
 #[test]
-fn client_that_imitates_a_node_halts_no_solution() {
+fn client_that_imitates_a_node_is_refused_and_halts_no_solution() {
     let mut failures = Vec::new();
     for solution in solutions() {
         let mut bodies = Vec::new();
@@ -77,8 +78,19 @@ fn client_that_imitates_a_node_halts_no_solution() {
             body.as_object_mut().expect("an object").remove("msg_id");
             shapes.insert((body["type"].to_string(), odd::pointers(&body)), body);
         }
-        failures.extend(solution.failure_after(async |cluster| {
+        let requests = solution.challenge.workload.requests();
+        let failure = solution.failure_after(async |cluster| {
             for ((_, pointers), body) in &shapes {
+                // A node may also pass on a client's request unchanged.
+                let is_for_clients = requests
+                    .iter()
+                    .any(|spec| spec.request["type"] == body["type"]);
+                if !is_for_clients && !all_nodes_refuse(cluster, body).await {
+                    failures.push(format!(
+                        "{}: a client gets no error for {body}",
+                        solution.name()
+                    ));
+                }
                 let is_number =
                     |pointer: &&String| body.pointer(pointer).is_some_and(Value::is_u64);
                 for pointer in pointers.iter().filter(is_number) {
@@ -89,7 +101,8 @@ fn client_that_imitates_a_node_halts_no_solution() {
                     }
                 }
             }
-        }));
+        });
+        failures.extend(failure);
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
@@ -220,6 +233,17 @@ async fn serve(cluster: &Cluster, node: &str, request: &Value) -> Result<String,
         return Err(format!("{node} replies to {request} with {reply}"));
     }
     Ok(reply)
+}
+
+/// Returns whether every node answers `request` with an error.
+async fn all_nodes_refuse(cluster: &Cluster, request: &Value) -> bool {
+    for node in NODES {
+        let reply = cluster.call(node, &request.to_string()).await;
+        if !reply.is_some_and(|reply| reply.starts_with(r#"{"type":"error""#)) {
+            return false;
+        }
+    }
+    true
 }
 
 async fn send_to_all(cluster: &Cluster, body: &str) {

@@ -88,6 +88,7 @@ impl Node for Broadcast {
                 messages: self.seen.borrow().clone(),
             }),
             Request::Batch(batch) => {
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 self.receive(batch, cx);
                 None
             }

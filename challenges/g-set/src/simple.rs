@@ -62,6 +62,7 @@ impl Node for MyNode {
             }),
             // Merge the sender's replica into ours. Gossip gets no reply.
             Request::Gossip { elements } => {
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 ours.extend(elements);
                 None
             }

@@ -75,6 +75,7 @@ impl Node for Broadcast {
                 messages: self.values.borrow_mut().as_json(),
             }),
             Request::Gossip(gossip) => {
+                cx.refuse_clients()?;
                 let mut values = self.values.borrow_mut();
                 for (_origin, value) in self.dissemination.handle(cx.sender(), gossip) {
                     values.insert(value);

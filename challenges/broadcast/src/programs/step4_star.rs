@@ -55,6 +55,7 @@ impl Node for MyNode {
                 messages: self.values.borrow().clone(),
             },
             Request::Forward { values } => {
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 for value in values {
                     self.learn(value, cx);
                 }

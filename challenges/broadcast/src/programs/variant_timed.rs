@@ -71,6 +71,7 @@ impl Node for MyNode {
                 messages: self.values.borrow().clone(),
             },
             Request::Forward { values } => {
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 if *cx.nodes()[0] == *cx.sender() {
                     let sent_at = Instant::now() - self.hub_latency.get();
                     self.last_round_sent_at.set(Some(sent_at));

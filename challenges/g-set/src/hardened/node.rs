@@ -117,6 +117,7 @@ impl<S: Step> Node for StepNode<S> {
                 value: self.set.snapshot(),
             },
             Request::Gossip(message) => {
+                cx.refuse_clients()?;
                 for element in self.step.elements(message, cx) {
                     self.set.insert(element);
                 }

@@ -44,6 +44,7 @@ impl Node for MyNode {
                 value: ours.clone(),
             }),
             Request::Gossip { element } => {
+                cx.refuse_clients()?; // Fails unless the sender is a node.
                 ours.insert(element);
                 None
             }

@@ -103,12 +103,18 @@ impl Node for MyNode {
             Request::ListCommittedOffsets { keys } => Reply::ListCommittedOffsetsOk {
                 offsets: self.list_committed(keys, cx).await?,
             },
-            Request::Copy(entries) => Reply::CopyOk {
-                length: self.store(entries),
-            },
-            Request::Logs => Reply::LogsOk {
-                logs: self.logs.borrow().clone(),
-            },
+            Request::Copy(entries) => {
+                cx.refuse_clients()?;
+                Reply::CopyOk {
+                    length: self.store(entries),
+                }
+            }
+            Request::Logs => {
+                cx.refuse_clients()?;
+                Reply::LogsOk {
+                    logs: self.logs.borrow().clone(),
+                }
+            }
         })
     }
 }

@@ -93,6 +93,7 @@ impl<S: Step> Node for StepNode<S> {
                 value: try_into_i64(self.0.wide_value())?,
             },
             Request::Gossip(message) => {
+                cx.refuse_clients()?;
                 self.0.receive(message, cx);
                 Reply::GossipOk {}
             }

@@ -138,6 +138,7 @@ impl Node for Registers {
                 Some(Reply::TxnOk { txn })
             }
             Request::Gossip(gossip) => {
+                cx.refuse_clients()?;
                 self.apply_gossip(cx.sender(), gossip);
                 None
             }
