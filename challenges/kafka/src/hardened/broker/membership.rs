@@ -55,6 +55,12 @@ impl Broker {
             ));
         }
         let is_new_epoch = shard.apply_leadership(new_record, self.me, node_count);
+        if self.is_recovering && self.is_back_in_sync() {
+            self.is_recovering = false;
+            // `DESIGN.md` tells operators to wait for this line.
+            self.log_lines.push("this node is back in sync".to_owned());
+        }
+        let shard = &self.shards[shard_index];
         if !shard.is_leader() {
             // If the previous leader left requests unanswered, resend them to the new leader immediately.
             let has_pending_requests = !shard.requests.is_empty();
@@ -70,6 +76,20 @@ impl Broker {
             }
         }
         self.schedule_replication(shard_index, now);
+    }
+
+    /// Returns whether every shard has this incarnation as an in-sync replica, or has all its replicas on other nodes.
+    fn is_back_in_sync(&self) -> bool {
+        let is_restored = |record: &Leadership| {
+            let others = record
+                .in_sync
+                .iter()
+                .filter(|member| member.node != self.me.node);
+            record.is_in_sync(self.me) || others.count() >= self.settings.replicas
+        };
+        self.shards
+            .iter()
+            .all(|shard| shard.leadership.as_ref().is_some_and(is_restored))
     }
 
     /// Handles the outcome of a proposal. `leadership` is the record that lin-kv now holds.

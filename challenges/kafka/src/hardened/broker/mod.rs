@@ -46,6 +46,8 @@ pub struct Broker {
     offsets: BTreeMap<Rc<str>, u64>,
     proposals: VecDeque<Proposal>,
     membership_check_at: Instant,
+    /// Whether this node has restarted, and has not yet logged that it is back in sync.
+    is_recovering: bool,
     /// Diagnostic messages that the caller has not collected yet.
     log_lines: Vec<String>,
 }
@@ -66,6 +68,7 @@ impl Broker {
             offsets: BTreeMap::new(),
             proposals: VecDeque::new(),
             membership_check_at: Instant::now(),
+            is_recovering: false,
             log_lines: Vec::new(),
         }
     }
@@ -84,6 +87,7 @@ impl Broker {
         if incarnation > 1 {
             let line = format!("incarnation {incarnation} starts without data");
             self.log_lines.push(line);
+            self.is_recovering = true;
             return;
         }
         let node_count = self.shards.len();

@@ -5,7 +5,12 @@
 //! cluster. `run_until_proposal(1000, &[2])` runs that broker for up to 1000 ms, during which only `n2` replies to it.
 //! `first_incarnation_of(1)` is `n1` before any restart.
 
+use tokio::time::Instant;
+
 use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
+use crate::hardened::broker::Broker;
+use crate::hardened::leadership::{Leadership, Member};
+use crate::hardened::settings::Settings;
 
 #[test]
 fn healthy_cluster_makes_no_proposals() {
@@ -117,4 +122,28 @@ fn only_a_new_record_produces_a_log_line() {
     n2.broker.apply_leadership(0, new_record, n2.now);
     let line = "shard 0, version 1: led by n1 in epoch 1, in sync [1, 2]";
     assert_eq!(n2.broker.take_log_lines(), [line]);
+}
+
+#[test]
+fn restarted_node_logs_once_that_no_shard_lacks_a_replica() {
+    let now = Instant::now();
+    let mut n3 = Broker::new(3, 4, Settings::default());
+    n3.start(2, now);
+    let [n0, n1, n2, old_n3] = [0, 1, 2, 3].map(first_incarnation_of);
+    let new_n3 = n3.me;
+    let mut record = Leadership::initial(0, 4, 3);
+    let mut is_logged_after = |shard, in_sync: &[Member]| {
+        record = record.with_in_sync(in_sync.to_vec());
+        n3.apply_leadership(shard, record.clone(), now);
+        n3.take_log_lines()
+            .iter()
+            .any(|line| line == "this node is back in sync")
+    };
+    assert!(!is_logged_after(0, &[n0, n1, n2]));
+    assert!(!is_logged_after(1, &[n0, n1, new_n3]));
+    assert!(!is_logged_after(2, &[n0, new_n3]));
+    assert!(!is_logged_after(3, &[n0, n1, old_n3]));
+    assert!(!is_logged_after(3, &[n0, n1]));
+    assert!(is_logged_after(3, &[n0, n1, new_n3]));
+    assert!(!is_logged_after(2, &[n0, n1, new_n3]));
 }
