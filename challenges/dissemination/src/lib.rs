@@ -2,7 +2,8 @@
 //!
 //! A node [publishes](Dissemination::publish) items, and every other node receives each item once, in publication
 //! order. This guarantee holds despite lost, duplicated or reordered messages, network partitions, and crashes of other
-//! nodes. The solutions to `broadcast`, `g-set`, `pn-counter` and `txn-rw-register` all use this crate.
+//! nodes. Items are only in memory, so a crash loses those that no other node has yet.
+//! The solutions to `broadcast`, `g-set`, `pn-counter` and `txn-rw-register` all use this crate.
 //!
 //! ```no_run
 //! use dissemination::{Dissemination, Gossip, Windows};

@@ -4,6 +4,7 @@ mod backlog;
 mod bounds;
 mod groups;
 mod restarts;
+mod shortcuts;
 mod silence;
 mod star;
 
@@ -58,8 +59,6 @@ struct Cluster<T: Item> {
     has_anti_entropy: bool,
     /// The number of messages that each node has sent or received.
     message_counts_by_node: Vec<u64>,
-    /// Whether each node has received an echo since its start, and so has measured a round trip.
-    knows_round_trip: Vec<bool>,
     named_hubs: BTreeMap<(usize, bool), usize>,
     /// When each node is polled next. As in the runtime, that happens only after an event or at the node's deadline.
     poll_at: Vec<Option<Instant>>,
@@ -100,7 +99,6 @@ impl<T: Item + PartialEq> Cluster<T> {
             offer_count: 0,
             has_anti_entropy: true,
             message_counts_by_node: vec![0; node_count],
-            knows_round_trip: vec![false; node_count],
             named_hubs: BTreeMap::new(),
             poll_at: vec![Some(now); node_count],
             start: now,
@@ -129,7 +127,6 @@ impl<T: Item + PartialEq> Cluster<T> {
             self.now,
         );
         self.poll_at[node] = Some(self.now);
-        self.knows_round_trip[node] = false;
         self.data[node].clear();
         self.received[node].clear();
         self.received_at[node].clear();
@@ -210,8 +207,6 @@ impl<T: Item + PartialEq> Cluster<T> {
             {
                 let (from, to, gossip) = entry.remove();
                 self.message_counts_by_node[to] += 1;
-                self.knows_round_trip[to] |=
-                    gossip.head.as_ref().is_some_and(|it| it.echo.is_some());
                 let received = self.nodes[to].receive(from, gossip, self.now);
                 self.received_at[to].extend(received.iter().map(|_| self.now));
                 for (origin, item) in &received {
@@ -291,7 +286,7 @@ fn seeds(count: u64) -> Range<u64> {
     0..(count * percent).div_ceil(100)
 }
 
-fn secs(count: u64) -> Duration {
+const fn secs(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 

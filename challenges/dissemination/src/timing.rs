@@ -26,8 +26,9 @@ pub(crate) const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// later.
 pub(crate) const MAX_ACK_DELAY: Duration = Duration::from_millis(2500);
 
-/// The shortest interval between the probes of a suspect. The rest of the 2 s recovery bound is needed for
-/// [`REPAIR_DELAY`] and for the messages that exchange the missing items.
+/// The shortest interval between the probes of a suspect.
+///
+/// With less, a partition costs more messages. With more, the nodes notice its end later.
 const MIN_RETRY: Duration = Duration::from_millis(800);
 
 /// The longest interval between the probes of a suspect, which bounds the recovery from a long outage.

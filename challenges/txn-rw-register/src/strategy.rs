@@ -23,7 +23,7 @@ pub enum Variant {
     Clocks,
     /// The one-file solution: the last write wins, and writes are replicated in batches.
     Simple,
-    /// The hardened solution: replicate periodically, and restore a restarted node's data.
+    /// The hardened solution: replicate periodically. A restart loses the writes that no other node has yet.
     #[value(name = "hardened", alias = "rounds")]
     Rounds,
 }

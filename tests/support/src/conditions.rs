@@ -12,6 +12,9 @@ use rand::RngExt;
 /// The highest one-way latency for which bounds are stated. It is that of challenges 3d and 3e.
 pub const MAX_LATENCY: Duration = ms(100);
 
+/// The highest one-way latency of a *fast* network. Any other network is *slow*.
+pub(crate) const MAX_FAST_LATENCY: Duration = ms(10);
+
 /// How long a node waits for its first request before it starts its background work. See `Context::wait_for_cluster`.
 pub const WAIT_FOR_CLUSTER: Duration = secs(5);
 

@@ -1,4 +1,7 @@
-//! The test of the recovery bounds that each challenge's `DESIGN.md` states.
+//! The recovery bounds that `docs/performance.md` states, and their test.
+//!
+//! Each bound adds up the protocol's timeouts, and rounds the sum up generously. If a seed exceeds a bound, look for a bug
+//! or for a timeout that the sum lacks. Don't adjust the bound to the seed.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -38,21 +41,44 @@ pub struct Bounds {
 }
 
 impl Bounds {
-    /// The bounds of the solutions that reply without waiting for another server. On Maelstrom's network, a request can
-    /// still queue behind a message from another node.
+    /// The bounds of the solutions that reply without waiting for another node.
+    ///
+    /// In `dissemination`, a restart takes longest: 5 s of waiting for the cluster, 1.2 s until the hellos, and two rounds
+    /// of up to 2 s. After a partition of 30 s, two probes of 2 s and a backoff of 1.5 s precede those rounds. Either sum is
+    /// about 10 s. g-counter needs the same wait and one refresh. A failover waits for no timeout.
     pub const ALWAYS_AVAILABLE: Self = Self {
-        recovery: Bound::of(secs(4)),
-        failover: Bound::of(ms(100)).plus_round_trips(1),
+        recovery: Bound::fast_and_slow(secs(15), secs(20)),
+        failover: Bound::of(secs(1)),
     };
 
-    /// Returns the bounds of a solution that forwards requests to a leader. They grow with the cluster because Eddy asks
-    /// one node after another, and retries a failed request only in its next round. A failover's round has one write per
-    /// node. A recovery's round can have several reads per node, so its `round_trips_per_node` depend on the workload.
-    pub const fn with_leader(node_count: usize, round_trips_per_node: u32) -> Self {
-        let node_count = node_count as u32;
-        Self {
-            recovery: Bound::of(secs(3)).plus_round_trips(round_trips_per_node * node_count),
-            failover: Bound::of(secs(4)).plus_round_trips(2 * node_count),
+    /// The bounds of the solutions with leaders, on up to 7 nodes.
+    ///
+    /// Raft needs 2.4 s for three elections, after at most 5 s of waiting for the cluster. kafka replaces a node after at
+    /// most 5 s. A request to the old leader takes another second to time out. The slow network adds 10 s, which pay for 50
+    /// round trips: the protocol's, and those of a client that tries one node after another.
+    #[doc(hidden)]
+    pub const WITH_LEADER: Self = Self {
+        recovery: Bound::fast_and_slow(secs(10), secs(20)),
+        failover: Bound::fast_and_slow(secs(10), secs(20)),
+    };
+
+    /// The same on up to 25 nodes. The timeouts are equal, but reading everything back from every node takes longer.
+    #[doc(hidden)]
+    pub const LARGE_WITH_LEADER: Self = Self {
+        recovery: Bound::fast_and_slow(secs(15), secs(60)),
+        ..Self::WITH_LEADER
+    };
+
+    /// Returns the bounds of a solution with leaders.
+    #[doc(hidden)]
+    #[deprecated(
+        note = "the bounds no longer count round trips; use `WITH_LEADER` or `LARGE_WITH_LEADER`"
+    )]
+    pub const fn with_leader(node_count: usize, _round_trips_per_node: u32) -> Self {
+        if node_count <= 7 {
+            Self::WITH_LEADER
+        } else {
+            Self::LARGE_WITH_LEADER
         }
     }
 }

@@ -8,20 +8,28 @@ use std::time::Duration;
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::for_seeds;
 
-use crate::conditions::Conditions;
+use crate::conditions::{Conditions, MAX_FAST_LATENCY};
 
 /// A time limit that may depend on the network.
 #[derive(Clone, Copy, Debug)]
 pub struct Bound {
-    fixed: Duration,
+    fast: Duration,
+    slow: Duration,
     round_trips: u32,
 }
 
 impl Bound {
     /// Returns a limit that is the same at every latency.
     pub const fn of(fixed: Duration) -> Self {
+        Self::fast_and_slow(fixed, fixed)
+    }
+
+    /// Returns a limit of `fast` at latencies of up to 10 ms, and of `slow` above that.
+    #[doc(hidden)]
+    pub const fn fast_and_slow(fast: Duration, slow: Duration) -> Self {
         Self {
-            fixed,
+            fast,
+            slow,
             round_trips: 0,
         }
     }
@@ -36,7 +44,12 @@ impl Bound {
 
     /// Returns the limit on a network with this one-way latency.
     pub fn at(self, latency: Duration) -> Duration {
-        self.fixed + 2 * latency * self.round_trips
+        let fixed = if latency <= MAX_FAST_LATENCY {
+            self.fast
+        } else {
+            self.slow
+        };
+        fixed + 2 * latency * self.round_trips
     }
 }
 
@@ -47,7 +60,7 @@ pub struct Trial<'a> {
     /// The conditions to run under.
     pub conditions: Conditions,
     description: String,
-    extremes: &'a Mutex<BTreeMap<&'static str, Extremes>>,
+    extremes: &'a Mutex<BTreeMap<String, Extremes>>,
 }
 
 impl Trial<'_> {
@@ -60,6 +73,11 @@ impl Trial<'_> {
             trial: self.description.clone(),
         };
         assert!(time <= bound, "{name} exceeds its bound: {measurement}");
+        let name = if self.conditions.latency <= MAX_FAST_LATENCY {
+            format!("{name} on a fast network")
+        } else {
+            format!("{name} on a slow network")
+        };
         let mut extremes = self.extremes.lock().expect("recording does not panic");
         let extremes = extremes.entry(name).or_insert_with(|| Extremes {
             longest: measurement.clone(),
@@ -121,7 +139,12 @@ pub fn search<Case: fmt::Debug + Sync>(
     for_seeds(seed_count, |seed| {
         for case in cases {
             let case_seed = seed.derive(&format!("{case:?}"));
-            let conditions = Conditions::sample(&mut case_seed.stream("conditions"), official_rate);
+            let mut conditions =
+                Conditions::sample(&mut case_seed.stream("conditions"), official_rate);
+            // Fast networks are rarely sampled, but even a search of three seeds must test their bounds.
+            if seed.0 % 6 == 1 {
+                conditions.latency = MAX_FAST_LATENCY;
+            }
             let trial = Trial {
                 seed: case_seed,
                 conditions,

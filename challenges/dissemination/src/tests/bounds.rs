@@ -4,7 +4,8 @@
 //! without the luck of a well-timed offer or a later item.
 
 use test_support::conditions::{Conditions, Start, WAIT_FOR_CLUSTER};
-use test_support::search::{self, Trial};
+use test_support::recovery::Bounds;
+use test_support::search::{self, Bound, Trial};
 
 use super::*;
 use crate::groups::MAX_STAR_SIZE;
@@ -23,6 +24,18 @@ const GROUPED: RangeInclusive<usize> = MAX_STAR_SIZE + 1..=100;
 
 /// The operations per second in challenge 3d. Half of them are writes.
 const OFFICIAL_RATE: f64 = 100.0;
+
+/// The bound after a partition of up to 30 s, or after restarts. It also covers the death of two hubs of busy groups, on
+/// each of which a successor may spend two probes of 2 s.
+const RECOVERY: Bound = Bounds::ALWAYS_AVAILABLE.recovery;
+
+/// The bound after a longer partition, which adds a backoff of up to 10 s to [`RECOVERY`]. It also covers restarts while two
+/// nodes are down, each of which costs two probes of 2 s.
+const HARD_RECOVERY: Bound = Bound::fast_and_slow(secs(30), secs(40));
+
+/// The bound after any nodes of a single star die. A writer gets past 62 nodes in seven attempts, each with two probes of
+/// 2 s. The hub that it finds may repeat that search, which makes 56 s.
+const MASS_FAILOVER: Bound = Bound::of(secs(90));
 
 /// Runs a scenario for each seed, profile and range of sizes, on a cluster that has been through the trial's start.
 fn search(
@@ -159,8 +172,8 @@ impl Cluster<i64> {
     }
 
     /// Runs under the trial's load until every node that is not `down` has all items that one of them has now. Returns how
-    /// long that took, and gives up after a minute.
-    fn catch_up(&mut self, trial: &Trial, down: &[usize]) -> Duration {
+    /// long that took, and gives up once `limit` is exceeded.
+    fn catch_up(&mut self, trial: &Trial, limit: Duration, down: &[usize]) -> Duration {
         let live_nodes = Vec::from_iter((0..self.nodes.len()).filter(|node| !down.contains(node)));
         let mut expected = Data::<i64>::new();
         for (log, items) in live_nodes.iter().flat_map(|&node| &self.data[node]) {
@@ -177,7 +190,7 @@ impl Cluster<i64> {
         while !live_nodes
             .iter()
             .all(|&node| has_caught_up(&self.data[node]))
-            && elapsed < secs(60)
+            && elapsed <= limit
         {
             let count = write_count(trial, elapsed + step) - write_count(trial, elapsed);
             self.write_for(step, count, down);
@@ -187,8 +200,9 @@ impl Cluster<i64> {
     }
 
     #[track_caller]
-    fn assert_catches_up_within(&mut self, trial: &Trial, bound: Duration, down: &[usize]) {
-        trial.assert_within("catching up", self.catch_up(trial, down), bound);
+    fn assert_catches_up_within(&mut self, trial: &Trial, bound: Bound, down: &[usize]) {
+        let limit = bound.at(self.hop);
+        trial.assert_within("catching up", self.catch_up(trial, limit, down), limit);
     }
 
     /// Asserts that every item published at or after `since` reaches all nodes that are not `down` within `bound`.
@@ -198,33 +212,16 @@ impl Cluster<i64> {
         trial.assert_within("latency", self.max_latency_since(since), bound);
         assert!(self.agrees_without(down), "an item is overdue: {trial}");
     }
-
-    /// Returns the bound on the time from the end of a partition of up to 16 s until all nodes agree. Until an item has been
-    /// delivered, a hub knows no round trips. A follower knows none until the hub has echoed one of its messages.
-    fn recovery_bound(&self, start: Start) -> Duration {
-        let bound = secs(2).max(2 * self.windows.round + ms(1200)) + 4 * self.hop;
-        if start == Start::Warm && !self.knows_round_trip.contains(&false) {
-            bound
-        } else {
-            bound + secs(2)
-        }
-    }
-
-    /// Returns the bound on the time from the end of a restarted node's wait until it has all items.
-    fn restart_bound(&self, dead_count: usize) -> Duration {
-        self.windows.round + secs(4) + secs(4) * dead_count as u32
-    }
 }
 
 #[test]
 fn recovery_from_a_partition() {
-    search(18, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
+    search(12, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
         // The second partition meets the roles that the first has left behind.
-        let bound = cluster.recovery_bound(trial.conditions.start);
         for _ in 0..2 {
-            let duration = ms(cluster.rng.random_range(0..=16_000));
+            let duration = ms(cluster.rng.random_range(0..=30_000));
             cluster.partition_for(trial, duration);
-            cluster.assert_catches_up_within(trial, bound, &[]);
+            cluster.assert_catches_up_within(trial, RECOVERY, &[]);
             let pause = ms(cluster.rng.random_range(0..5000));
             cluster.run_for(pause);
         }
@@ -234,10 +231,9 @@ fn recovery_from_a_partition() {
 #[test]
 fn recovery_from_a_long_partition() {
     search(3, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
-        let duration = secs(cluster.rng.random_range(16..300));
-        let bound = cluster.recovery_bound(trial.conditions.start) + (duration / 20).min(secs(10));
+        let duration = secs(cluster.rng.random_range(30..300));
         cluster.partition_for(trial, duration);
-        cluster.assert_catches_up_within(trial, bound, &[]);
+        cluster.assert_catches_up_within(trial, HARD_RECOVERY, &[]);
     });
 }
 
@@ -262,13 +258,15 @@ fn recovery_from_restarts() {
         }
         cluster.restart_and_disconnect(&restarted, &down);
         // Either clients read from the restarted nodes at once, or the nodes wait for their cluster.
-        let wait = if cluster.rng.random() {
-            Duration::ZERO
-        } else {
+        if cluster.rng.random() {
             cluster.wait_for_cluster(restarted);
-            WAIT_FOR_CLUSTER
+        }
+        let bound = if down.is_empty() {
+            RECOVERY
+        } else {
+            HARD_RECOVERY
         };
-        cluster.assert_catches_up_within(trial, wait + cluster.restart_bound(down.len()), &down);
+        cluster.assert_catches_up_within(trial, bound, &down);
     });
 }
 
@@ -285,7 +283,7 @@ fn recovery_from_restarts_with_a_broken_link() {
         }
         let link = [cluster.random_node(), cluster.random_node()];
         cluster.break_link(link);
-        cluster.assert_catches_up_within(trial, cluster.restart_bound(1), &[]);
+        cluster.assert_catches_up_within(trial, HARD_RECOVERY, &[]);
     });
 }
 
@@ -302,11 +300,7 @@ fn latency_and_overhead_at_any_load() {
         cluster.write_for(Duration::ZERO, 1, &[]);
         if let Start::Restart(_) = trial.conditions.start {
             // New items queue behind those that the restarted node has lost.
-            cluster.assert_catches_up_within(
-                trial,
-                WAIT_FOR_CLUSTER + cluster.restart_bound(0),
-                &[],
-            );
+            cluster.assert_catches_up_within(trial, RECOVERY, &[]);
         } else {
             cluster.write_for(secs(1), write_count(trial, secs(1)), &[]);
             cluster.assert_latency(trial, start, bound, &[]);
@@ -365,12 +359,7 @@ fn latency_after_the_root_and_another_hub_die() {
         // The group of the second hub publishes nothing, so it can only notice that the rounds have stopped.
         let silent = Vec::from_iter((down[1]..down[1] + cluster.group_size()).chain([0]));
         cluster.write_for(secs(4), 200, &silent);
-        // Soon after its start, the successor of a hub may not know a round trip yet.
-        let bound = match trial.conditions.start {
-            Start::Warm => ms(3500),
-            Start::Cold | Start::Restart(_) => ms(5500),
-        };
-        cluster.assert_latency(trial, start, bound, &down);
+        cluster.assert_latency(trial, start, RECOVERY.at(cluster.hop), &down);
     });
 }
 
@@ -380,14 +369,7 @@ fn failover_past_many_dead_nodes() {
         let down = Vec::from_iter(0..cluster.rng.random_range(1..cluster.nodes.len() - 1));
         cluster.restart_and_disconnect(&[], &down);
         cluster.write_for(Duration::ZERO, 1, &down);
-        // The writer may not know a round trip yet, in which case each of its probes takes 2 s to time out. The hub that
-        // it finds may know none either, and then repeats the whole search.
-        let doublings = down.len().ilog2();
-        cluster.assert_catches_up_within(
-            trial,
-            cluster.windows.round + secs(11) + secs(8) * doublings,
-            &down,
-        );
+        cluster.assert_catches_up_within(trial, MASS_FAILOVER, &down);
     });
 }
 
@@ -434,7 +416,9 @@ fn recovery_of_a_busy_star_does_not_wait_for_a_round() {
             cluster.write(node);
             cluster.write_for(duration, 100, &[]);
             cluster.partition(Vec::new());
-            cluster.assert_catches_up_within(trial, secs(2) + 4 * cluster.hop, &[]);
+            // This leaves time for a retry and a repair, but not for a retry and a round.
+            let limit = Bound::of(secs(2)).plus_round_trips(2);
+            cluster.assert_catches_up_within(trial, limit, &[]);
         },
     );
 }
@@ -452,7 +436,7 @@ fn restarted_follower_of_a_busy_hub_does_not_wait_for_its_hello() {
             let node = cluster.random_node().max(1);
             cluster.restart(node);
             cluster.write(0);
-            cluster.assert_catches_up_within(trial, 3 * HOP, &[]);
+            cluster.assert_catches_up_within(trial, Bound::of(3 * HOP), &[]);
         },
     );
 }
@@ -463,6 +447,6 @@ fn item_reaches_the_end_of_a_chain() {
     search(6, &[Windows::balanced()], &[4..=4], |cluster, trial| {
         cluster.is_lost = Box::new(|_, from, to, _| from.abs_diff(to) > 1);
         cluster.write(2);
-        cluster.assert_catches_up_within(trial, secs(11), &[]);
+        cluster.assert_catches_up_within(trial, HARD_RECOVERY, &[]);
     });
 }

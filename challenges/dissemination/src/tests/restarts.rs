@@ -146,7 +146,7 @@ fn idle_startup_costs_two_messages_per_leaf() {
 
 /// All nodes but the last one restart. From 65 nodes on, the cluster has groups.
 #[test]
-fn restart_bound_holds_in_larger_clusters() {
+fn one_survivor_restores_a_large_cluster() {
     for node_count in [25, 64, 65, 100] {
         for down_nodes in [&[][..], &[0], &[0, 1, 9, 10]] {
             let survivor = node_count - 1;

@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `DESIGN.md` documents the time bounds.
+//! Tests recovery from outages. `docs/performance.md` documents the time bounds.
 
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
@@ -7,7 +7,6 @@ use g_counter::{Ack, GCounter};
 use glomers::Context;
 
 use test_support::recovery::{Bounds, assert_recovers};
-use test_support::search::Bound;
 
 /// Creates a node that acknowledges an `add` once the seq-kv service has stored it. The node refreshes its cache of the
 /// other nodes' counts at the default interval.
@@ -17,12 +16,10 @@ fn node(_: &Context) -> GCounter {
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    let bounds = Bounds {
-        recovery: Bound::of(secs(4)).plus_round_trips(4),
-        failover: Bound::of(ms(100)).plus_round_trips(2),
-    };
     let cluster = |seed, &node_count: &usize| Simulation::new(seed).nodes(node_count, node);
-    assert_recovers(&bounds, &[3], cluster, |_| Load::of(workload::GCounter));
+    assert_recovers(&Bounds::ALWAYS_AVAILABLE, &[3], cluster, |_| {
+        Load::of(workload::GCounter)
+    });
 }
 
 /// A round trip takes 1.2 s, which is longer than the default timeout of 1 s for a call to seq-kv. The test counts

@@ -1,4 +1,4 @@
-//! Tests recovery from outages. `DESIGN.md` states how long recovery may take.
+//! Tests recovery from outages. `docs/performance.md` states how long recovery may take.
 
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, ms, secs};
@@ -9,12 +9,9 @@ use test_support::recovery::{Bounds, assert_recovers};
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
     let cluster = |seed, &node_count: &usize| crate::cluster(seed, node_count);
-    for node_count in [3, 5, 7] {
-        let bounds = Bounds::with_leader(node_count, 4);
-        assert_recovers(&bounds, &[node_count], cluster, |_| {
-            Load::of(workload::Kafka)
-        });
-    }
+    assert_recovers(&Bounds::WITH_LEADER, &[3, 5, 7], cluster, |_| {
+        Load::of(workload::Kafka)
+    });
 }
 
 /// With a latency of 600 ms, a round trip takes 1.2 s. That exceeds the default RPC timeout of 1 s.

@@ -16,6 +16,10 @@ use test_support::search::{Bound, Trial, search};
 /// The operations per second in challenge 5b.
 const OFFICIAL_RATE: f64 = 1000.0;
 
+/// A node waits up to 0.4 s for a heartbeat, and may need one retry after 1 s. Registering, catching up and changing the
+/// records of three shards take about ten round trips. That is 1.6 s on a fast network, and 3.4 s on a slow one.
+const IN_SYNC: Bound = Bound::fast_and_slow(secs(3), secs(5));
+
 /// Enough keys to have one in each shard of two nodes.
 const KEY_COUNT: u32 = 4;
 
@@ -65,10 +69,12 @@ fn restarted_node_is_back_in_sync_within_the_bound() {
             run
         };
 
+        // The run outlasts the bound, because the final polls follow 10 s after the load.
         let run = run_with(Vec::new(), secs(4));
-        let time = time_until_last_proposal(&run, conditions.begins_at() + restart_at);
-        let bound = Bound::of(ms(600)).plus_round_trips(7 + node_count as u32);
-        trial.assert_within("getting in sync", time, bound.at(conditions.latency));
+        let restarted_at = conditions.begins_at() + restart_at;
+        assert!(run.virtual_time() > restarted_at + IN_SYNC.at(conditions.latency));
+        let time = time_until_last_proposal(&run, restarted_at);
+        trial.assert_within("getting in sync", time, IN_SYNC.at(conditions.latency));
 
         if node_count == 2 {
             let second_kill_at = restart_at + time + ms(1);

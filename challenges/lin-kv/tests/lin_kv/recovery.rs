@@ -1,5 +1,5 @@
 //! Tests recovery from lost disks and from outages. An outage test injects a fault, such as a crash or a partition,
-//! into an idle cluster. `DESIGN.md` documents the bounds on recovery time.
+//! into an idle cluster. `docs/performance.md` documents the bounds on recovery time.
 
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::net::Latency;
@@ -32,10 +32,7 @@ fn cluster_recovers_from_every_outage_in_time() {
             node(cx, disks.open(cx.id(), &mut cx.rng()))
         })
     };
-    for node_count in [3, 5] {
-        let bounds = Bounds::with_leader(node_count, 4);
-        assert_recovers(&bounds, &[node_count], cluster, |_| load());
-    }
+    assert_recovers(&Bounds::WITH_LEADER, &[3, 5], cluster, |_| load());
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Tests recovery from disk loss and from outages, such as crashes and partitions. `DESIGN.md` states the bounds on
+//! Tests recovery from disk loss and from outages, such as crashes and partitions. `docs/performance.md` states the bounds on
 //! recovery time.
 
 use eddy_harness::nemesis::{Fault, Kill, Target};
@@ -16,7 +16,6 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::recovery::{Bounds, assert_recovers};
-use test_support::search::Bound;
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
     // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of
@@ -31,14 +30,10 @@ fn load() -> Load {
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
-    let bounds = Bounds {
-        recovery: Bound::of(secs(3)).plus_round_trips(30),
-        failover: Bound::of(secs(5)).plus_round_trips(10),
-    };
     let cluster = |seed, &node_count: &usize| {
         cluster_with_size(node_count, seed, Strategy::Sharded, Options::default())
     };
-    assert_recovers(&bounds, &[3], cluster, |_| load());
+    assert_recovers(&Bounds::WITH_LEADER, &[3], cluster, |_| load());
 }
 
 #[test]

@@ -8,16 +8,18 @@ use eddy_harness::simulation::{for_seeds, ms, secs};
 use rand::RngExt;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
+use test_support::recovery::Bounds;
+use test_support::search::Bound;
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 
 use crate::live::{LiveCluster, Timing, Write, search};
 
-/// The time within which all nodes serve again after the last restart.
-const RECOVERY_BOUND: Duration = secs(5);
+/// The time within which all nodes serve again after the last restart, with up to 1 MB of state.
+const RECOVERY: Bound = Bounds::WITH_LEADER.recovery;
 
-/// The same if no node is left to end the others' wait for a first request.
-const COLD_RECOVERY_BOUND: Duration = secs(10);
+/// The time for each further MB. A snapshot moves 64 KiB per round trip, so a MB takes 0.3 s or 3.1 s.
+const TRANSFER_PER_MB: Bound = Bound::fast_and_slow(secs(1), secs(5));
 
 /// The longest time for which a link of a node that has just started carries no message.
 const MAX_STALL: Duration = ms(800);
@@ -30,7 +32,7 @@ async fn start_cluster(cluster: &LiveCluster, nodes: &[usize]) {
     for &node in nodes {
         cluster.start(node);
     }
-    assert_serves(cluster, nodes, COLD_RECOVERY_BOUND).await;
+    assert_serves(cluster, nodes).await;
 }
 
 /// Starts all nodes, and waits until all of them have the whole cluster ID. Returns a random subset of the nodes, whose
@@ -114,7 +116,11 @@ fn describe(cluster: &LiveCluster, nodes: &[usize]) -> String {
     format!("{:?}\n{logs}", cluster.conditions)
 }
 
-async fn assert_serves(cluster: &LiveCluster, nodes: &[usize], bound: Duration) -> Timing {
+async fn assert_serves(cluster: &LiveCluster, nodes: &[usize]) -> Timing {
+    assert_serves_within(cluster, nodes, RECOVERY.at(cluster.conditions.latency)).await
+}
+
+async fn assert_serves_within(cluster: &LiveCluster, nodes: &[usize], bound: Duration) -> Timing {
     match cluster.time_until_serving(nodes, bound).await {
         Some(took) => Timing { took, bound },
         None => panic!("{nodes:?} do not serve: {}", describe(cluster, nodes)),
@@ -123,16 +129,12 @@ async fn assert_serves(cluster: &LiveCluster, nodes: &[usize], bound: Duration) 
 
 /// Asserts that all nodes serve, unless a node has learned of entries that are now lost. In that case, asserts that a
 /// log says so, that every survivor's log points to the other nodes, and that all nodes serve after the remedy that the log names.
-async fn assert_serves_or_explains(
-    cluster: &LiveCluster,
-    restarted: &[usize],
-    bound: Duration,
-) -> Timing {
+async fn assert_serves_or_explains(cluster: &LiveCluster, restarted: &[usize]) -> Timing {
+    let bound = RECOVERY.at(cluster.conditions.latency);
     let nodes = all_nodes(cluster);
     if let Some(took) = cluster.time_until_serving(&nodes, bound).await {
         return Timing { took, bound };
     }
-    sleep(secs(5)).await;
     let logs = describe(cluster, &nodes);
     assert!(
         cluster.has_lost_reported_entries(),
@@ -148,7 +150,18 @@ async fn assert_serves_or_explains(
     );
     eprintln!("no leader can be elected: {:?}", cluster.conditions);
     restart_together(cluster, restarted).await;
-    assert_serves(cluster, &nodes, bound).await
+    assert_serves(cluster, &nodes).await
+}
+
+/// Asserts that each of `nodes` has logged the line that the README tells operators to wait for.
+fn assert_joined(cluster: &LiveCluster, nodes: &[usize]) {
+    for &node in nodes {
+        let log = cluster.log(node);
+        assert!(
+            log.contains("this node joins its cluster"),
+            "n{node}: {log}"
+        );
+    }
 }
 
 async fn read(cluster: &LiveCluster, node: usize) -> Vec<u64> {
@@ -188,7 +201,24 @@ fn minority_restarts_and_every_write_is_kept() {
     search(20, async |cluster, mut rng| {
         let restarted = start_and_choose(&cluster, &mut rng, 1..=cluster.conditions.size / 2).await;
         restart_once_or_twice(&cluster, &mut rng, &restarted).await;
-        let timing = assert_serves(&cluster, &all_nodes(&cluster), RECOVERY_BOUND).await;
+        let timing = assert_serves(&cluster, &all_nodes(&cluster)).await;
+        assert_joined(&cluster, &restarted);
+        assert_keeps(&cluster, |_| true).await;
+        timing
+    });
+}
+
+#[test]
+fn node_restarts_and_receives_a_large_state() {
+    search(4, async |cluster, mut rng| {
+        let restarted = start_and_choose(&cluster, &mut rng, 1..=1).await;
+        let megabytes = rng.random_range(1..=8);
+        cluster.pad_state(megabytes as usize * 1_000_000).await;
+        restart(&cluster, &mut rng, &restarted).await;
+        let latency = cluster.conditions.latency;
+        let bound = RECOVERY.at(latency) + TRANSFER_PER_MB.at(latency) * (megabytes - 1);
+        let timing = assert_serves_within(&cluster, &all_nodes(&cluster), bound).await;
+        assert_joined(&cluster, &restarted);
         assert_keeps(&cluster, |_| true).await;
         timing
     });
@@ -200,7 +230,7 @@ fn quorum_restarts_and_the_writes_of_survivors_are_kept() {
         let size = cluster.conditions.size;
         let restarted = start_and_choose(&cluster, &mut rng, size / 2 + 1..=size - 1).await;
         restart_once_or_twice(&cluster, &mut rng, &restarted).await;
-        let timing = assert_serves_or_explains(&cluster, &restarted, RECOVERY_BOUND).await;
+        let timing = assert_serves_or_explains(&cluster, &restarted).await;
         assert_keeps(&cluster, |write| !restarted.contains(&write.node)).await;
         timing
     });
@@ -231,7 +261,7 @@ fn all_nodes_restart_and_agree_on_one_history() {
         let size = cluster.conditions.size;
         let restarted = start_and_choose(&cluster, &mut rng, size..=size).await;
         restart(&cluster, &mut rng, &restarted).await;
-        let timing = assert_serves_or_explains(&cluster, &restarted, COLD_RECOVERY_BOUND).await;
+        let timing = assert_serves_or_explains(&cluster, &restarted).await;
         assert_keeps(&cluster, |_| false).await;
         timing
     });
@@ -246,7 +276,7 @@ fn quorum_restarts_behind_a_partition_and_the_survivors_exit() {
         let (survivors, restarted) = nodes.split_at(rng.random_range(1..=size / 2));
         cluster.separate(survivors, restarted, FOREVER);
         restart_together(&cluster, restarted).await;
-        let timing = assert_serves(&cluster, restarted, COLD_RECOVERY_BOUND).await;
+        let timing = assert_serves(&cluster, restarted).await;
 
         cluster.separate(survivors, restarted, Duration::ZERO);
         sleep(secs(2)).await;
@@ -308,7 +338,7 @@ fn node_restarts_among_nodes_that_never_met_it_and_writes_are_lost() {
             cluster.separate(restarted, &active, FOREVER);
             restart_together(&cluster, restarted).await;
             cluster.separate(restarted, stale, Duration::ZERO);
-            assert_serves(&cluster, restarted, COLD_RECOVERY_BOUND).await;
+            assert_serves(&cluster, restarted).await;
             assert!(!read(&cluster, late[0]).await.contains(&last_write.element));
         });
     });

@@ -1,25 +1,20 @@
-//! Searches for counterexamples to the README's bounds on the time that an election takes.
-
-use std::time::Duration;
+//! Searches for counterexamples to the README's bound on the time that an election takes.
 
 use eddy_harness::simulation::{ms, secs};
-use raft::Term;
 use rand::RngExt;
 use rand::seq::SliceRandom;
+use test_support::conditions::WAIT_FOR_CLUSTER;
+use test_support::search::Bound;
 use tokio::time::{Instant, sleep};
 
 use crate::live::{Conditions, Timing, search};
 
-/// Returns the README's bound for an election that takes `terms` terms. Each has the longest election timeout, three
-/// round trips and five syncs.
-fn election_bound(conditions: &Conditions, terms: Term) -> Duration {
-    // Timers fire up to a millisecond late.
-    let timeout = ms(800) + ms(5);
-    (timeout + 3 * conditions.round_trip() + 5 * conditions.sync_time) * terms as u32
-}
+/// A term takes an election timeout of up to 800 ms and three round trips, which is 0.9 s on a fast network and 1.4 s on a
+/// slow one. The bound leaves room for three split votes, and for a founder's 800 ms of waiting for silent nodes.
+const ELECTION: Bound = Bound::fast_and_slow(secs(5), secs(10));
 
 #[test]
-fn failover_takes_an_election_timeout_and_three_round_trips_per_term() {
+fn dead_leader_is_replaced_within_the_bound() {
     search(20, async |cluster, mut rng| {
         let nodes = Vec::from_iter(0..cluster.conditions.size);
         for &node in &nodes {
@@ -35,13 +30,13 @@ fn failover_takes_an_election_timeout_and_three_round_trips_per_term() {
         let new = cluster.leader_after(old.term).await;
         Timing {
             took: new.since - killed_at,
-            bound: election_bound(&cluster.conditions, new.term - old.term),
+            bound: ELECTION.at(cluster.conditions.latency),
         }
     });
 }
 
 #[test]
-fn first_election_waits_800_ms_for_nodes_that_are_down() {
+fn any_quorum_elects_its_first_leader_within_the_bound() {
     search(20, async |cluster, mut rng| {
         let Conditions { size, is_warm, .. } = cluster.conditions;
         let mut nodes = Vec::from_iter(0..size);
@@ -53,12 +48,10 @@ fn first_election_waits_800_ms_for_nodes_that_are_down() {
         }
         let leader = cluster.leader_after(0).await;
 
-        let wait_for_request = if is_warm { ms(0) } else { secs(5) };
-        let wait_for_nodes = if nodes.len() == size { ms(0) } else { ms(800) };
-        let election = election_bound(&cluster.conditions, leader.term);
+        let wait_for_request = if is_warm { ms(0) } else { WAIT_FOR_CLUSTER };
         Timing {
-            took: leader.since - started_at,
-            bound: wait_for_request + wait_for_nodes + election,
+            took: (leader.since - started_at).saturating_sub(wait_for_request),
+            bound: ELECTION.at(cluster.conditions.latency),
         }
     });
 }

@@ -1,5 +1,5 @@
 //! Tests recovery from lost disks and from *outages*. An outage is a fault such as a crash or a partition. It is
-//! injected while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
+//! injected while the cluster is idle. `docs/performance.md` documents the bounds on recovery time.
 
 use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
@@ -29,10 +29,7 @@ fn cluster_recovers_from_every_outage_in_time() {
             make_node(cx, disks.open(cx.id(), &mut cx.rng()))
         })
     };
-    for node_count in [3, 5] {
-        let bounds = Bounds::with_leader(node_count, 7);
-        assert_recovers(&bounds, &[node_count], cluster, |_| make_load());
-    }
+    assert_recovers(&Bounds::WITH_LEADER, &[3, 5], cluster, |_| make_load());
 }
 
 #[test]

@@ -279,6 +279,18 @@ impl LiveCluster {
         is_acknowledged
     }
 
+    /// Adds `bytes` to the replicated state, and waits until the nodes have taken a snapshot of it.
+    pub async fn pad_state(&self, bytes: usize) {
+        // Nodes take a snapshot once their log has 1 MiB. The state must be large by then, so it grows first.
+        for request in [
+            json!({"type": "pad", "state_bytes": bytes, "log_bytes": 0}),
+            json!({"type": "pad", "state_bytes": bytes, "log_bytes": 1 << 20}),
+        ] {
+            assert_eq!(self.call(0, request).await["type"], "pad_ok");
+        }
+        sleep(secs(1)).await;
+    }
+
     /// Reads the list at a node. Returns `None` if the request fails.
     pub async fn read(self, node: usize) -> Option<Vec<u64>> {
         let mut reply = self.call(node, json!({"type": "read"})).await;

@@ -4,21 +4,45 @@ use glomers::prelude::*;
 use raft::{Message, Replica, StateMachine};
 
 #[derive(Default, Serialize, Deserialize)]
-pub struct List(Vec<u64>);
+pub struct List {
+    elements: Vec<u64>,
+    /// Makes snapshots larger.
+    padding: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Command {
+    Append(u64),
+    /// Sets the size of the state's padding. `filler` only takes up space in the log.
+    Pad {
+        state_bytes: usize,
+        filler: String,
+    },
+}
 
 impl StateMachine for List {
-    type Command = u64;
+    type Command = Command;
     type Output = ();
 
-    fn apply(&mut self, element: &u64) {
-        self.0.push(*element);
+    fn apply(&mut self, command: &Command) {
+        match *command {
+            Command::Append(element) => self.elements.push(element),
+            Command::Pad { state_bytes, .. } => self.padding = "x".repeat(state_bytes),
+        }
     }
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    Append { element: u64 },
+    Append {
+        element: u64,
+    },
+    Pad {
+        state_bytes: usize,
+        log_bytes: usize,
+    },
     Read,
     Raft(Message<List>),
 }
@@ -27,6 +51,7 @@ pub enum Request {
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
     AppendOk {},
+    PadOk {},
     ReadOk { list: Vec<u64> },
 }
 
@@ -39,11 +64,24 @@ impl Node for ListNode {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         match request {
             Request::Append { element } => {
-                self.0.execute(element).await?;
+                self.0.execute(Command::Append(element)).await?;
                 Ok(Some(Reply::AppendOk {}))
             }
+            Request::Pad {
+                state_bytes,
+                log_bytes,
+            } => {
+                let filler = "x".repeat(log_bytes);
+                self.0
+                    .execute(Command::Pad {
+                        state_bytes,
+                        filler,
+                    })
+                    .await?;
+                Ok(Some(Reply::PadOk {}))
+            }
             Request::Read => {
-                let list = self.0.read(|list| list.0.clone()).await?;
+                let list = self.0.read(|list| list.elements.clone()).await?;
                 Ok(Some(Reply::ReadOk { list }))
             }
             Request::Raft(message) => {

@@ -15,7 +15,7 @@ pub struct Timing {
     pub bound: Duration,
 }
 
-/// Runs `scenario` under random conditions for each seed, and asserts its bound. Prints the run that came closest.
+/// Runs `scenario` under random conditions for each seed, and asserts its bound. Prints the longest run for each bound.
 pub fn search(seeds: u64, scenario: impl AsyncFn(LiveCluster, ChaCha8Rng) -> Timing + Sync) {
     let runs = Mutex::new(Vec::new());
     for_seeds(seeds, |seed| {
@@ -27,11 +27,10 @@ pub fn search(seeds: u64, scenario: impl AsyncFn(LiveCluster, ChaCha8Rng) -> Tim
             runs.push((timing, conditions));
         });
     });
-    let runs = runs.into_inner().expect("not poisoned");
-    if let Some((timing, conditions)) = runs
-        .iter()
-        .min_by_key(|(timing, _)| timing.bound - timing.took)
-    {
+    let mut runs = runs.into_inner().expect("not poisoned");
+    runs.sort_by_key(|(timing, _)| (timing.bound, timing.took));
+    for runs in runs.chunk_by(|(a, _), (b, _)| a.bound == b.bound) {
+        let (timing, conditions) = runs.last().expect("a chunk is not empty");
         eprintln!("worst of {} runs: {timing:?}, {conditions:?}", runs.len());
     }
 }
