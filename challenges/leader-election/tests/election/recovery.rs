@@ -1,7 +1,7 @@
 //! Tests that the cluster recovers from disk loss and from *outages*. An outage is a fault, such as a crash or a
 //! partition, that the test injects into an idle cluster. `DESIGN.md` documents the bounds on recovery time.
 
-use eddy_harness::simulation::{Load, Simulation, ms, secs};
+use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
 use glomers::{Context, Result};
 use leader_election::{Clock, LeaderElection, Timing};
@@ -12,7 +12,6 @@ use raft_test_support::disk_loss::{
     assert_survives_rolling_disk_loss,
 };
 use test_support::recovery::{Bounds, assert_recovers};
-use test_support::search::Bound;
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LeaderElection> {
     LeaderElection::lease(cx, disk, Timing::default(), Clock::at_rate(1.0))
@@ -24,17 +23,13 @@ fn load() -> Load {
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    let bounds = Bounds {
-        recovery: Bound::of(secs(4)).plus_round_trips(10),
-        failover: Bound::of(secs(4)).plus_round_trips(10),
-    };
     let cluster = |seed, &node_count: &usize| {
         let disks = Disks::new(ms(1));
         Simulation::new(seed).nodes(node_count, move |cx: &Context| {
             node(cx, disks.open(cx.id(), &mut cx.rng()))
         })
     };
-    assert_recovers(&bounds, &[3, 5], cluster, |_| load());
+    assert_recovers(&Bounds::WITH_LEADER, &[3, 5], cluster, |_| load());
 }
 
 #[test]
