@@ -7,10 +7,7 @@ use std::pin::pin;
 use glomers::AnyNode;
 use glomers::prelude::*;
 
-use crate::simple::{Entry, MyNode, Operation, Reply, Request, Role};
-
-/// The maximum number of log entries in a diagram. Only the newest entries are shown.
-const MAX_DISPLAYED_ENTRIES: usize = 12;
+use crate::simple::{MyNode, Reply, Request, Role};
 
 /// Returns a node that behaves like `node`, and calls `report` whenever its background task has run.
 pub(crate) fn watched<N: Node>(node: N, report: fn(&N, &Context)) -> AnyNode {
@@ -63,7 +60,7 @@ impl<N: Node> Node for WatchedStep<N> {
     }
 }
 
-/// The Raft node of `simple.rs`, which also reports its state for the diagrams.
+/// The Raft node of `simple.rs`, set up for the diagrams and the demonstrations of the lesson.
 pub struct Watched {
     raft: MyNode,
     /// Whether to enable the Figure 8 bug: a leader commits entries without checking that they are from its own term.
@@ -73,8 +70,12 @@ pub struct Watched {
 impl Watched {
     /// Creates a follower with an empty log.
     pub fn new(cx: &Context) -> Self {
+        let raft = MyNode::new(cx);
+        // The book's readers can restart nodes, which breaks the invariants. In WebAssembly, a panic would end the whole
+        // simulation.
+        raft.server.borrow_mut().skips_checks = cfg!(target_family = "wasm");
         Self {
-            raft: MyNode::new(cx),
+            raft,
             skips_term_check: false,
         }
     }
@@ -82,31 +83,23 @@ impl Watched {
     /// Creates a node with a deliberate bug. As leader, the node commits any entry that a quorum has stored, even an
     /// entry from an earlier term. Such an entry can still be overwritten, as in Figure 8 of the paper.
     pub fn without_term_check(cx: &Context) -> Self {
+        let raft = MyNode::new(cx);
+        raft.server.borrow_mut().skips_checks = true;
         Self {
+            raft,
             skips_term_check: true,
-            ..Self::new(cx)
         }
     }
 
-    /// Reports the node's state for the diagrams. If the Figure 8 bug is enabled, a leader first commits every entry
-    /// that a quorum has stored.
+    /// Reports the node's state, even before its first change. If the Figure 8 bug is enabled, a leader first commits
+    /// every entry that a quorum has stored.
     fn after_poll(&self, cx: &Context) {
         let mut server = self.raft.server.borrow_mut();
         if self.skips_term_check && server.role == Role::Leader {
             let index = server.quorum_index(cx);
             server.commit(index);
         }
-        cx.show(|| {
-            let log = &server.log[1..];
-            let hidden_count = log.len().saturating_sub(MAX_DISPLAYED_ENTRIES);
-            json!({
-                "role": format!("{:?}", server.role).to_lowercase(),
-                "term": server.current_term,
-                "log": log[hidden_count..].iter().map(describe_entry).collect::<Value>(),
-                "before": hidden_count,
-                "committed": server.commit_index,
-            })
-        });
+        cx.show(|| server.picture());
     }
 }
 
@@ -121,14 +114,4 @@ impl Node for Watched {
     async fn background(&self, cx: &Context) {
         inspect_polls(self.raft.background(cx), || self.after_poll(cx)).await;
     }
-}
-
-/// Returns a JSON object with an entry's term and a short label. For example, a write has the label `x=1`.
-fn describe_entry(entry: &Entry) -> Value {
-    let label = match &entry.operation {
-        Operation::Read { key } => format!("{key}?"),
-        Operation::Write { key, value } => format!("{key}={value}"),
-        Operation::Cas { key, from, to } => format!("{key}={from}→{to}"),
-    };
-    json!({ "entry": label, "term": entry.term })
 }

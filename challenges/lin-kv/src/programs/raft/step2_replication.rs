@@ -17,6 +17,9 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// The timer resolution. A longer tick would make simultaneous election timeouts more likely.
 const TICK: Duration = Duration::from_millis(10);
 
+/// How many entries at the end of the log Eddy gets to see.
+const SHOWN_ENTRIES: usize = 12;
+
 type Term = u64;
 type Index = usize;
 
@@ -41,9 +44,12 @@ pub struct Server {
     next_index: BTreeMap<NodeId, Index>,
     /// On a leader: how often `next_index` has moved back for each follower.
     retries: BTreeMap<NodeId, u64>,
+
+    /// The state at the last checkpoint.
+    status: Status,
 }
 
-#[derive(Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Role {
     #[default]
     Follower,
@@ -66,6 +72,18 @@ impl Server {
             timer: election_timeout(cx),
             ..Self::default()
         }
+    }
+
+    fn last_log_index(&self) -> Index {
+        self.log.len() - 1
+    }
+
+    fn last_log_term(&self) -> Term {
+        self.log[self.last_log_index()].term
+    }
+
+    fn term_at(&self, index: Index) -> Option<Term> {
+        self.log.get(index).map(|entry| entry.term)
     }
 }
 
@@ -117,9 +135,13 @@ impl Server {
 
         let vote_granted = rpc.term == self.current_term && can_vote;
         if vote_granted {
+            self.check_current(rpc.term);
             self.voted_for = Some(candidate);
             self.timer = election_timeout(cx);
         }
+        self.checkpoint("on_request_vote", cx);
+        let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
+        assert!(!vote_granted || is_recorded, "a vote was not recorded");
         let term = self.current_term;
         let reply = RequestVoteReply { term, vote_granted };
         cx.send(cx.sender(), &Request::RequestVoteReply(reply));
@@ -131,15 +153,18 @@ impl Server {
         self.observe_term(rpc.term, cx);
         let is_from_leader = rpc.term == self.current_term;
         if is_from_leader {
+            self.check_current(rpc.term);
             self.role = Role::Follower;
             self.leader_id = Some(cx.sender().into());
             self.timer = election_timeout(cx);
         }
+        self.checkpoint("on_append_entries", cx);
 
-        let prev_log_term = self.log.get(rpc.prev_log_index).map(|entry| entry.term);
+        let prev_log_term = self.term_at(rpc.prev_log_index);
         let success = is_from_leader && prev_log_term == Some(rpc.prev_log_term);
         if success {
             self.append_after(rpc.prev_log_index, rpc.entries);
+            self.checkpoint("append_after", cx);
         }
         let reply = AppendEntriesReply {
             term: self.current_term,
@@ -164,9 +189,13 @@ impl Server {
 
     /// Becomes a follower if a message shows that a later term has begun (§5.1).
     fn observe_term(&mut self, term: Term, cx: &Context) {
-        if term <= self.current_term {
-            return;
+        if term > self.current_term {
+            self.enter_term(term, cx);
+            self.checkpoint("enter_term", cx);
         }
+    }
+
+    fn enter_term(&mut self, term: Term, cx: &Context) {
         if self.role == Role::Leader {
             self.timer = election_timeout(cx);
         }
@@ -202,12 +231,14 @@ impl Server {
             cx.send(peer, &request);
         }
         self.votes.clear();
+        self.checkpoint("start_election", cx);
         self.count_vote(cx.id(), cx);
     }
 
     fn on_request_vote_reply(&mut self, reply: RequestVoteReply, cx: &Context) {
         self.observe_term(reply.term, cx);
         if self.role == Role::Candidate && reply.term == self.current_term && reply.vote_granted {
+            self.check_current(reply.term);
             self.count_vote(cx.sender(), cx);
         }
     }
@@ -229,13 +260,16 @@ impl Server {
             self.next_index.insert(follower.clone(), self.log.len());
             self.retries.insert(follower.clone(), 0);
         }
+        self.checkpoint("become_leader", cx);
         self.replicate(cx);
     }
 
     /// Appends a client's operation, and sends it to the followers.
     fn propose(&mut self, operation: Operation, cx: &Context) {
+        assert!(self.role == Role::Leader, "a non-leader proposed an entry");
         let term = self.current_term;
         self.log.push(Entry { term, operation });
+        self.checkpoint("propose", cx);
         self.replicate(cx);
     }
 
@@ -258,6 +292,11 @@ impl Server {
             entries: self.log[next_index..].to_vec(),
             retries: self.retries[follower],
         });
+        if let Request::AppendEntries(rpc) = &request {
+            let fits = self.term_at(rpc.prev_log_index) == Some(rpc.prev_log_term)
+                && rpc.prev_log_index + rpc.entries.len() == self.last_log_index();
+            assert!(fits, "append_entries does not match the leader's log");
+        }
         cx.send(follower, &request);
         self.next_index.insert(follower.into(), self.log.len());
     }
@@ -269,6 +308,7 @@ impl Server {
         if self.role != Role::Leader || reply.term != self.current_term {
             return;
         }
+        self.check_current(reply.term);
         let follower = cx.sender();
         if !reply.success && reply.retries == self.retries[follower] {
             // One gap makes the follower reject every request in flight. Retry only for the first.
@@ -311,6 +351,7 @@ pub enum Request {
 
 pub struct MyNode {
     pub server: RefCell<Server>,
+    has_panicked: Cell<bool>,
 }
 
 impl Node for MyNode {
@@ -318,6 +359,7 @@ impl Node for MyNode {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        let _guard = PanicGuard::new(&self.has_panicked);
         let server = || self.server.borrow_mut();
         match request {
             Request::Add { element } => return self.submit(Operation::Add { element }, cx).await,
@@ -335,6 +377,7 @@ impl Node for MyNode {
         cx.wait_for_cluster().await;
         loop {
             cx.sleep(TICK).await;
+            let _guard = PanicGuard::new(&self.has_panicked);
             self.server.borrow_mut().on_tick(cx);
         }
     }
@@ -344,6 +387,7 @@ impl MyNode {
     pub fn new(cx: &Context) -> Self {
         Self {
             server: RefCell::new(Server::new(cx)),
+            has_panicked: Cell::new(false),
         }
     }
 
@@ -378,5 +422,136 @@ impl MyNode {
             }
         }
         Reply::ReadOk { value }
+    }
+}
+
+// Watching and checking. Nothing here affects what a correct server sends.
+
+/// The part of a server's state that `checkpoint` compares.
+#[derive(Default, PartialEq)]
+struct Status {
+    term: Term,
+    role: Role,
+    vote: Option<NodeId>,
+    leader: Option<NodeId>,
+    last_index: Index,
+    last_term: Term,
+}
+
+impl Server {
+    /// Logs what `rule` has changed, and checks the invariants. A panic names the caller's line.
+    #[track_caller]
+    fn checkpoint(&mut self, rule: &str, cx: &Context) {
+        let new = Status {
+            term: self.current_term,
+            role: self.role,
+            vote: self.voted_for.clone(),
+            leader: self.leader_id.clone(),
+            last_index: self.last_log_index(),
+            last_term: self.last_log_term(),
+        };
+        if new != self.status {
+            cx.log(&format!(
+                "{rule:<20} term={} {:?} vote={} leader={} last={}@{}",
+                new.term,
+                new.role,
+                new.vote.as_deref().unwrap_or("-"),
+                new.leader.as_deref().unwrap_or("-"),
+                new.last_index,
+                new.last_term,
+            ));
+            cx.show(|| self.picture());
+        }
+        let old = std::mem::replace(&mut self.status, new);
+        self.check_election(&old, cx);
+        self.check_log(&old);
+    }
+
+    /// Checks the term of a message that is about to take effect.
+    #[track_caller]
+    fn check_current(&self, term: Term) {
+        assert!(term == self.current_term, "acted on another term's message");
+    }
+
+    #[track_caller]
+    fn check_election(&self, old: &Status, cx: &Context) {
+        let new = &self.status;
+        if new.term == old.term {
+            let same_vote = old.vote.is_none() || new.vote == old.vote;
+            assert!(same_vote, "the vote changed within a term");
+            let same_leader = old.leader.is_none() || new.leader == old.leader;
+            assert!(same_leader, "the leader changed within a term");
+        } else {
+            assert!(new.term > old.term, "the term went back");
+            assert!(new.leader.is_none(), "a new term kept the old leader");
+            match new.role {
+                Role::Follower => assert!(new.vote.is_none(), "a new term kept the old vote"),
+                Role::Candidate => assert!(self.votes.is_empty(), "a new term kept old votes"),
+                Role::Leader => panic!("a new term kept the old role"),
+            }
+        }
+        if new.role != Role::Follower {
+            let has_own_vote = new.vote.as_deref() == Some(cx.id());
+            assert!(has_own_vote, "a candidate did not vote for itself");
+        }
+        let has_majority = 2 * self.votes.len() > cx.nodes().len();
+        match new.role {
+            Role::Follower => {}
+            Role::Candidate => assert!(new.leader.is_none(), "a candidate ignored the leader"),
+            Role::Leader => assert!(has_majority, "a minority elected the leader"),
+        }
+    }
+
+    #[track_caller]
+    fn check_log(&self, old: &Status) {
+        let new = &self.status;
+        assert!(new.last_term <= new.term, "an entry is from a future term");
+        if self.term_at(old.last_index) != Some(old.last_term) {
+            // An entry can conflict only with the log of a later leader.
+            let may_conflict = new.role == Role::Follower && old.last_term < new.term;
+            assert!(may_conflict, "an entry was removed without a conflict");
+        }
+    }
+
+    /// Returns the state that Eddy draws, and compares with that of the other nodes.
+    pub fn picture(&self) -> Value {
+        let omitted = self.last_log_index().saturating_sub(SHOWN_ENTRIES);
+        let describe =
+            |entry: &Entry| json!({"entry": label(&entry.operation), "term": entry.term});
+        json!({
+            "role": format!("{:?}", self.role).to_lowercase(),
+            "term": self.current_term,
+            "log": self.log[omitted + 1..].iter().map(describe).collect::<Value>(),
+            "before": omitted,
+        })
+    }
+}
+
+fn label(operation: &Operation) -> String {
+    match operation {
+        Operation::Add { element } => format!("+{element}"),
+        Operation::Read => "?".to_owned(),
+    }
+}
+
+/// Passes a panic on to the node's other tasks, like a poisoned mutex. The runtime survives a panic
+/// in a handler, but one in `background` stops the node, which fails the test.
+struct PanicGuard<'a>(&'a Cell<bool>);
+
+impl<'a> PanicGuard<'a> {
+    fn new(has_panicked: &'a Cell<bool>) -> Self {
+        if has_panicked.get() {
+            // Unlike `panic!`, this prints no second trace to distract from the first.
+            std::panic::resume_unwind(Box::new("stopping after an earlier panic"));
+        }
+        Self(has_panicked)
+    }
+}
+
+impl Drop for PanicGuard<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.set(true);
+        }
     }
 }

@@ -16,6 +16,9 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// The timer resolution. A longer tick would make simultaneous election timeouts more likely.
 const TICK: Duration = Duration::from_millis(10);
 
+/// How many entries at the end of the log Eddy gets to see.
+const SHOWN_ENTRIES: usize = 12;
+
 type Term = u64;
 type Index = usize;
 
@@ -49,9 +52,14 @@ pub struct Server {
     retries: BTreeMap<NodeId, u64>,
     /// The clients that await a result, keyed by log index. A new term does not clear this map.
     clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
+
+    /// The state at the last checkpoint.
+    status: Status,
+    /// Turns the invariants off, to show what a broken one does to clients.
+    pub skips_checks: bool,
 }
 
-#[derive(Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Role {
     #[default]
     Follower,
@@ -82,6 +90,10 @@ impl Server {
 
     fn last_log_term(&self) -> Term {
         self.log[self.last_log_index()].term
+    }
+
+    fn term_at(&self, index: Index) -> Option<Term> {
+        self.log.get(index).map(|entry| entry.term)
     }
 }
 
@@ -141,9 +153,13 @@ impl Server {
 
         let vote_granted = rpc.term == self.current_term && can_vote && theirs >= ours;
         if vote_granted {
+            self.check_current(rpc.term);
             self.voted_for = Some(candidate);
             self.timer = election_timeout(cx);
         }
+        self.checkpoint("on_request_vote", cx);
+        let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
+        assert!(!vote_granted || is_recorded, "a vote was not recorded");
         let term = self.current_term;
         let reply = RequestVoteReply { term, vote_granted };
         cx.send(cx.sender(), &Request::RequestVoteReply(reply));
@@ -155,24 +171,31 @@ impl Server {
         self.observe_term(rpc.term, cx);
         let is_from_leader = rpc.term == self.current_term;
         if is_from_leader {
+            self.check_current(rpc.term);
             self.role = Role::Follower;
             self.leader_id = Some(cx.sender().into());
             self.timer = election_timeout(cx);
         }
+        self.checkpoint("on_append_entries", cx);
 
-        let prev_log_term = self.log.get(rpc.prev_log_index).map(|entry| entry.term);
+        let prev_log_term = self.term_at(rpc.prev_log_index);
         let success = is_from_leader && prev_log_term == Some(rpc.prev_log_term);
+        let last_new_term = rpc.entries.last().map_or(rpc.prev_log_term, |it| it.term);
         let match_index = if success {
             let last_new_index = rpc.prev_log_index + rpc.entries.len();
             self.append_after(rpc.prev_log_index, rpc.entries);
+            self.checkpoint("append_after", cx);
             // Do not commit beyond the new entries. The rest of the log may be from an old leader.
             self.commit(rpc.leader_commit.min(last_new_index));
+            self.checkpoint("commit", cx);
             last_new_index
         } else {
             // In the paper, the leader goes back one entry per retry. Here, it goes back to this
             // server's commit index. All leaders have the committed entries, so one retry suffices.
             self.commit_index.min(rpc.prev_log_index.saturating_sub(1))
         };
+        let is_stored = self.term_at(match_index) == Some(last_new_term);
+        assert!(!success || is_stored, "acknowledged the wrong entry");
         let reply = AppendEntriesReply {
             term: self.current_term,
             success,
@@ -200,9 +223,13 @@ impl Server {
 
     /// Becomes a follower if a message shows that a later term has begun (§5.1).
     fn observe_term(&mut self, term: Term, cx: &Context) {
-        if term <= self.current_term {
-            return;
+        if term > self.current_term {
+            self.enter_term(term, cx);
+            self.checkpoint("enter_term", cx);
         }
+    }
+
+    fn enter_term(&mut self, term: Term, cx: &Context) {
         if self.role == Role::Leader {
             self.timer = election_timeout(cx);
         }
@@ -252,12 +279,14 @@ impl Server {
             cx.send(peer, &request);
         }
         self.votes.clear();
+        self.checkpoint("start_election", cx);
         self.count_vote(cx.id(), cx);
     }
 
     fn on_request_vote_reply(&mut self, reply: RequestVoteReply, cx: &Context) {
         self.observe_term(reply.term, cx);
         if self.role == Role::Candidate && reply.term == self.current_term && reply.vote_granted {
+            self.check_current(reply.term);
             self.count_vote(cx.sender(), cx);
         }
     }
@@ -280,11 +309,13 @@ impl Server {
             self.match_index.insert(follower.clone(), 0);
             self.retries.insert(follower.clone(), 0);
         }
+        self.checkpoint("become_leader", cx);
         self.replicate(cx);
     }
 
     /// Appends a client's operation. Returns a channel that yields the result after the commit.
     fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Reply>> {
+        assert!(self.role == Role::Leader, "a non-leader proposed an entry");
         let term = self.current_term;
         self.log.push(Entry { term, operation });
         let (client, result) = oneshot::channel();
@@ -292,6 +323,7 @@ impl Server {
         self.replicate(cx);
         // In a cluster of one, the leader alone is a quorum.
         self.advance_commit_index(cx);
+        self.checkpoint("propose", cx);
         result
     }
 
@@ -315,6 +347,11 @@ impl Server {
             leader_commit: self.commit_index,
             retries: self.retries[follower],
         });
+        if let Request::AppendEntries(rpc) = &request {
+            let fits = self.term_at(rpc.prev_log_index) == Some(rpc.prev_log_term)
+                && rpc.prev_log_index + rpc.entries.len() == self.last_log_index();
+            assert!(fits, "append_entries does not match the leader's log");
+        }
         cx.send(follower, &request);
         self.next_index.insert(follower.into(), self.log.len());
     }
@@ -326,11 +363,13 @@ impl Server {
         if self.role != Role::Leader || reply.term != self.current_term {
             return;
         }
+        self.check_current(reply.term);
         let follower = cx.sender();
         if reply.success {
             let match_index = self.match_index[follower].max(reply.match_index);
             self.match_index.insert(follower.into(), match_index);
             self.advance_commit_index(cx);
+            self.checkpoint("advance_commit_index", cx);
         } else if reply.retries == self.retries[follower] {
             // One gap makes the follower reject every request in flight. Retry only for the first.
             self.retries.insert(follower.into(), reply.retries + 1);
@@ -406,6 +445,7 @@ pub enum Request {
 
 pub struct MyNode {
     pub server: RefCell<Server>,
+    has_panicked: Cell<bool>,
 }
 
 impl Node for MyNode {
@@ -413,6 +453,7 @@ impl Node for MyNode {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        let _guard = PanicGuard::new(&self.has_panicked);
         let server = || self.server.borrow_mut();
         match request {
             Request::Add { element } => return self.submit(Operation::Add { element }, cx).await,
@@ -430,6 +471,7 @@ impl Node for MyNode {
         cx.wait_for_cluster().await;
         loop {
             cx.sleep(TICK).await;
+            let _guard = PanicGuard::new(&self.has_panicked);
             self.server.borrow_mut().on_tick(cx);
         }
     }
@@ -439,6 +481,7 @@ impl MyNode {
     pub fn new(cx: &Context) -> Self {
         Self {
             server: RefCell::new(Server::new(cx)),
+            has_panicked: Cell::new(false),
         }
     }
 
@@ -464,5 +507,172 @@ impl MyNode {
         // The channel closes if the entry is truncated. Another server may still commit the entry.
         let truncated = |_| Error::crash("the leader changed, and the outcome is unknown");
         result.await.map_err(truncated)?.map(Some)
+    }
+}
+
+// Watching and checking. Nothing here affects what a correct server sends.
+
+/// The part of a server's state that `checkpoint` compares.
+#[derive(Default, PartialEq)]
+struct Status {
+    term: Term,
+    role: Role,
+    vote: Option<NodeId>,
+    leader: Option<NodeId>,
+    last_index: Index,
+    last_term: Term,
+    commit_index: Index,
+    commit_term: Option<Term>,
+}
+
+impl Server {
+    /// Logs what `rule` has changed, and checks the invariants. A panic names the caller's line.
+    #[track_caller]
+    fn checkpoint(&mut self, rule: &str, cx: &Context) {
+        let new = Status {
+            term: self.current_term,
+            role: self.role,
+            vote: self.voted_for.clone(),
+            leader: self.leader_id.clone(),
+            last_index: self.last_log_index(),
+            last_term: self.last_log_term(),
+            commit_index: self.commit_index,
+            commit_term: self.term_at(self.commit_index),
+        };
+        if new != self.status {
+            cx.log(&format!(
+                "{rule:<20} term={} {:?} vote={} leader={} last={}@{} commit={}",
+                new.term,
+                new.role,
+                new.vote.as_deref().unwrap_or("-"),
+                new.leader.as_deref().unwrap_or("-"),
+                new.last_index,
+                new.last_term,
+                new.commit_index,
+            ));
+            cx.show(|| self.picture());
+        }
+        let old = std::mem::replace(&mut self.status, new);
+        if !self.skips_checks {
+            self.check_election(&old, cx);
+            self.check_log(&old);
+            self.check_commitment(&old, cx);
+        }
+    }
+
+    /// Checks the term of a message that is about to take effect.
+    #[track_caller]
+    fn check_current(&self, term: Term) {
+        assert!(term == self.current_term, "acted on another term's message");
+    }
+
+    #[track_caller]
+    fn check_election(&self, old: &Status, cx: &Context) {
+        let new = &self.status;
+        if new.term == old.term {
+            let same_vote = old.vote.is_none() || new.vote == old.vote;
+            assert!(same_vote, "the vote changed within a term");
+            let same_leader = old.leader.is_none() || new.leader == old.leader;
+            assert!(same_leader, "the leader changed within a term");
+        } else {
+            assert!(new.term > old.term, "the term went back");
+            assert!(new.leader.is_none(), "a new term kept the old leader");
+            match new.role {
+                Role::Follower => assert!(new.vote.is_none(), "a new term kept the old vote"),
+                Role::Candidate => assert!(self.votes.is_empty(), "a new term kept old votes"),
+                Role::Leader => panic!("a new term kept the old role"),
+            }
+        }
+        if new.role != Role::Follower {
+            let has_own_vote = new.vote.as_deref() == Some(cx.id());
+            assert!(has_own_vote, "a candidate did not vote for itself");
+        }
+        let has_majority = 2 * self.votes.len() > cx.nodes().len();
+        match new.role {
+            Role::Follower => {}
+            Role::Candidate => assert!(new.leader.is_none(), "a candidate ignored the leader"),
+            Role::Leader => assert!(has_majority, "a minority elected the leader"),
+        }
+    }
+
+    #[track_caller]
+    fn check_log(&self, old: &Status) {
+        let new = &self.status;
+        assert!(new.last_term <= new.term, "an entry is from a future term");
+        if self.term_at(old.last_index) != Some(old.last_term) {
+            // An entry can conflict only with the log of a later leader.
+            let may_conflict = new.role == Role::Follower && old.last_term < new.term;
+            assert!(may_conflict, "an entry was removed without a conflict");
+        }
+    }
+
+    #[track_caller]
+    fn check_commitment(&self, old: &Status, cx: &Context) {
+        let index = self.commit_index;
+        assert!(index >= old.commit_index, "the commit index went back");
+        assert!(index == self.last_applied, "a commit was not applied");
+        let is_kept = old.commit_index == 0 || self.term_at(old.commit_index) == old.commit_term;
+        assert!(is_kept, "a committed entry was removed");
+
+        if self.role == Role::Leader && old.role != Role::Leader {
+            let is_reset = self.match_index.values().all(|i| *i == 0);
+            assert!(is_reset, "a new leader already has acknowledgements");
+        }
+        if self.role == Role::Leader && index > old.commit_index {
+            let is_current = self.term_at(index) == Some(self.current_term);
+            assert!(is_current, "the commit index moved to an old term's entry");
+            let replicas = 1 + self.match_index.values().filter(|i| **i >= index).count();
+            let has_majority = 2 * replicas > cx.nodes().len();
+            assert!(has_majority, "an entry was committed without a majority");
+        }
+        if let Some((&awaited, _)) = self.clients.last_key_value() {
+            // A client waits for an entry from a term in which this server was the leader.
+            let may_have_led = |term| term < self.current_term || self.role == Role::Leader;
+            let is_kept = self.term_at(awaited).is_some_and(may_have_led);
+            assert!(is_kept, "a client waits for an entry that is gone");
+        }
+    }
+
+    /// Returns the state that Eddy draws, and compares with that of the other nodes.
+    pub fn picture(&self) -> Value {
+        let omitted = self.last_log_index().saturating_sub(SHOWN_ENTRIES);
+        let describe =
+            |entry: &Entry| json!({"entry": label(&entry.operation), "term": entry.term});
+        json!({
+            "role": format!("{:?}", self.role).to_lowercase(),
+            "term": self.current_term,
+            "log": self.log[omitted + 1..].iter().map(describe).collect::<Value>(),
+            "before": omitted,
+            "committed": self.commit_index,
+        })
+    }
+}
+
+fn label(operation: &Operation) -> String {
+    match operation {
+        Operation::Add { element } => format!("+{element}"),
+        Operation::Read => "?".to_owned(),
+    }
+}
+
+/// Passes a panic on to the node's other tasks, like a poisoned mutex. The runtime survives a panic
+/// in a handler, but one in `background` stops the node, which fails the test.
+struct PanicGuard<'a>(&'a Cell<bool>);
+
+impl<'a> PanicGuard<'a> {
+    fn new(has_panicked: &'a Cell<bool>) -> Self {
+        if has_panicked.get() {
+            // Unlike `panic!`, this prints no second trace to distract from the first.
+            std::panic::resume_unwind(Box::new("stopping after an earlier panic"));
+        }
+        Self(has_panicked)
+    }
+}
+
+impl Drop for PanicGuard<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.set(true);
+        }
     }
 }
