@@ -11,6 +11,7 @@ use std::thread;
 
 use eddy_harness::skip::skipped;
 use serde_json::Value;
+use tempfile::TempDir;
 
 use crate::compile::{compile_in_starter, eddy};
 use crate::lesson_steps::{Command, Step, all_pages};
@@ -105,14 +106,23 @@ struct Reader {
 }
 
 impl Reader {
-    /// Runs `arguments` in place of the command's own, and returns an error unless the command's comment is true.
+    /// Runs `arguments` in place of the command's own, and returns an error unless its comment and quotes are true.
     fn run(&mut self, command: &Command, arguments: &str) -> Result<(), String> {
         self.build.take_if(|(source, _)| *source != command.source);
         let (_, program) = self.build.get_or_insert_with(|| {
             let program = compile_in_starter(&self.name, &command.source);
             (command.source.clone(), program)
         });
-        let report = assess(program, arguments);
+        let directory = project_with(program);
+        let report = eddy_report(arguments, directory.path());
+        for quote in command.quoted_logs.lines().filter(|it| !it.is_empty()) {
+            let (node, line) = quote.split_once(": ").unwrap();
+            let file = format!("store/latest/node-logs/{node}.log");
+            let log = fs::read_to_string(directory.path().join(file)).unwrap();
+            if !log.lines().any(|it| it == line) {
+                return Err(format!("`{arguments}` does not log `{quote}`:\n{log}"));
+            }
+        }
         let challenges = report["challenges"].as_array().unwrap();
         if Claim::of(command) == Claim::NotSolved
             && challenges.iter().any(only_eddy_rejects)
@@ -135,12 +145,17 @@ impl Reader {
 
 /// Runs an `eddy test` line with `program` as `target/debug/my-node`, and returns the output of `--json`.
 pub fn assess(program: &Path, line: &str) -> Value {
+    eddy_report(line, project_with(program).path())
+}
+
+/// Returns a new directory that has `program` as `target/debug/my-node`.
+fn project_with(program: &Path) -> TempDir {
     // An earlier run would be a "previous build", and could make Eddy try more seeds.
     let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let build_directory = directory.path().join("target/debug");
     fs::create_dir_all(&build_directory).unwrap();
     fs::hard_link(program, build_directory.join("my-node")).unwrap();
-    eddy_report(line, directory.path())
+    directory
 }
 
 fn eddy_report(line: &str, directory: &Path) -> Value {

@@ -26,6 +26,8 @@ pub struct Command {
     pub comment: String,
     /// The reader's program at that point of the text.
     pub source: String,
+    /// The lines of the `text node-logs` block that follows. Each is a node's name, a colon, and a line of its log.
+    pub quoted_logs: String,
 }
 
 /// Returns the steps of each page of a challenge that has any. A page starts from an empty program. Panics unless the
@@ -128,7 +130,7 @@ fn node_name(code: &str) -> &str {
 
 /// Deletes the items that a "Delete" sentence names, and pastes the Rust blocks. Returns the tests that state a result.
 fn follow_section(section: &str, program: &mut Program) -> Vec<Command> {
-    let mut commands = Vec::new();
+    let mut commands: Vec<Command> = Vec::new();
     for (index, part) in section.split("```").enumerate() {
         if index % 2 == 0 {
             for rest in part.split("\nDelete ").skip(1) {
@@ -143,6 +145,9 @@ fn follow_section(section: &str, program: &mut Program) -> Vec<Command> {
         if info.starts_with("rust") {
             program.paste(content);
         }
+        if info == "text node-logs" {
+            commands.last_mut().unwrap().quoted_logs = content.to_owned();
+        }
         let tests = content
             .lines()
             .filter(|line| line.starts_with("eddy test "))
@@ -151,6 +156,7 @@ fn follow_section(section: &str, program: &mut Program) -> Vec<Command> {
             line: line.trim().to_owned(),
             comment: comment.to_owned(),
             source: program.source(),
+            quoted_logs: String::new(),
         }));
     }
     commands

@@ -1,0 +1,84 @@
+//! Makes typical mistakes in the one-file Raft, and checks that a command of its lesson names each of them.
+
+use std::path::Path;
+
+use eddy_harness::skip::skipped;
+
+use crate::compile::compile;
+use crate::lesson_commands::{assess, can_simulate};
+use crate::lesson_steps::follow_lesson;
+
+const RAFT: &str = include_str!("../../challenges/lin-kv/src/simple.rs");
+
+struct Mistake {
+    correct: &'static str,
+    wrong: &'static str,
+    /// A part of the panic's message.
+    symptom: &'static str,
+}
+
+const MISTAKES: [Mistake; 6] = [
+    Mistake {
+        correct: "prev_log_index: next_index - 1,",
+        wrong: "prev_log_index: next_index,",
+        symptom: "append_entries does not match the leader's log",
+    },
+    Mistake {
+        correct: "if self.log[index].term == self.current_term {",
+        wrong: "{",
+        symptom: "the commit index moved to an old term's entry",
+    },
+    Mistake {
+        correct: "for (index, entry) in",
+        wrong: "self.log.truncate(prev_log_index + 1); for (index, entry) in",
+        symptom: "an entry was removed without a conflict",
+    },
+    Mistake {
+        correct: "self.voted_for = None;",
+        wrong: "",
+        symptom: "a new term kept the old vote",
+    },
+    Mistake {
+        correct: "let result = self.server.borrow_mut().propose(",
+        wrong: "let mut server = self.server.borrow_mut(); let result = server.propose(",
+        symptom: "borrowed",
+    },
+    Mistake {
+        correct: "drop(self.clients.split_off(&index));",
+        wrong: "",
+        symptom: "a client waits for an entry that is gone",
+    },
+];
+
+#[test]
+fn each_raft_mistake_changes_one_place() {
+    for Mistake { correct, .. } in MISTAKES {
+        assert_eq!(RAFT.matches(correct).count(), 1, "{correct}");
+    }
+}
+
+#[test]
+#[ignore = "compiles and simulates six programs; `make ci` runs it"]
+fn raft_with_a_mistake_is_not_solved_and_names_the_invariant() {
+    if !can_simulate() {
+        return skipped("the lessons' commands need ptrace on Linux");
+    }
+    let pages = follow_lesson(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges/lin-kv"));
+    let command = pages
+        .iter()
+        .flatten()
+        .filter(|step| step.title.ends_with("Serving clients"))
+        .flat_map(|step| &step.commands)
+        .find(|command| command.line.contains("--latency-dist"))
+        .expect("the last step has a test that reorders messages");
+    for mistake in MISTAKES {
+        let source = RAFT.replace(mistake.correct, mistake.wrong);
+        let report = assess(&compile("raft-mistake", &source), &command.line);
+        let challenge = &report["challenges"][0];
+        assert!(
+            challenge["status"] == "not solved" && challenge.to_string().contains(mistake.symptom),
+            "expected \"{}\": {report:#}",
+            mistake.symptom
+        );
+    }
+}
