@@ -10,7 +10,7 @@ use eddy_supervised_host::{CannotSimulate, SupervisedHost};
 
 use super::Task;
 use super::job::Job;
-use super::maelstrom::{self, Maelstrom, Origin};
+use super::maelstrom::{self, DataDir, Maelstrom, Origin};
 use crate::Workbench;
 use crate::exit::usage_error;
 use crate::results::Bench;
@@ -35,7 +35,7 @@ pub struct RunPreferences {
 
 /// The harnesses that were chosen for a set of tasks, with everything that is needed to run those tasks.
 pub struct HarnessChoice {
-    /// A one-line message that says which harness was chosen and why.
+    /// A message that says which harness was chosen and why.
     pub announcement: String,
     /// The jobs to run. A *job* is one task on one harness. The results are returned in the same order as the jobs.
     pub jobs: Vec<Job>,
@@ -65,6 +65,15 @@ impl HarnessChoice {
         }
         .map_err(usage_error)?;
         Job::tag_runs(&mut choice.jobs);
+        let needs_data_dir_note = |job: &Job| {
+            job.bench == Bench::Maelstrom
+                && job.skip_reason.is_none()
+                && !job.suite.is_final_or_simple_solution
+                && DataDir::is_needed(&job.spec.config)
+        };
+        if choice.jobs.iter().any(needs_data_dir_note) {
+            choice.announcement += &format!("\n{}", DataDir::NOTE);
+        }
         Ok(choice)
     }
 

@@ -17,6 +17,7 @@
 //! Maelstrom starts the node in the system's temporary directory. Eddy therefore makes an argument absolute if it names
 //! an existing file and contains `.` or `/`.
 
+mod data_dir;
 mod estimate;
 mod faults;
 mod installation;
@@ -45,6 +46,7 @@ use crate::results::{
 use crate::run::housekeeping;
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
 
+pub(super) use data_dir::DataDir;
 pub(super) use estimate::Estimate;
 pub(super) use faults::{is_installed_fault, is_released_fault};
 pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
@@ -107,7 +109,12 @@ impl Maelstrom {
             .args((!node_args.is_empty()).then_some("--"))
             .args(node_args.iter().map(|arg| with_absolute_path(arg)))
             .current_dir(working_directory);
-        let command_line = to_shell(&command);
+        let mut command_line = to_shell(&command);
+        let mut data_dir = None;
+        if DataDir::is_needed(&spec.config) {
+            data_dir = Some(DataDir::create(working_directory, &mut command)?);
+            command_line = DataDir::add_to_command(&command_line);
+        }
         let output = process::run_to_completion(command, Duration::MAX, &spec.session.cancellation);
         let mut new_runs = find_runs(&maelstrom_store);
         new_runs.retain(|run| !earlier_runs.contains(run));
@@ -150,6 +157,7 @@ impl Maelstrom {
         print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
         MachineLoad::store_current(run.path());
         let writes = [
+            data_dir.map_or(Ok(()), |directory| directory.store(&run)),
             SuiteTag::store(&spec.suite_tags, &run),
             fs::write(run.file(MAELSTROM_COMMAND_FILE), command_line + "\n")
                 .context(MAELSTROM_COMMAND_FILE),

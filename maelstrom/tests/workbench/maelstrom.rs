@@ -339,6 +339,32 @@ fn kill_is_used_only_if_maelstrom_has_it() {
 }
 
 #[test]
+fn each_run_with_kills_gets_an_empty_data_directory() {
+    let dir = TestDirectory::new();
+    dir.set_results(1.0, 555);
+    let start = r#"#!/bin/sh
+if [ "$3" = unknown ]; then
+    echo 'Failed to validate "--nemesis unknown": Must be one of kill, partition'; exit 254
+fi
+[ -z "$EDDY_DATA_DIR" ] || (cd / && echo started >> "$EDDY_DATA_DIR/n0")
+"#;
+    dir.write_script("maelstrom", &format!("{start}{FAKE_MAELSTROM}"));
+    let output = dir.eddy("suite 3b --bin ./node --repeat 2 -- --nemesis kill");
+    assert_output(output, 0, &["all nodes share one $EDDY_DATA_DIR"]);
+    assert_output(dir.eddy("suite 3b --bin ./node"), 0, &[]);
+    let read = |run: u32, file: &str| {
+        let path = format!("store/upstream/store/broadcast/20260101T00000{run}.000Z/{file}");
+        fs::read_to_string(dir.path(&path))
+    };
+    for run in [1, 2] {
+        assert_eq!(read(run, "node-data/n0").unwrap(), "started\n");
+        let command = read(run, "command.txt").unwrap();
+        assert!(command.starts_with("EDDY_DATA_DIR=$(mktemp -d) "));
+    }
+    assert!(read(3, "node-data/n0").is_err());
+}
+
+#[test]
 fn printed_command_adds_enough_runs_to_compare_builds() {
     let dir = TestDirectory::new();
     let compare =
