@@ -349,7 +349,7 @@ fi
 [ -z "$EDDY_DATA_DIR" ] || (cd / && echo started >> "$EDDY_DATA_DIR/n0")
 "#;
     dir.write_script("maelstrom", &format!("{start}{FAKE_MAELSTROM}"));
-    let output = dir.eddy("suite 3b --bin ./node --repeat 2 -- --nemesis kill");
+    let output = dir.eddy("suite 3b --bin ./node --bench maelstrom --repeat 2 -- --nemesis kill");
     assert_output(output, 0, &["all nodes share one $EDDY_DATA_DIR"]);
     assert_output(dir.eddy("suite 3b --bin ./node"), 0, &[]);
     let read = |run: u32, file: &str| {
