@@ -123,7 +123,7 @@ fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> Finding {
 fn shortened_test(spec: &TestSpec) -> Option<TestSpec> {
     let config = &spec.config;
     let is_simulated_only = |name: &String| {
-        spec.faults
+        spec.faults_for(&spec.settings)
             .find(name)
             .is_ok_and(|fault| fault.is_simulated_only)
     };

@@ -219,9 +219,62 @@ impl Strategies {
 mod tests {
     use std::path::Path;
 
+    use eddy_harness::host::{NodeFactory, SimulatedHost};
+    use glomers::{Context, Node};
+    use serde_json::{Value as Json, json};
+
     use super::*;
     use crate::scheduler::Job;
+    use crate::simulation::Run;
     use crate::suite::Suite;
+
+    /// A node of any workload, which accepts the setup request and refuses all others. The field is the setup's type.
+    struct Unavailable(Option<Json>);
+
+    impl Node for Unavailable {
+        type Request = Json;
+        type Reply = Json;
+
+        async fn handle(&self, request: Json, _: &Context) -> glomers::Result<Json> {
+            let reply = json!({"type": format!("{}_ok", request["type"].as_str().unwrap())});
+            if self.0.as_ref() == Some(&request["type"]) {
+                Ok(reply)
+            } else {
+                Err(glomers::Error::temporarily_unavailable("no service"))
+            }
+        }
+    }
+
+    #[test]
+    fn every_suite_runs_under_each_strategy_of_its_swarm() {
+        let workbench = Workbench::new();
+        // A low load and frequent faults keep the runs short.
+        let options = "--swarm --rate 2 --load 0.005 --time-limit 3 --nemesis-interval 0.1";
+        let overrides = TestSpec::example(options).unwrap().config;
+        for suite in Suite::built_in() {
+            let has_partitions = suite.inherits_partition_tolerance();
+            let task = Task::new(suite, Path::new("node"), &workbench)
+                .and_then(|task| task.into_search(has_partitions, overrides.clone(), &workbench))
+                .unwrap();
+            let job = Job::simulated(&task).unwrap();
+            // Every rotation has used all of its strategies by seed 7.
+            for seed in (1..=7).map(Seed) {
+                let spec = job.test_for_seed(seed);
+                let plan = RunPlan::new(&spec, seed).unwrap();
+                let set_up = spec.workload.set_up(&plan.settings, "n0");
+                let set_up_type = set_up.map(|set_up| set_up.request["type"].clone());
+                let factory = NodeFactory::new(move |_: &Context| Unavailable(set_up_type.clone()));
+                let host = SimulatedHost::new(factory, &plan.settings.nodes, seed).unwrap();
+                let run = Run::perform(plan.replay_plan(), host, plan.summary());
+                assert!(
+                    run.failure().is_none(),
+                    "{}: {:?}",
+                    plan.summary(),
+                    run.failure()
+                );
+            }
+        }
+    }
 
     #[test]
     fn token_is_checked_only_against_the_cluster_of_its_own_seed() {

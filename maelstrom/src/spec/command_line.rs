@@ -168,7 +168,7 @@ impl TestSpec {
         let defaults = Settings::with_unknown_nodes(&*self.workload);
         let node_count = settings.nodes.len();
         let clients = non_default(
-            self.workload.default_concurrency(node_count),
+            self.workload.concurrency_for(settings),
             settings.concurrency,
         );
         let mut canonical = TestConfig {
@@ -180,7 +180,8 @@ impl TestSpec {
             concurrency: clients.map(Concurrency::total),
             time_limit: non_default(defaults.time_limit, settings.time_limit)
                 .map(|limit| limit.as_secs()),
-            rate: non_default(defaults.rate, settings.rate),
+            rate: non_default(defaults.rate, settings.rate)
+                .filter(|_| self.workload.derived_rate(settings).is_none()),
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
             nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval())

@@ -58,8 +58,8 @@ pub struct TestSpec {
     pub config: TestConfig,
     /// The workload.
     pub workload: AnyWorkload,
-    /// The faults that are available for this workload.
-    pub faults: Faults,
+    /// The faults that every workload has.
+    pub common_faults: Faults,
     /// The settings of the workload.
     pub settings: Settings,
     /// The latency between servers.
@@ -109,6 +109,11 @@ impl TestSpec {
     /// Returns whether a node may have run another build than the one under test. If so, the command is canceled.
     pub fn has_lost_build(&self) -> bool {
         self.program().is_ok_and(|it| it.build.locate().is_err())
+    }
+
+    /// Returns the faults that are available to a run of this test with these settings.
+    pub fn faults_for(&self, settings: &Settings) -> Faults {
+        available_faults(&self.common_faults, &self.workload, settings)
     }
 
     /// Returns a warning for each specified option that has no effect on this test.
@@ -181,11 +186,6 @@ impl TestConfig {
         let defaults = Settings::with_unknown_nodes(&*workload);
         let mut settings = Settings {
             rate: self.rate.unwrap_or(defaults.rate),
-            concurrency: match self.concurrency {
-                Some(Concurrency { count, per_node }) if per_node => count * nodes.len(),
-                Some(Concurrency { count, .. }) => count,
-                None => workload.default_concurrency(nodes.len()),
-            },
             latency: latency.mean(),
             time_limit: self
                 .time_limit
@@ -199,12 +199,14 @@ impl TestConfig {
                 settings.options.set(option.name, value);
             }
         }
-        let mut faults = workbench.faults.clone();
-        for fault in workload.faults(&settings) {
-            faults.add(fault);
-        }
+        settings.rate = workload.derived_rate(&settings).unwrap_or(settings.rate);
+        settings.concurrency = match self.concurrency {
+            Some(Concurrency { count, per_node }) if per_node => count * settings.nodes.len(),
+            Some(Concurrency { count, .. }) => count,
+            None => workload.concurrency_for(&settings),
+        };
         values::check_client_count(&settings)?;
-        self.check_faults(&faults)?;
+        self.check_faults(&available_faults(&workbench.faults, &workload, &settings))?;
         self.check_adversary(&settings)?;
         workload.validate(&settings)?;
         let commands = match &self.schedule {
@@ -217,7 +219,7 @@ impl TestConfig {
             session: workbench.session.clone(),
             monitor: Monitor::default(),
             workload,
-            faults,
+            common_faults: workbench.faults.clone(),
             settings,
             latency,
             commands,
@@ -260,6 +262,15 @@ impl TestConfig {
     }
 }
 
+/// Returns the common faults and the workload's own. The latter fit only a cluster with these `settings`.
+fn available_faults(common: &Faults, workload: &AnyWorkload, settings: &Settings) -> Faults {
+    let mut faults = common.clone();
+    for fault in workload.faults(settings) {
+        faults.add(fault);
+    }
+    faults
+}
+
 /// Returns whether a workload declares the option `name`.
 pub fn has_option(workload: &AnyWorkload, name: &str) -> bool {
     workload.options().iter().any(|option| option.name == name)
@@ -300,6 +311,19 @@ mod tests {
         ] {
             assert_eq!(spec(arguments).unwrap().settings.nodes.join(" "), nodes);
         }
+    }
+
+    #[test]
+    fn rate_and_clients_follow_the_options_of_an_open_loop_workload() {
+        let settings = |options: &str| spec(&format!("-w jobs {options}")).unwrap().settings;
+        for (options, rate) in [("", 465.0), ("--load 1.4", 929.0), ("--rate 0", 0.0)] {
+            let settings = settings(options);
+            assert_eq!(settings.rate, rate, "{options}");
+            // The first of five nodes gets 80% of the jobs, and each can occupy a client for 10 s.
+            assert!(settings.concurrency as f64 / 5.0 > 0.8 * rate * 10.0);
+        }
+        assert_eq!(settings("--node-count 100").concurrency, 100_000);
+        assert_eq!(settings("--concurrency 2n").concurrency, 10);
     }
 
     #[test]

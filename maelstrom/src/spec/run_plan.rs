@@ -82,6 +82,10 @@ impl RunPlan<'_> {
                 .apply_reduction(reduction)
                 .map_err(|problem| format!("--shrunk {reduction}: {problem}"))?;
         }
+        // A swarm or a reduction may have removed nodes, and with them a part of the load.
+        if let Some(rate) = test.workload.derived_rate(&run_plan.settings) {
+            run_plan.settings.rate = rate;
+        }
         Ok(run_plan)
     }
 
@@ -220,7 +224,8 @@ impl RunPlan<'_> {
     /// In a swarm, each seed selects a random subset of the requested faults. This applies only to the faults that
     /// `FaultKind` lists. Any other periodic fault that the user requested is injected in every run.
     pub(super) fn schedules(&self) -> Vec<Schedule> {
-        let TestSpec { config, faults, .. } = self.test;
+        let config = &self.test.config;
+        let faults = self.test.faults_for(&self.settings);
         let mut periodic_fault_names = config.periodic_faults();
         if self.swarm_sample.is_some() {
             periodic_fault_names

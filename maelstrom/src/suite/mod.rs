@@ -59,6 +59,9 @@ pub struct Suite {
     /// solution.
     #[serde(default, rename = "ours")]
     pub goals: BTreeMap<Metric, f64>,
+    /// Further metrics to show for every program, whether or not they have a target.
+    #[serde(default, rename = "show")]
+    pub shown_metrics: Vec<Metric>,
     /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_policy: GoalPolicy,

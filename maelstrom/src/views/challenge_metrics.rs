@@ -16,7 +16,7 @@ pub(super) fn format_metrics(
     builds: Option<&BuildComparison>,
 ) -> Option<String> {
     result.runs.iter().find_map(RunResult::metrics)?;
-    let mut metrics = Vec::new();
+    let mut metrics = result.suite.shown_metrics.clone();
     if line.has_multiple_nodes() {
         metrics.extend(Metric::MAIN);
         metrics.push(bytes_per_op());

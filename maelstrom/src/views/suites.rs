@@ -145,17 +145,18 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
     lines.join("\n")
 }
 
-/// Returns the metrics to show for `group`, which holds the results of one program. Every metric with a target is
-/// shown. So are the `main_count` most important metrics, which come from `Metric::MAIN`. The exception is the success
-/// rate (`Metric::Ok`), which is shown only if it has a limit or is below 1.
+/// Returns the metrics to show for `group`, which holds the results of one program. Every metric with a target or in a
+/// suite's `show` is shown. So are the `main_count` most important metrics, which come from `Metric::MAIN`. A goal for the
+/// success rate (`Metric::Ok`) is the exception: it gets a column only if the rate is below 1.
 fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group
         .iter()
-        .flat_map(|result| metrics_with_targets(result))
+        .flat_map(|result| metrics_with_targets(result).chain(&result.suite.shown_metrics))
         .collect();
     metrics.extend(&Metric::MAIN[..main_count]);
     let needs_success_rate = |result: &&SuiteResult| {
         result.suite.limits.contains_key(&Metric::Ok)
+            || result.suite.shown_metrics.contains(&Metric::Ok)
             || result.worst(&Metric::Ok).is_some_and(|ok| ok < 1.0)
     };
     if group.iter().any(needs_success_rate) {

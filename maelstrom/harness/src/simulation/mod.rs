@@ -409,12 +409,20 @@ impl<L> Builder<L> {
     }
 
     fn settings(&self, load: &Load) -> Settings {
-        Settings {
+        let mut settings = Settings {
             nodes: self.node_names(),
-            concurrency: self.client_count(load),
             latency: self.latency.mean(),
             ..load.settings.clone()
-        }
+        };
+        let workload = &load.workload;
+        settings.rate = workload
+            .derived_rate(&settings)
+            .filter(|_| !load.has_scripted_clients())
+            .unwrap_or(settings.rate);
+        settings.concurrency = load
+            .concurrency
+            .unwrap_or_else(|| workload.concurrency_for(&settings));
+        settings
     }
 
     fn node_names(&self) -> Vec<String> {
@@ -516,17 +524,18 @@ impl<L> Builder<L> {
         (plan, check_outcome)
     }
 
-    fn client_count(&self, load: &Load) -> usize {
-        let default_count = || load.workload.default_concurrency(self.node_count);
-        load.concurrency.unwrap_or_else(default_count)
-    }
-
     /// Describes the run in one line.
     fn describe(&self, load: &Load) -> String {
+        let Settings {
+            concurrency,
+            rate,
+            time_limit,
+            ..
+        } = self.settings(load);
         let mut parts = vec![
             load.workload.name().to_owned(),
             counted(self.node_count, "node"),
-            counted(self.client_count(load), "client"),
+            counted(concurrency, "client"),
             match self.in_flight {
                 Some(_) => format!("latency {}, any order", self.latency),
                 None => format!("latency {}", self.latency),
@@ -534,9 +543,6 @@ impl<L> Builder<L> {
             if load.has_scripted_clients() {
                 "operations of their own".to_owned()
             } else {
-                let Settings {
-                    rate, time_limit, ..
-                } = load.settings;
                 format!("{rate:.0} op/s for {time_limit:?}")
             },
         ];

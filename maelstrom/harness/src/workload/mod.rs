@@ -127,6 +127,19 @@ pub trait Workload: Send + Sync {
         nodes
     }
 
+    /// Returns the default number of client threads for a run, whose `settings.concurrency` is not set yet.
+    #[doc(hidden)]
+    fn concurrency_for(&self, settings: &Settings) -> usize {
+        self.default_concurrency(settings.nodes.len())
+    }
+
+    /// Returns the operations per second if they follow from the workload's own options. `settings.rate` then only
+    /// turns the load on or off.
+    #[doc(hidden)]
+    fn derived_rate(&self, _settings: &Settings) -> Option<f64> {
+        None
+    }
+
     /// Returns the cluster size, request rate and run length to use in *swarm testing*, a search for bugs in many
     /// short, randomly configured runs.
     fn scale(&self) -> Scale {

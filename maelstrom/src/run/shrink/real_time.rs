@@ -324,7 +324,7 @@ fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
             options.latency_dist = None;
         });
     }
-    if settings.rate >= 2.0 {
+    if settings.rate >= 2.0 && spec.workload.derived_rate(settings).is_none() {
         let rate = (settings.rate / 2.0).floor();
         add_candidate(format!("{rate} operations per second"), &|options| {
             options.rate = Some(rate)

@@ -148,6 +148,16 @@ pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
     load * units_per_second / mean_units()
 }
 
+/// Returns the mean number of jobs per second at the node that receives the most.
+pub(super) fn busiest_node_rate(settings: &Settings) -> f64 {
+    let skew: f64 = settings.options.get("skew");
+    let share = match settings.nodes.len() {
+        0 | 1 => 1.0,
+        nodes => skew.max((1.0 - skew) / (nodes - 1) as f64),
+    };
+    share * jobs_per_second(settings)
+}
+
 /// Samples a job size from the bounded Pareto distribution, and rounds it up to whole units. Uses inverse transform
 /// sampling.
 fn sample_units(rng: &mut ChaCha8Rng) -> u64 {

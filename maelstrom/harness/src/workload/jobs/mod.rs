@@ -27,7 +27,7 @@ use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{EachNode, Invocation};
 use crate::history::{History, Operation};
-use crate::limits::{JOBS_PER_SECOND, MILLISECONDS};
+use crate::limits::{CLIENTS, JOBS_PER_SECOND, MILLISECONDS};
 use crate::nemesis::FaultSpec;
 use arrivals::Arrivals;
 
@@ -41,11 +41,12 @@ const JOB_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of attempts for the `executed` request, which asks a node for the jobs that it has executed.
 const MAX_ATTEMPTS: u32 = 5;
 
-/// The default number of client threads per node. Each outstanding job occupies one thread. If no thread is free, new
-/// jobs queue up at the clients in arrival order, and the cluster cannot schedule them. There must therefore be enough
-/// threads for the largest backlog. For example, if a four-slot node becomes five times slower at 70% load, a few
-/// hundred jobs pile up at the first node.
+/// The number of client threads per node at a low rate, where the number of arrivals varies most.
 const THREADS_PER_NODE: usize = 400;
+
+/// The ratio of a node's client threads to the mean number of its arrivals within [`JOB_TIMEOUT`]. With at least
+/// [`THREADS_PER_NODE`] threads, that leaves room for more than four standard deviations.
+const THREAD_HEADROOM: f64 = 1.25;
 
 /// The jobs workload.
 #[derive(Clone, Copy, Debug)]
@@ -118,6 +119,23 @@ impl Workload for Jobs {
 
     fn default_concurrency(&self, nodes: usize) -> usize {
         THREADS_PER_NODE * nodes
+    }
+
+    /// Returns enough threads for the busiest node even if it never replies, up to the limit on clients. A job occupies
+    /// a thread until it times out. With fewer threads, new jobs would queue where the cluster cannot schedule them.
+    fn concurrency_for(&self, settings: &Settings) -> usize {
+        let nodes = settings.nodes.len().max(1);
+        let outstanding_jobs = arrivals::busiest_node_rate(settings) * JOB_TIMEOUT.as_secs_f64();
+        let per_node = ((outstanding_jobs * THREAD_HEADROOM) as usize)
+            .max(THREADS_PER_NODE)
+            .min(CLIENTS.get() as usize / nodes);
+        per_node * nodes
+    }
+
+    /// Returns the mean arrival rate, rounded to three significant digits.
+    fn derived_rate(&self, settings: &Settings) -> Option<f64> {
+        let rounded = format!("{:.2e}", arrivals::jobs_per_second(settings));
+        (settings.rate > 0.0).then(|| rounded.parse().expect("a formatted number can be parsed"))
     }
 
     /// Converts a `job` request into an operation. Returns `None` for an `executed` request, which is reserved for the

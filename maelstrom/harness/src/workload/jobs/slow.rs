@@ -13,26 +13,23 @@ const SLOWNESS_FACTOR: u64 = 5;
 /// A fault that slows down one node at a time. It sends the node a `capacity` request that sets a lower speed.
 #[derive(Clone, Debug)]
 pub struct Slow {
-    /// The normal capacity (slot count and speed) of each node.
-    capacities: Vec<Capacity>,
+    /// The source of the nodes' normal capacities. Its list of nodes is not used, because a shrunk run has fewer.
+    settings: Settings,
     slow_node: Option<usize>,
 }
 
 impl Slow {
     /// Creates the fault for a cluster with these settings.
     pub fn new(settings: &Settings) -> Slow {
-        let nodes = 0..settings.nodes.len();
         Slow {
-            capacities: nodes
-                .map(|node| Capacity::of_node(node, settings))
-                .collect(),
+            settings: settings.clone(),
             slow_node: None,
         }
     }
 
     /// Makes jobs on `node` take `factor` times as long as normal. Returns the value to record in the history.
     fn set_slowness(&self, node: usize, factor: u64, context: &mut FaultContext<'_>) -> Value {
-        let Capacity { slots, ms_per_unit } = self.capacities[node];
+        let Capacity { slots, ms_per_unit } = Capacity::of_node(node, &self.settings);
         let capacity = Capacity {
             slots,
             ms_per_unit: ms_per_unit * factor,
@@ -47,7 +44,7 @@ impl Slow {
 
 impl Fault for Slow {
     fn start(&mut self, context: &mut FaultContext<'_>) -> FaultRecord {
-        let node = (0..self.capacities.len()).choose(context.rng);
+        let node = (0..context.nodes.len()).choose(context.rng);
         let node = node.expect("a cluster has nodes");
         self.slow_node = Some(node);
         FaultRecord {

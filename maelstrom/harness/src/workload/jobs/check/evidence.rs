@@ -225,8 +225,10 @@ pub(super) fn report_repeated_jobs(findings: &mut Findings, log: &JobLog<'_>, fa
         let Some(job) = log.jobs.get(id).filter(|_| count > 1) else {
             continue;
         };
+        // A job whose client has given up may still be in a queue when a later fault hits.
         let end = job
             .completion
+            .filter(|completion| completion.kind != Kind::Info)
             .map_or(Duration::MAX, |completion| completion.time);
         let mut workers = executors.keys();
         if !workers.any(|worker| faults.affected_between(worker, job.invocation.time, end)) {

@@ -133,6 +133,18 @@ fn more_work_than_fits_in_a_time_window_is_an_anomaly() {
 }
 
 #[test]
+fn fault_after_a_timeout_can_explain_a_repeated_execution() {
+    let answered = job(0, "j1", 2, "n1", 0, 12);
+    let timed_out = answered.replace("0 ok job", "0 info job");
+    let pause = "nemesis info pause :one :time 20000000\n\
+                 nemesis info pause {\"n1\" :paused} :time 20000000\n";
+    let reports = final_report("n1", "[\"j1\" 1]") + &final_report("n2", "[\"j1\" 1]");
+    assert_eq!(anomalies(&(answered + pause + &reports)), ["repeated"]);
+    assert_eq!(anomalies(&(timed_out.clone() + &reports)), ["repeated"]);
+    assert!(anomalies(&(timed_out + pause + &reports)).is_empty());
+}
+
+#[test]
 fn repeated_execution_is_allowed_only_under_faults() {
     let entries = job(0, "j1", 2, "n1", 0, 12);
     let final_reports = final_report("n1", "[\"j1\" 1]") + &final_report("n2", "[\"j1\" 1]");
