@@ -17,10 +17,6 @@ pub const NODES: usize = 5;
 /// The one-way latency between two nodes in a data center.
 pub const LATENCY: Duration = Duration::from_micros(500);
 
-/// The number of clients per node. A client submits one job at a time. With this many clients, one is always available
-/// for a new job, so only the policy determines the order of jobs.
-const CLIENTS_PER_NODE: usize = 400;
-
 /// The capacities and faults of a cluster. A node's capacity is its number of *slots*. Each slot runs one job at a
 /// time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,7 +78,6 @@ pub fn load(scenario: Scenario, utilization: f64) -> Load {
     Load::of(workload::Jobs)
         .option("load", utilization)
         .option("capacities", scenario.capacities())
-        .concurrency(CLIENTS_PER_NODE * NODES)
         .time_limit(secs(20))
         .fault_free_tail(secs(4))
 }

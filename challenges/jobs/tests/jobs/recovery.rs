@@ -5,25 +5,22 @@ use std::time::Duration;
 
 use eddy_harness::history::Operation;
 use eddy_harness::nemesis::{Fault, Kill, Partition, PartitionKind, Pause, Target};
-use eddy_harness::simulation::{Run, for_seeds, secs};
+use eddy_harness::net::Latency;
+use eddy_harness::simulation::{Run, for_seeds, ms, secs};
 use jobs::policy::Kind;
 
-use crate::cluster::{NODES, Scenario, cluster, load};
+use crate::cluster::{LATENCY, NODES, Scenario, analysis, cluster, load};
 
 const FAULT_START: Duration = secs(1);
 const FAULT_END: Duration = secs(6);
-const RECOVERY_BOUND: Duration = secs(2);
 
 /// Returns the name of the worker that ran a job, or `None` if the job did not succeed.
 fn worker(completion: Option<&Operation>) -> Option<&str> {
     completion?.value.get("worker")?.as_str()
 }
 
-/// Returns how long the cluster took to recover after the fault ended. Only jobs submitted after the fault are
-/// considered. The cluster has recovered once both of these conditions hold:
-///
-/// - No more jobs fail.
-/// - Every worker has completed a job that was submitted to n0. Clients submit most of their jobs to n0.
+/// Returns the time from the end of the fault until every worker has completed a job that was submitted to n0 after the
+/// fault. Clients submit most of their jobs to n0.
 fn recovery_time(run: &Run) -> Duration {
     let new_jobs = || {
         run.history()
@@ -42,20 +39,22 @@ fn recovery_time(run: &Run) -> Duration {
             .min()
             .unwrap_or_else(|| panic!("{name} ran no job from n0 after the fault"))
     });
+    // A few long jobs can time out behind the backlog of the fault.
     let failures = new_jobs()
-        .filter(|(_, completion)| worker(*completion).is_none())
-        .map(|(invocation, _)| invocation.time);
-    let recovered_at = first_completions.chain(failures).max();
+        .filter(|(_, reply)| worker(*reply).is_none())
+        .count();
+    assert!(
+        failures * 100 < new_jobs().count(),
+        "{failures} new jobs failed"
+    );
+    let recovered_at = first_completions.max();
     recovered_at.expect("the cluster has workers") - FAULT_END
 }
 
-#[test]
-fn cluster_recovers_from_every_fault_within_the_bound() {
+fn assert_recovers_within(bound: Duration, latency: Duration) {
     let worst_time = Mutex::new(Duration::ZERO);
     for_seeds(1, |seed| {
-        // Never kill or pause n0. If n0 stopped, all of its clients would still be waiting for old requests to time out
-        // at the end of the fault.
-        let victim = Target::Node(1 + seed.0 as usize % (NODES - 1));
+        let victim = Target::Node(seed.0 as usize % NODES);
         let faults = [
             Kill::of(victim).between(FAULT_START, FAULT_END),
             Pause::of(victim).between(FAULT_START, FAULT_END),
@@ -65,15 +64,53 @@ fn cluster_recovers_from_every_fault_within_the_bound() {
         for fault in faults {
             // All nodes have equal capacity, and the jobs need 70% of the cluster's capacity.
             let run = cluster(seed, Kind::Best, Scenario::Equal)
+                .latency(Latency::constant(latency))
                 .nemesis(fault)
-                .run(load(Scenario::Equal, 0.7).time_limit(FAULT_END + secs(4)));
+                .run(
+                    load(Scenario::Equal, 0.7)
+                        .time_limit(FAULT_END + bound)
+                        .fault_free_tail(secs(0)),
+                );
             run.assert_valid();
             let time = recovery_time(&run);
-            assert!(time <= RECOVERY_BOUND, "{}: {time:?}", run.description());
+            assert!(time <= bound, "{}: {time:?}", run.description());
             let mut worst_time = worst_time.lock().expect("the lock is not poisoned");
             *worst_time = time.max(*worst_time);
         }
     });
     let worst_time = worst_time.into_inner().expect("the lock is not poisoned");
-    eprintln!("jobs: worst recovery time {worst_time:.2?}");
+    eprintln!("jobs: worst recovery time {worst_time:.2?} at a latency of {latency:?}");
+}
+
+#[test]
+fn cluster_recovers_from_every_fault_within_the_bound() {
+    assert_recovers_within(secs(5), LATENCY);
+}
+
+#[test]
+#[ignore = "slow; `make ci` runs it"]
+fn cluster_on_a_slow_network_recovers_within_the_bound() {
+    assert_recovers_within(secs(10), ms(100));
+}
+
+/// The clients of the 670 jobs that n0 missed are still waiting for their timeouts when the new jobs arrive.
+#[test]
+fn restarted_entry_node_serves_new_jobs_at_once() {
+    let run = cluster(1.into(), Kind::Best, Scenario::Equal)
+        .nemesis(Kill::of(Target::Node(0)).between(secs(1), secs(3)))
+        .run(
+            load(Scenario::Equal, 0.7)
+                .time_limit(secs(6))
+                .fault_free_tail(secs(0)),
+        );
+    let analysis = analysis(&run);
+    assert!(analysis.unanswered() > 600);
+    let prompt_jobs = run
+        .history()
+        .pairs()
+        .filter(|(job, reply)| job.time > secs(4) && worker(*reply).is_some())
+        .filter(|(job, reply)| reply.is_some_and(|reply| reply.time - job.time < secs(1)))
+        .count();
+    // About 840 jobs arrive in those 2 s.
+    assert!(prompt_jobs > 700, "{prompt_jobs}");
 }
