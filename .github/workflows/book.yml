@@ -7,7 +7,7 @@ permissions: { contents: read, pages: write, id-token: write }
 concurrency: { group: pages, cancel-in-progress: true }
 jobs:
   publish:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: { name: github-pages, url: "${{ steps.deploy.outputs.page_url }}" }
     steps:

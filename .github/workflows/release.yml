@@ -5,6 +5,10 @@ on:
   push: { tags: ["v*"] }
   workflow_dispatch:
 permissions: { contents: read }
+# A new trial cancels the one before. A release is never cancelled, because it may be half published.
+concurrency:
+  group: release-${{ github.ref }}
+  cancel-in-progress: ${{ github.ref_type != 'tag' }}
 jobs:
   test:
     uses: ./.github/workflows/test.yml
@@ -15,10 +19,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { target: x86_64-unknown-linux-musl, os: ubuntu-latest }
+          - { target: x86_64-unknown-linux-musl, os: ubuntu-24.04 }
           - { target: aarch64-unknown-linux-musl, os: ubuntu-24.04-arm }
-          - { target: x86_64-apple-darwin, os: macos-latest }
-          - { target: aarch64-apple-darwin, os: macos-latest }
+          - { target: x86_64-apple-darwin, os: macos-15 }
+          - { target: aarch64-apple-darwin, os: macos-15 }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
@@ -39,7 +43,7 @@ jobs:
   release:
     if: github.ref_type == 'tag'
     needs: [test, archive]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
       - uses: actions/download-artifact@v7

@@ -6,6 +6,7 @@ on:
   schedule: [{ cron: "0 3 * * 0" }]
   workflow_dispatch:
 permissions: { contents: read }
+concurrency: { group: "weekly-${{ github.ref }}", cancel-in-progress: true }
 jobs:
   shard:
     strategy:
@@ -13,7 +14,7 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]
         campaign: [{ name: all, seeds: 2000, filter: "" }, { name: adversary, seeds: 20000, filter: "adversary::" }]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 350
     steps:
       - uses: actions/checkout@v5
@@ -31,7 +32,7 @@ jobs:
       fail-fast: false
       matrix:
         campaign: [all, adversary]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v7
@@ -39,7 +40,7 @@ jobs:
   outside:
     # scripts/test-outside fails on a warning, and every new compiler has new ones.
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -61,7 +62,7 @@ jobs:
       fail-fast: false
       matrix:
         engine: [podman, docker]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
@@ -69,7 +70,7 @@ jobs:
       - run: scripts/test-container
         env: { EDDY_ENGINE: "${{ matrix.engine }}" }
   audit:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5

@@ -1,14 +1,19 @@
 name: test
 # The release workflow calls this one for a tag.
 on:
-  push: { branches: ["**"] }
+  push: { branches: [main] }
   pull_request:
+  workflow_dispatch:
   workflow_call:
 permissions: { contents: read }
+# A new commit cancels the run of the one before. The calling workflow's name keeps a release out of that group.
+concurrency:
+  group: test-${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
 jobs:
   # `make verify` denies warnings, and every new compiler has new ones, so the version is pinned.
   linux:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     # .ci/run installs Debian's packages. The tests need ptrace and a PID namespace.
     container: { image: "rust:1.95.0-bookworm", options: --privileged --init --shm-size 2g }
     timeout-minutes: 150
@@ -26,7 +31,7 @@ jobs:
       - run: .ci/run
   macos:
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }
-    runs-on: macos-latest
+    runs-on: macos-15
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
@@ -39,7 +44,7 @@ jobs:
   api:
     # A version of cargo-semver-checks reads only some versions of rustdoc's format, so update the two together.
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -51,7 +56,7 @@ jobs:
       - run: cargo install --locked cargo-semver-checks@0.48.0
       - run: make api
   minimum-rust:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
