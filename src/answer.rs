@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::guard::{Panic, guarded};
-use crate::outbox::Field;
+use crate::outbox::{Field, ToJson};
 use crate::{Context, Error, ErrorCode, Result};
 
 /// The body of an error reply.
@@ -24,17 +24,20 @@ impl<'a> From<&'a Error> for ErrorReply<'a> {
     }
 }
 
+/// The result of a handler, whatever the type of its reply.
+pub(crate) type Handled = Result<Box<dyn ToJson>>;
+
 /// Sends the outcome of a handler to the client, if the request carried a `msg_id`.
 ///
 /// Without a `msg_id` an error is only logged. A panic is logged in either case.
-pub(crate) fn answer<R: Serialize>(
+pub(crate) fn answer(
     cx: &Context,
     client: &str,
     msg_id: Option<&RawValue>,
-    outcome: Result<Result<R>, Panic>,
+    outcome: Result<Handled, Panic>,
 ) {
     let sent = match (outcome, msg_id) {
-        (Ok(Ok(reply)), Some(msg_id)) => send(cx, client, msg_id, &reply),
+        (Ok(Ok(reply)), Some(msg_id)) => send(cx, client, msg_id, &*reply),
         (Ok(outcome), _) => outcome.map(drop),
         (Err(panic), _) => {
             let error = Error::crash(format!("the handler panicked: {panic}"));
@@ -64,7 +67,7 @@ fn log(cx: &Context, client: &str, error: &Error) {
 }
 
 /// Sends a reply. Returns a crash error if serializing it fails or panics.
-fn send(cx: &Context, client: &str, msg_id: &RawValue, reply: &impl Serialize) -> Result<()> {
+fn send(cx: &Context, client: &str, msg_id: &RawValue, reply: &dyn ToJson) -> Result<()> {
     guarded(|| cx.push(client, reply, Field::InReplyTo(msg_id.get())))
         .map_err(|panic| Error::crash(format!("serializing the reply panicked: {panic}")))?
         .map_err(|e| Error::crash(format!("the reply cannot be serialized: {e}")))

@@ -9,7 +9,7 @@ use std::future::Future;
 use std::marker::PhantomData;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{self, Poll, Waker};
+use std::task::{self, Poll, Waker, ready};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
@@ -137,23 +137,14 @@ impl Drop for OpenCall {
 /// one is awaited. Dropping the future abandons the reply.
 #[must_use = "the request is sent, but its reply is ignored"]
 pub struct Call<R> {
-    open: OpenCall,
-    dest: Box<str>,
-    timeout: Duration,
-    sleep: Pin<Box<Sleep>>,
-    caller: Caller,
+    raw: RawCall,
     reply: PhantomData<fn() -> R>,
 }
 
 impl<R> Call<R> {
     pub(crate) fn new(open: OpenCall, dest: &str, timeout: Duration, caller: Caller) -> Self {
-        let sleep = Box::pin(tokio::time::sleep(timeout));
         Self {
-            open,
-            dest: dest.into(),
-            timeout,
-            sleep,
-            caller,
+            raw: RawCall::new(open, dest, timeout, caller),
             reply: PhantomData,
         }
     }
@@ -163,25 +154,47 @@ impl<R: DeserializeOwned> Future for Call<R> {
     type Output = Result<R>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Result<R>> {
+        let body = ready!(self.raw.poll(cx))?;
+        Poll::Ready(wire::reply(&body).map_err(|e| self.raw.unexpected_reply(e)))
+    }
+}
+
+/// The part of a [`Call`] that does not depend on the type of its reply.
+struct RawCall {
+    open: OpenCall,
+    dest: Box<str>,
+    timeout: Duration,
+    sleep: Pin<Box<Sleep>>,
+    caller: Caller,
+}
+
+impl RawCall {
+    fn new(open: OpenCall, dest: &str, timeout: Duration, caller: Caller) -> Self {
+        Self {
+            open,
+            dest: dest.into(),
+            timeout,
+            sleep: Box::pin(tokio::time::sleep(timeout)),
+            caller,
+        }
+    }
+
+    fn poll(&mut self, cx: &mut task::Context<'_>) -> Poll<Result<Box<RawValue>>> {
         if let Poll::Ready(reply) = self.open.poll_reply(cx) {
-            return Poll::Ready(reply.and_then(|body| self.deserialize(&body)));
+            return Poll::Ready(reply);
         }
         if self.sleep.as_mut().poll(cx).is_pending() {
             note_wait(self.caller, &|| Awaited::Reply((*self.dest).into()));
             return Poll::Pending;
         }
-        let Self { dest, timeout, .. } = &*self;
+        let Self { dest, timeout, .. } = self;
         Poll::Ready(Err(Error::timeout(format!(
             "no reply from {dest} within {timeout:?}"
         ))))
     }
-}
 
-impl<R: DeserializeOwned> Call<R> {
-    /// Deserializes a reply. An unexpected reply still proves that the other node acted, so the error is
-    /// not definite.
-    fn deserialize(&self, body: &RawValue) -> Result<R> {
-        wire::reply(body)
-            .map_err(|e| Error::crash(format!("unexpected reply from {}: {e}", self.dest)))
+    /// An unexpected reply still proves that the other node acted, so the error is not definite.
+    fn unexpected_reply(&self, error: serde_json::Error) -> Error {
+        Error::crash(format!("unexpected reply from {}: {error}", self.dest))
     }
 }

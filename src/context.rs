@@ -19,7 +19,7 @@ use crate::failure::Failure;
 use crate::guard::Guarded;
 use crate::hash::stable_hash;
 use crate::link::Seams;
-use crate::outbox::{Field, Outbox};
+use crate::outbox::{Field, Outbox, ToJson};
 use crate::pending::{self, Awaited, Caller, Origin, PendingTasks};
 use crate::service::{Kv, Tso};
 use crate::show::Shown;
@@ -156,6 +156,10 @@ impl Context {
     /// `None` or `()`, sends nothing. A body without a `type`, or one that cannot be serialized, is logged
     /// and not sent.
     pub fn send<B: Serialize + ?Sized>(&self, dest: &str, body: &B) {
+        self.send_json(dest, &body);
+    }
+
+    fn send_json(&self, dest: &str, body: &dyn ToJson) {
         if let Err(e) = self.push(dest, body, Field::None) {
             self.log(&format!("a message to {dest} cannot be serialized: {e}"));
         }
@@ -204,11 +208,11 @@ impl Context {
         dest: &str,
         body: &(impl Serialize + ?Sized),
     ) -> Call<R> {
-        Call::new(self.open_call(dest, body), dest, timeout, caller)
+        Call::new(self.open_call(dest, &body), dest, timeout, caller)
     }
 
     /// Sends a request, and registers it for a reply without a time limit.
-    pub(crate) fn open_call(&self, dest: &str, body: &(impl Serialize + ?Sized)) -> OpenCall {
+    pub(crate) fn open_call(&self, dest: &str, body: &dyn ToJson) -> OpenCall {
         let open = self.shared.calls.open();
         self.shared
             .calls_backlog
@@ -365,10 +369,10 @@ impl Context {
         &self.shared.calls
     }
 
-    pub(crate) fn push<B: Serialize + ?Sized>(
+    pub(crate) fn push(
         &self,
         dest: &str,
-        body: &B,
+        body: &dyn ToJson,
         field: Field<'_>,
     ) -> serde_json::Result<()> {
         self.shared.outbox.push(self.id(), dest, body, field)

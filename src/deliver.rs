@@ -9,6 +9,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 
 use crate::call::OpenCall;
+use crate::outbox::ToJson;
 use crate::pending::{Awaited, Caller, Origin, note_wait};
 use crate::{Backoff, Context, Error, NodeId, Result};
 
@@ -33,12 +34,15 @@ impl Context {
     /// ```
     #[track_caller]
     pub fn deliver(&self, dest: &str, request: impl Serialize + 'static) {
+        self.deliver_for(Location::caller(), dest, Box::new(request));
+    }
+
+    fn deliver_for(&self, caller: Caller, dest: &str, request: Box<dyn ToJson>) {
         let dest = NodeId::from(dest);
-        let caller = Location::caller();
         let cx = self.clone();
         self.spawn_as(Origin::Delivery(caller), async move {
             let mut attempts = Attempts::default();
-            let attempt = async || attempts.next(caller, &cx, &dest, &request).await;
+            let attempt = async || attempts.next(caller, &cx, &dest, &*request).await;
             if let Err(error) = cx.retry_for(caller, Backoff::default(), attempt).await {
                 cx.log(&format!("a message to {dest} is not repeated: {error}"));
             }
@@ -57,7 +61,7 @@ impl Attempts {
         caller: Caller,
         cx: &Context,
         dest: &str,
-        request: &impl Serialize,
+        request: &dyn ToJson,
     ) -> Result<()> {
         if let Poll::Ready(reply) = self.poll(&mut task::Context::from_waker(Waker::noop())) {
             return reply;

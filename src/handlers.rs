@@ -1,7 +1,7 @@
 //! Runs the handlers of a node, whatever its type.
 //!
 //! The main loop knows a node as a `dyn RawNode`, which parses its requests, runs its handlers and serializes
-//! its replies.
+//! its replies. Only that much is generic, because generic code is compiled again for every node.
 //!
 //! A handler is polled once in place. Most handlers finish there, so they need no task, and their
 //! replies keep the order of the requests. A handler that is not ready moves to a task of its own and
@@ -17,10 +17,11 @@ use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 use tokio::task::JoinSet;
 
-use crate::answer::{answer, refuse};
+use crate::answer::{Handled, answer, refuse};
 use crate::backlog::Backlog;
 use crate::context::NodeId;
 use crate::guard::Guarded;
+use crate::outbox::ToJson;
 use crate::pending::Origin;
 use crate::wire::{self, Message, RequestHeader};
 use crate::{Context, Error, Node, Result, nesting};
@@ -87,16 +88,20 @@ impl<N: Node> RawNode for N {
     fn start_background(self: Rc<Self>, cx: &Context) {
         let node_cx = cx.clone();
         let background = Guarded::new(async move { self.background(&node_cx).await });
-        // Without its main loop, a node would still accept requests but never complete their work.
-        let task_cx = cx.clone();
-        cx.spawn_as(Origin::Background, async move {
-            if let Err(panic) = background.await {
-                task_cx.fail(Error::crash(format!(
-                    "the background task panicked: {panic}"
-                )));
-            }
-        });
+        spawn_background(background, cx);
     }
+}
+
+fn spawn_background(background: Guarded<()>, cx: &Context) {
+    // Without its main loop, a node would still accept requests but never complete their work.
+    let task_cx = cx.clone();
+    cx.spawn_as(Origin::Background, async move {
+        if let Err(panic) = background.await {
+            task_cx.fail(Error::crash(format!(
+                "the background task panicked: {panic}"
+            )));
+        }
+    });
 }
 
 /// Checks that a client's values can be passed on. Messages of nodes are exempt, because they wrap such values.
@@ -107,32 +112,23 @@ fn check_if_from_client(json: &str, outer_levels: usize, src: &str, cx: &Context
     nesting::check_fields(json, outer_levels)
 }
 
-/// Starts the handler of a request, and replies at once if the handler is ready.
+/// Starts the handler of a request.
 fn start<N: Node>(
     node: Rc<N>,
     request: N::Request,
     src: &str,
-    RequestHeader { msg_id, kind }: RequestHeader<'_>,
+    header: RequestHeader<'_>,
     cx: &Context,
     handlers: &mut Handlers,
 ) {
     cx.startup().record_request();
     let request_cx = handlers.context(cx, src);
     let handler_cx = request_cx.clone();
-    let mut handler = Guarded::new(async move { node.handle(request, &handler_cx).await });
-    // The waker of the first poll is not needed: a handler that waits is polled again by its task.
-    let first_poll = &mut task::Context::from_waker(Waker::noop());
-    match Pin::new(&mut handler).poll(first_poll) {
-        Poll::Ready(outcome) => answer(&request_cx, src, msg_id, outcome),
-        Poll::Pending => {
-            let msg_id = msg_id.map(ToOwned::to_owned);
-            let rest = async move {
-                let outcome = handler.await;
-                answer(&request_cx, request_cx.sender(), msg_id.as_deref(), outcome);
-            };
-            handlers.wait_for(kind, Box::pin(rest), cx);
-        }
-    }
+    let handler = Guarded::new(async move {
+        let reply = node.handle(request, &handler_cx).await?;
+        Ok(Box::new(reply) as Box<dyn ToJson>)
+    });
+    handlers.run(handler, header, request_cx);
 }
 
 /// The handlers that are not yet finished.
@@ -160,13 +156,24 @@ impl Handlers {
         cx.of_request(Rc::clone(&self.sender))
     }
 
-    /// Runs the rest of a handler in a task of its own.
-    fn wait_for(
+    /// Replies at once if the handler is ready, and otherwise runs the rest of it in a task of its own.
+    fn run(
         &mut self,
-        kind: Option<&str>,
-        rest: Pin<Box<dyn Future<Output = ()>>>,
-        cx: &Context,
+        mut handler: Guarded<Handled>,
+        RequestHeader { msg_id, kind }: RequestHeader<'_>,
+        cx: Context,
     ) {
+        // The waker of the first poll is not needed: a handler that waits is polled again by its task.
+        let first_poll = &mut task::Context::from_waker(Waker::noop());
+        if let Poll::Ready(outcome) = Pin::new(&mut handler).poll(first_poll) {
+            return answer(&cx, cx.sender(), msg_id, outcome);
+        }
+        let msg_id = msg_id.map(ToOwned::to_owned);
+        let task_cx = cx.clone();
+        let rest = Box::pin(async move {
+            let outcome = handler.await;
+            answer(&task_cx, task_cx.sender(), msg_id.as_deref(), outcome);
+        });
         while self.waiting.try_join_next().is_some() {}
         let origin = Origin::Handler(kind.map(Box::from));
         self.waiting.spawn_local(cx.pending().track(origin, rest));

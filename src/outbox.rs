@@ -32,17 +32,28 @@ pub(crate) enum Field<'a> {
     InReplyTo(&'a str),
 }
 
+/// `Serialize` as a trait object, so that the code that sends a message is not compiled again for each type of message.
+pub(crate) trait ToJson {
+    fn append_to(&self, line: &mut Vec<u8>) -> serde_json::Result<()>;
+}
+
+impl<T: Serialize> ToJson for T {
+    fn append_to(&self, line: &mut Vec<u8>) -> serde_json::Result<()> {
+        serde_json::to_writer(line, self)
+    }
+}
+
 impl Outbox {
     /// Adds a message. A body that serializes to `null` adds nothing.
     ///
     /// # Errors
     ///
     /// The body cannot be serialized, is not an object, or has no `type`.
-    pub(crate) fn push<B: Serialize + ?Sized>(
+    pub(crate) fn push(
         &self,
         src: &str,
         dest: &str,
-        body: &B,
+        body: &dyn ToJson,
         field: Field<'_>,
     ) -> serde_json::Result<()> {
         if self.closed.get() {
@@ -57,7 +68,7 @@ impl Outbox {
         serde_json::to_writer(&mut *line, dest)?;
         line.extend_from_slice(br#","body":"#);
         let body_start = line.len();
-        serde_json::to_writer(&mut *line, body)?;
+        body.append_to(line)?;
         match &line[body_start..] {
             b"null" => return Ok(()),
             [b'{', .., b'}'] => {}

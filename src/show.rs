@@ -89,10 +89,13 @@ impl Context {
     /// # }
     /// ```
     pub fn show<S: Serialize>(&self, state: impl FnOnce() -> S) {
-        if !self.is_watched() {
-            return;
+        if self.is_watched() {
+            self.show_json(serde_json::to_string(&state()));
         }
-        match serde_json::to_string(&state()) {
+    }
+
+    fn show_json(&self, state: serde_json::Result<String>) {
+        match state {
             Ok(state) => {
                 if let Some(line) = self.shown().line(state) {
                     self.log(&line);

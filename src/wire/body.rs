@@ -114,13 +114,9 @@ struct Map<'h, 'de, A> {
     has_type: bool,
 }
 
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, 'de, A> {
-    type Error = A::Error;
-
-    fn next_key_seed<K: DeserializeSeed<'de>>(
-        &mut self,
-        seed: K,
-    ) -> Result<Option<K::Value>, A::Error> {
+impl<'de, A: MapAccess<'de>> Map<'_, 'de, A> {
+    /// Consumes the runtime's fields up to the next field of the node, and returns that field's name.
+    fn next_name(&mut self) -> Result<Option<Text<'de>>, A::Error> {
         let map = &mut self.fields.of;
         loop {
             let Some(key) = map.next_key::<Text<'de>>()? else {
@@ -147,10 +143,24 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, 'de, A> {
                         self.fields.header.kind = Some(kind);
                     }
                     self.kind = Some(kind);
-                    return key.pass_to(seed).map(Some);
+                    return Ok(Some(key));
                 }
-                _ => return key.pass_to(seed).map(Some),
+                _ => return Ok(Some(key)),
             }
+        }
+    }
+}
+
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, 'de, A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, A::Error> {
+        match self.next_name()? {
+            Some(name) => name.pass_to(seed).map(Some),
+            None => Ok(None),
         }
     }
 

@@ -14,29 +14,46 @@ use serde_json::{Error, Map, Value};
 /// Parses an object whose integer keys are integers, without its fields `hidden`. `None` if it does not
 /// match the type this way either.
 pub(super) fn parse<T: DeserializeOwned>(body: &RawValue, hidden: &[&str]) -> Option<T> {
-    let mut fields: Map<String, Value> = serde_json::from_str(body.get()).ok()?;
-    fields.retain(|name, _| !hidden.contains(&&**name));
-    T::deserialize(IntegerKeys(Value::Object(fields))).ok()
+    T::deserialize(IntegerKeys::of_body(body, hidden)?).ok()
 }
 
 /// A value whose objects have integers as keys where the text of a key is one.
 struct IntegerKeys(Value);
 
+impl IntegerKeys {
+    fn of_body(body: &RawValue, hidden: &[&str]) -> Option<Self> {
+        let mut fields: Map<String, Value> = serde_json::from_str(body.get()).ok()?;
+        fields.retain(|name, _| !hidden.contains(&&**name));
+        Some(Self(Value::Object(fields)))
+    }
+
+    fn of_field((key, value): (String, Value)) -> (Self, Self) {
+        let key = if let Ok(key) = key.parse::<u64>() {
+            key.into()
+        } else if let Ok(key) = key.parse::<i64>() {
+            key.into()
+        } else {
+            key.into()
+        };
+        (Self(key), Self(value))
+    }
+}
+
 impl<'de> Deserializer<'de> for IntegerKeys {
     type Error = Error;
 
+    // If scalars were left to `Value`, the visitor would also be compiled for the arrays and objects of `Value`.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self.0 {
-            Value::Object(fields) => {
-                let fields = fields
-                    .into_iter()
-                    .map(|(key, value)| (Key(key), IntegerKeys(value)));
-                MapDeserializer::new(fields).deserialize_any(visitor)
-            }
+            Value::Null => visitor.visit_unit(),
+            Value::Bool(value) => visitor.visit_bool(value),
+            Value::Number(number) => number.deserialize_any(visitor),
+            Value::String(text) => visitor.visit_string(text),
             Value::Array(items) => {
-                SeqDeserializer::new(items.into_iter().map(IntegerKeys)).deserialize_any(visitor)
+                SeqDeserializer::new(items.into_iter().map(Self)).deserialize_any(visitor)
             }
-            scalar => scalar.deserialize_any(visitor),
+            Value::Object(fields) => MapDeserializer::new(fields.into_iter().map(Self::of_field))
+                .deserialize_any(visitor),
         }
     }
 
@@ -47,36 +64,6 @@ impl<'de> Deserializer<'de> for IntegerKeys {
 }
 
 impl<'de> IntoDeserializer<'de, Error> for IntegerKeys {
-    type Deserializer = Self;
-
-    fn into_deserializer(self) -> Self {
-        self
-    }
-}
-
-/// The key of a field.
-struct Key(String);
-
-impl<'de> Deserializer<'de> for Key {
-    type Error = Error;
-
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        if let Ok(key) = self.0.parse::<u64>() {
-            visitor.visit_u64(key)
-        } else if let Ok(key) = self.0.parse::<i64>() {
-            visitor.visit_i64(key)
-        } else {
-            visitor.visit_string(self.0)
-        }
-    }
-
-    forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option
-        unit unit_struct newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
-    }
-}
-
-impl<'de> IntoDeserializer<'de, Error> for Key {
     type Deserializer = Self;
 
     fn into_deserializer(self) -> Self {

@@ -1,51 +1,29 @@
 //! Decides whether a request enum has a variant for a message type: error 10 or error 12.
 //!
-//! A derived `Deserialize` reports an unknown variant only by calling `Error::unknown_variant`.
-//! `serde_json` turns that into text, and its wording is not part of its contract. So the enum is
-//! deserialized a second time, from a body that contains only the type, with an error type that
-//! records which function was called. This happens only for requests that are refused.
+//! The enum is deserialized a second time, from a body that contains only the type, so that an unknown variant in a
+//! field cannot be mistaken for it. This happens only for requests that are refused.
+//!
+//! Only the text of serde's error identifies an unknown variant, and the tests below fail if that text changes. With
+//! an error type of our own, every request type would have its whole parser compiled twice.
 
-use std::fmt;
-
-use serde::Deserialize;
-use serde::de::value::MapDeserializer;
-use serde::de::{self, DeserializeOwned};
+use serde::de::DeserializeOwned;
+use serde_json::json;
 
 use super::Body;
 
 /// Returns whether `R`, an enum tagged by `type`, has a variant for `kind`.
 pub(super) fn is_variant<R: DeserializeOwned>(kind: &str) -> bool {
-    let body = MapDeserializer::<_, Fault>::new(std::iter::once(("type", kind)));
-    !matches!(Body::<R>::deserialize(body), Err(Fault::UnknownVariant))
+    let error = serde_json::from_str::<Body<'_, R>>(&only_type(kind)).err();
+    !error.is_some_and(is_unknown_variant)
 }
 
-/// The kind of error that a deserializer reported.
-#[derive(Debug)]
-enum Fault {
-    UnknownVariant,
-    Other,
+fn only_type(kind: &str) -> String {
+    json!({"type": kind}).to_string()
 }
 
-impl de::Error for Fault {
-    fn custom<T: fmt::Display>(_: T) -> Self {
-        Self::Other
-    }
-
-    fn unknown_variant(_: &str, _: &'static [&'static str]) -> Self {
-        Self::UnknownVariant
-    }
+fn is_unknown_variant(error: serde_json::Error) -> bool {
+    error.to_string().starts_with("unknown variant")
 }
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::UnknownVariant => "unknown variant",
-            Self::Other => "malformed",
-        })
-    }
-}
-
-impl std::error::Error for Fault {}
 
 #[cfg(test)]
 mod tests {
@@ -81,10 +59,7 @@ mod tests {
 
     #[test]
     fn unknown_variant_in_a_field_does_not_make_the_type_unknown() {
-        let body = MapDeserializer::<_, de::value::Error>::new(
-            [("type", "write_all"), ("mode", "slow")].into_iter(),
-        );
-        assert!(Request::deserialize(body).is_err());
+        assert!(serde_json::from_str::<Request>(r#"{"type":"write_all","mode":"slow"}"#).is_err());
         assert!(is_variant::<Request>("write_all"));
         let Request::WriteAll { mode: Mode::Fast } =
             serde_json::from_str(r#"{"type":"write_all","mode":"fast"}"#).unwrap()
