@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use broadcast::{Broadcast, Variant, Windows};
+use broadcast::{Variant, Windows};
 use clap::{Parser, ValueEnum};
 use glomers::run;
 
@@ -35,8 +35,5 @@ fn main() -> ExitCode {
         Profile::Balanced => Windows::balanced(),
         Profile::Swift => Windows::swift(),
     };
-    match strategy {
-        Variant::Rounds => run(move |cx| Broadcast::new(cx, windows)),
-        step => run(move |cx| step.node(cx)),
-    }
+    run(move |cx| strategy.node_with(cx, windows))
 }

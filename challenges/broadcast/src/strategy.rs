@@ -37,6 +37,12 @@ pub enum Variant {
 impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
+        self.node_with(cx, Windows::balanced())
+    }
+
+    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
+    #[doc(hidden)]
+    pub fn node_with(self, cx: &Context, windows: Windows) -> AnyNode {
         match self {
             Self::Flood => watched(step1_flood::MyNode::new(cx), |node| &node.values),
             Self::Retry => watched(step2_retry::MyNode::new(cx), |node| &node.values),
@@ -46,7 +52,7 @@ impl Variant {
             Self::Batches => watched(step5_batches::MyNode::new(cx), |node| &node.values),
             Self::Timed => watched(variant_timed::MyNode::new(cx), |node| &node.values),
             Self::Simple => AnyNode::new(simple::Broadcast::default()),
-            Self::Rounds => AnyNode::new(Broadcast::new(cx, Windows::balanced())),
+            Self::Rounds => AnyNode::new(Broadcast::new(cx, windows)),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use g_counter::{Ack, GCounter, Variant};
+use g_counter::{Ack, Variant};
 
 /// Challenge 4: a grow-only counter on top of seq-kv.
 #[derive(Parser)]
@@ -36,8 +36,5 @@ fn main() -> ExitCode {
         AckArg::Local => Ack::Local,
     };
     let period = args.period.map_or(ack.period(), Duration::from_millis);
-    match args.strategy {
-        Variant::Versions => glomers::run(move |_| GCounter::new(ack, period)),
-        step => glomers::run(move |cx| step.node(cx)),
-    }
+    glomers::run(move |cx| args.strategy.node_with(cx, ack, period))
 }

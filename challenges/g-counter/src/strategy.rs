@@ -1,5 +1,7 @@
 //! The values of `--strategy`, in the order of the lesson (`README.md`).
 
+use std::time::Duration;
+
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
@@ -32,6 +34,12 @@ pub enum Variant {
 impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
+        self.node_with(cx, Ack::SeqKv, Ack::SeqKv.period())
+    }
+
+    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
+    #[doc(hidden)]
+    pub fn node_with(self, cx: &Context, ack: Ack, period: Duration) -> AnyNode {
         match self {
             Self::OneKey => AnyNode::new(step1_one_key::MyNode::new(cx)),
             Self::CompareAndSet => AnyNode::new(step2_compare_and_set::MyNode::new(cx)),
@@ -39,7 +47,7 @@ impl Variant {
             Self::OwnKey => AnyNode::new(step4_own_key::MyNode::new(cx)),
             Self::Memory => AnyNode::new(step5_memory::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::Counter::default()),
-            Self::Versions => AnyNode::new(GCounter::new(Ack::SeqKv, Ack::SeqKv.period())),
+            Self::Versions => AnyNode::new(GCounter::new(ack, period)),
         }
     }
 }

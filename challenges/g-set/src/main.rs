@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Parser;
 use dissemination::Windows;
-use g_set::{GSet, ROUND, Strategy};
+use g_set::{ROUND, Strategy};
 
 /// A grow-only set, replicated as a CRDT, for Maelstrom's g-set workload.
 #[derive(Parser)]
@@ -22,8 +22,5 @@ struct Args {
 fn main() -> ExitCode {
     let args = Args::parse();
     let batching_windows = Windows::every(Duration::from_millis(args.round));
-    match args.strategy {
-        Strategy::Rounds => glomers::run(move |cx| GSet::new(cx, batching_windows)),
-        step => glomers::run(move |cx| step.node(cx)),
-    }
+    glomers::run(move |cx| args.strategy.node_with(cx, batching_windows))
 }

@@ -26,6 +26,12 @@ pub enum Strategy {
 impl Strategy {
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
+        self.node_with(cx, Windows::every(ROUND))
+    }
+
+    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
+    #[doc(hidden)]
+    pub fn node_with(self, cx: &Context, windows: Windows) -> AnyNode {
         match self {
             Self::Once => AnyNode::new(Watched {
                 node: step1_once::MyNode::new(cx),
@@ -36,7 +42,7 @@ impl Strategy {
                 elements_of: |node| &node.elements,
             }),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Rounds => AnyNode::new(GSet::new(cx, Windows::every(ROUND))),
+            Self::Rounds => AnyNode::new(GSet::new(cx, windows)),
         }
     }
 }

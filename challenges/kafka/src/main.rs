@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Parser, value_parser};
 use glomers::run;
-use kafka::{Kafka, Settings, Variant};
+use kafka::{Settings, Variant};
 
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
@@ -35,8 +35,8 @@ impl Options {
 
 fn main() -> ExitCode {
     let options = Options::parse();
-    match options.strategy {
-        Variant::InSync => run(|cx| Kafka::new(cx, options.settings(cx.nodes().len()))),
-        variant => run(move |cx| variant.node(cx)),
-    }
+    run(|cx| {
+        let settings = options.settings(cx.nodes().len());
+        options.strategy.node_with(cx, settings)
+    })
 }

@@ -34,6 +34,12 @@ pub enum Variant {
 impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
+        self.node_with(cx, Settings::for_cluster(cx.nodes().len()))
+    }
+
+    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
+    #[doc(hidden)]
+    pub fn node_with(self, cx: &Context, settings: Settings) -> AnyNode {
         match self {
             Self::Memory => watched(step1_memory::MyNode::new(cx), |node| &node.logs),
             Self::ReadWrite => AnyNode::new(step2_read_write::MyNode::new(cx)),
@@ -41,7 +47,7 @@ impl Variant {
             Self::Leader => watched(step4_leader::MyNode::new(cx), |node| &node.logs),
             Self::Copies => watched(variant_copies::MyNode::new(cx), |node| &node.logs),
             Self::Simple => AnyNode::new(simple::Kafka::default()),
-            Self::InSync => AnyNode::new(Kafka::new(cx, Settings::for_cluster(cx.nodes().len()))),
+            Self::InSync => AnyNode::new(Kafka::new(cx, settings)),
         }
     }
 }

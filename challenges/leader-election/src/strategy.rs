@@ -84,8 +84,20 @@ impl Variant {
         timing: Timing,
         clock: Clock,
     ) -> Result<AnyNode> {
+        self.create(
+            cx,
+            Box::new(|strategy| strategy.node(cx, disk, timing, clock)),
+        )
+    }
+
+    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
+    fn create(
+        self,
+        cx: &Context,
+        step: Box<dyn FnOnce(Strategy) -> Result<LeaderElection> + '_>,
+    ) -> Result<AnyNode> {
         match self {
-            Self::Step(strategy) => strategy.node(cx, disk, timing, clock).map(AnyNode::new),
+            Self::Step(strategy) => step(strategy).map(AnyNode::new),
             Self::Simple => Ok(AnyNode::new(simple::Election::new(cx))),
         }
     }

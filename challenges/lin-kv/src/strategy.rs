@@ -35,6 +35,15 @@ impl Strategy {
         disk: impl FnOnce() -> Result<D>,
         options: Options,
     ) -> Result<AnyNode> {
+        self.create(cx, Box::new(|| LinKv::new(cx, disk()?, options)))
+    }
+
+    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
+    fn create(
+        self,
+        cx: &Context,
+        hardened: Box<dyn FnOnce() -> Result<LinKv> + '_>,
+    ) -> Result<AnyNode> {
         Ok(match self {
             Self::Copies => AnyNode::new(step1_copies::MyNode::new(cx)),
             Self::Primary => AnyNode::new(step2_primary::MyNode::new(cx)),
@@ -48,7 +57,7 @@ impl Strategy {
             }),
             // `Watched` wraps the Raft node in `simple.rs`, and reports that node's state for the lesson's diagrams.
             Self::Simple => AnyNode::new(Watched::new(cx)),
-            Self::Raft => AnyNode::new(LinKv::new(cx, disk()?, options)?),
+            Self::Raft => AnyNode::new(hardened()?),
         })
     }
 }

@@ -108,8 +108,13 @@ impl Variant {
         storage: impl FnOnce() -> Result<(D, F)>,
         options: &Options,
     ) -> Result<AnyNode> {
+        self.create(Box::new(|strategy| strategy.node(cx, storage, options)))
+    }
+
+    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
+    fn create(self, step: Box<dyn FnOnce(Strategy) -> Result<Orders> + '_>) -> Result<AnyNode> {
         match self {
-            Self::Step(strategy) => strategy.node(cx, storage, options).map(AnyNode::new),
+            Self::Step(strategy) => step(strategy).map(AnyNode::new),
             Self::Simple => Ok(AnyNode::new(simple::Orders::default())),
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Parser;
 use dissemination::Windows;
-use pn_counter::{PnCounter, ROUND, Strategy};
+use pn_counter::{ROUND, Strategy};
 
 /// A counter with increments and decrements, replicated as a CRDT, for Maelstrom's pn-counter workload.
 #[derive(Parser)]
@@ -22,10 +22,5 @@ struct Args {
 fn main() -> ExitCode {
     let args = Args::parse();
     let batching_windows = Windows::every(Duration::from_millis(args.round));
-    match args.strategy {
-        Strategy::Rounds => {
-            glomers::run(move |cx| PnCounter::new(cx, batching_windows).with_wide_reads())
-        }
-        step => glomers::run(move |cx| step.node(cx)),
-    }
+    glomers::run(move |cx| args.strategy.node_with(cx, batching_windows))
 }

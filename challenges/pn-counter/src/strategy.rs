@@ -28,6 +28,12 @@ pub enum Strategy {
 impl Strategy {
     /// Creates a node that follows this strategy.
     pub fn node(self, cx: &Context) -> AnyNode {
+        self.node_with(cx, Windows::every(ROUND))
+    }
+
+    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
+    #[doc(hidden)]
+    pub fn node_with(self, cx: &Context, windows: Windows) -> AnyNode {
         match self {
             Self::Changes => AnyNode::new(Watched {
                 node: step1_changes::MyNode::new(cx),
@@ -42,7 +48,7 @@ impl Strategy {
                 value_of: step3_totals::MyNode::sum,
             }),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Rounds => PnCounter::new(cx, Windows::every(ROUND)).with_wide_reads(),
+            Self::Rounds => PnCounter::new(cx, windows).with_wide_reads(),
         }
     }
 }

@@ -33,12 +33,21 @@ impl Variant {
         open_disk: impl FnOnce() -> Result<D>,
         options: Options,
     ) -> Result<AnyNode> {
+        self.create(cx, Box::new(|| RaftNode::new(cx, open_disk()?, options)))
+    }
+
+    /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
+    fn create(
+        self,
+        cx: &Context,
+        hardened: Box<dyn FnOnce() -> Result<RaftNode> + '_>,
+    ) -> Result<AnyNode> {
         Ok(match self {
             Self::Keys => AnyNode::new(step1_keys::MyNode::new(cx)),
             Self::Whole => AnyNode::new(step2_whole::MyNode::new(cx)),
             Self::Tree => AnyNode::new(step3_tree::MyNode::new(cx)),
             Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
-            Self::Raft => AnyNode::new(RaftNode::new(cx, open_disk()?, options)?),
+            Self::Raft => AnyNode::new(hardened()?),
         })
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Parser;
 use glomers::run;
-use txn_rw_register::{ROUND_INTERVAL, Registers, Variant};
+use txn_rw_register::{ROUND_INTERVAL, Variant};
 
 /// Challenges 6a to 6c: totally available transactions over registers.
 #[derive(Parser)]
@@ -21,11 +21,5 @@ struct Options {
 
 fn main() -> ExitCode {
     let Options { strategy, round_ms } = Options::parse();
-    match strategy {
-        Variant::Rounds => {
-            let interval = Duration::from_millis(round_ms);
-            run(move |cx| Registers::new(cx, interval))
-        }
-        variant => run(move |cx| variant.node(cx)),
-    }
+    run(move |cx| strategy.node_with(cx, Duration::from_millis(round_ms)))
 }

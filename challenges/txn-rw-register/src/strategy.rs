@@ -1,5 +1,7 @@
 //! The values of `--strategy`, in the order of the lesson (`README.md`).
 
+use std::time::Duration;
+
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
@@ -31,6 +33,12 @@ pub enum Variant {
 impl Variant {
     /// Creates a node of this variant.
     pub fn node(self, cx: &Context) -> AnyNode {
+        self.node_with(cx, ROUND_INTERVAL)
+    }
+
+    /// Creates a node like [`node`](Self::node), with other options for the hardened solution.
+    #[doc(hidden)]
+    pub fn node_with(self, cx: &Context, interval: Duration) -> AnyNode {
         match self {
             Self::Local => watched(
                 step1_local::MyNode::new(cx),
@@ -58,7 +66,7 @@ impl Variant {
                 |write| write.value,
             ),
             Self::Simple => AnyNode::new(simple::Registers::default()),
-            Self::Rounds => AnyNode::new(Registers::new(cx, ROUND_INTERVAL)),
+            Self::Rounds => AnyNode::new(Registers::new(cx, interval)),
         }
     }
 }
