@@ -599,6 +599,10 @@ impl Server {
     fn check_log(&self, old: &Status) {
         let new = &self.status;
         assert!(new.last_term <= new.term, "an entry is from a future term");
+        if new.last_term < new.term {
+            let is_sorted = self.log.is_sorted_by_key(|entry| entry.term);
+            assert!(is_sorted, "an entry follows one from a later term");
+        }
         if self.term_at(old.last_index) != Some(old.last_term) {
             // An entry can conflict only with the log of a later leader.
             let may_conflict = new.role == Role::Follower && old.last_term < new.term;
