@@ -50,16 +50,31 @@ test: export EDDY_SEEDS_PERCENT := $(SEEDS_PERCENT)
 # Tests in real time mostly wait, so one thread per core would leave cores idle.
 test: export RUST_TEST_THREADS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
+CARGO_TEST := $(CARGO) test --locked --no-fail-fast
+# `make ci` tests these packages, and `make test` all others.
+CI_PACKAGES := bench book-site book-unpack glomers-book old-callers
+# Unit tests compile their library a second time. For these two, optimizing that takes far longer than it saves.
+LARGE_PACKAGES := eddy-checkers eddy-harness
+TEST_LARGE := $(CARGO_TEST) $(LARGE_PACKAGES:%=--package %)
+TEST_OTHERS := $(CARGO_TEST) --workspace $(addprefix --exclude ,$(CI_PACKAGES) $(LARGE_PACKAGES))
+# `make ci` runs these modules of the other packages. They are not ignored, so `cargo test` and `make sim` run them too.
+LONG_SEARCHES := adversary:: every_order:: exhaustive:: invariants:: swarm::
+
 .PHONY: test
-test: ## Runs the tests; with NO_SKIPS=1 a missing tool is a failure
+test: ## Tests the runtime, the solutions and Eddy; with NO_SKIPS=1 a missing tool is a failure
 	@mkdir -p target && : > $(SKIPS)
-	$(CARGO) test --workspace --no-fail-fast --locked
+	$(TEST_OTHERS) -- $(LONG_SEARCHES:%=--skip %)
+	$(TEST_LARGE) --lib $(LARGE_PACKAGES:%=--config profile.dev.package.%.opt-level=0)
+	$(TEST_LARGE) --test '*'
+	$(TEST_LARGE) --doc
 	@$(LIST_SKIPS)
 
 .PHONY: ci
-ci: lint ## Checks format, lints and generated files, and runs the tests that are slow or need a browser or WebAssembly
+ci: lint ## Checks format, lints and generated files, tests the book and the benchmarks, and runs the slow tests
 	@mkdir -p target && : > $(SKIPS)
-	$(CARGO) test --workspace --no-fail-fast --locked --tests -- --ignored $(CI_TESTS)
+	$(TEST_OTHERS) -- $(LONG_SEARCHES)
+	$(CARGO_TEST) $(CI_PACKAGES:%=--package %)
+	$(CARGO_TEST) --workspace --test '*' -- --ignored $(CI_TESTS)
 	@$(LIST_SKIPS)
 
 # This is the definition of CI. .ci/run installs the tools, and the test workflow calls that script or this target.
@@ -114,12 +129,12 @@ build: ## Builds eddy and every challenge
 # everything. Only the programs that take part are compiled.
 test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test-all runs all
 	@scripts/check-bench $(BENCH)
-	@CARGO="$(CARGO)" scripts/build-suite $*
+	@CARGO="$(CARGO)" scripts/build-suite $* "$(BENCH)" $(ARGS)
 	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(ARGS),-- $(ARGS)))
 
 # With ARGS=--measure, our steps run too.
 compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcast; BIN=./mine adds yours
-	@CARGO="$(CARGO)" scripts/build-suite $*
+	@CARGO="$(CARGO)" scripts/build-suite $* "$(BENCH)" $(ARGS)
 	$(EDDY) rank $* $(HARNESS) $(BIN_OPTIONS) $(ARGS)
 
 # The chart is drawn by an eddy that has the new results compiled in, so it takes a second build.
@@ -161,7 +176,7 @@ fuzz: ## Fuzzes the runtime (needs a nightly toolchain and `cargo install cargo-
 
 .PHONY: pictures
 pictures: ## Regenerates the pictures and numbers of the lessons; LESSON=broadcast for one
-	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test lessons -- --include-ignored --nocapture lesson_pictures lesson_code
+	UPDATE_EXPECT=1 $(CARGO) test --locked -p glomers-book --test book -- --include-ignored --nocapture lesson_pictures lesson_code
 
 .PHONY: results
 results: ## Regenerates the tables of README.md and docs/, and the lessons' Maelstrom commands

@@ -24,7 +24,8 @@ jobs:
         run: |
           : >"$GLOMERS_SKIPS_FILE"
           cargo test --locked -p glomers-book -p book-site
-          cargo test --locked -p glomers-book -p book-site --test module --test browser -- --ignored
+          cargo test --locked -p glomers-book --test book -- --ignored module::
+          cargo test --locked -p book-site --test browser -- --ignored
           if grep -v 'the smoke test in' "$GLOMERS_SKIPS_FILE"; then exit 1; fi
         env:
           BOOK_MODULE: ${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm

@@ -6,6 +6,8 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use serde_json::Value;
+
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
@@ -15,16 +17,60 @@ fn stdout(output: Output) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-#[test]
-fn plain_cargo_commands_cover_the_whole_workspace() {
+fn metadata() -> Value {
     let metadata = Command::new(env!("CARGO"))
         .args(["metadata", "--no-deps", "--format-version", "1"])
         .current_dir(root())
         .output();
-    let metadata: serde_json::Value = serde_json::from_str(&stdout(metadata.unwrap())).unwrap();
+    serde_json::from_str(&stdout(metadata.unwrap())).unwrap()
+}
+
+#[test]
+fn plain_cargo_commands_cover_the_whole_workspace() {
+    let metadata = metadata();
     let defaults = metadata["workspace_default_members"].as_array().unwrap();
     for member in metadata["workspace_members"].as_array().unwrap() {
         assert!(defaults.contains(member), "default-members lacks {member}");
+    }
+}
+
+/// Returns the text of a Rust file, or of all Rust files below a directory.
+fn sources(path: &Path) -> String {
+    match fs::read_dir(path) {
+        Ok(entries) => entries
+            .map(|entry| sources(&entry.unwrap().path()))
+            .collect(),
+        Err(_) if path.extension().is_some_and(|it| it == "rs") => {
+            fs::read_to_string(path).unwrap()
+        }
+        Err(_) => String::new(),
+    }
+}
+
+#[test]
+fn targets_whose_tests_are_turned_off_have_none() {
+    for package in metadata()["packages"].as_array().unwrap() {
+        for target in package["targets"].as_array().unwrap() {
+            let file = Path::new(target["src_path"].as_str().unwrap());
+            let kind = target["kind"][0].as_str().unwrap();
+            let text = match kind {
+                "lib" => sources(file.parent().unwrap()),
+                "bin" => sources(file),
+                _ => continue,
+            };
+            let has_tests = text.contains("#[test]") || text.contains("#[cfg(test)]");
+            assert!(
+                target["test"] == true || !has_tests,
+                "{file:?} has tests: remove `test = false` from its Cargo.toml"
+            );
+
+            let mut code_blocks = text.split("```").skip(1).step_by(2);
+            let has_doctests = kind == "lib" && code_blocks.any(|block| !block.starts_with("text"));
+            assert!(
+                target["doctest"] == true || !has_doctests,
+                "{file:?} has doctests: remove `doctest = false` from its Cargo.toml"
+            );
+        }
     }
 }
 
@@ -126,6 +172,55 @@ fn make_runs_eddy_from_wherever_cargo_builds() {
         assert_eq!(
             clone.join(started).canonicalize().unwrap(),
             expected.canonicalize().unwrap()
+        );
+    }
+}
+
+/// Runs `scripts/build-suite` in an empty target directory, and returns whether its last build optimized Eddy. Cargo,
+/// `uname` and Eddy are mocks. `eddy_status` is the exit status of a simulated test.
+fn optimizes_eddy(arguments: &str, system: &str, eddy_status: u8) -> bool {
+    let clone = tempfile::tempdir().unwrap();
+    create_stub_project(clone.path());
+    let suites = "maelstrom/suites.toml";
+    fs::copy(root().join(suites), clone.path().join(suites)).unwrap();
+    let script = format!(
+        r#"
+        uname() {{ echo {system}; }}
+        mock_cargo() {{
+            [ "$1" = build ] || {{ cargo "$@"; return; }}
+            echo "$*" >last-build
+            mkdir -p built/release
+            echo 'exit {eddy_status}' >built/release/eddy
+            chmod +x built/release/eddy
+        }}
+        export -f uname mock_cargo
+        MAELSTROM= CARGO=mock_cargo CARGO_TARGET_DIR=built scripts/build-suite {arguments} && cat last-build"#
+    );
+    let output = Command::new("bash")
+        .args(["-c", &script])
+        .current_dir(&clone)
+        .output();
+    !stdout(output.unwrap()).contains("eddy-harness.opt-level=0")
+}
+
+#[test]
+fn eddy_is_optimized_for_high_rates_in_real_time() {
+    for (arguments, on_linux, without_simulation) in [
+        ("broadcast", false, false),
+        ("lin-kv", false, false),
+        ("3d '' --rate=500", false, true),
+        ("kafka", false, true),
+        ("jobs", false, true),
+        ("kafka maelstrom", false, false),
+        ("5c eddy", true, true),
+        ("all", true, true),
+    ] {
+        let actual = [("Linux", 255), ("Linux", 254), ("Darwin", 254)]
+            .map(|(system, status)| optimizes_eddy(arguments, system, status));
+        assert_eq!(
+            actual,
+            [on_linux, without_simulation, without_simulation],
+            "{arguments}"
         );
     }
 }

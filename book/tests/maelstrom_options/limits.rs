@@ -10,8 +10,8 @@ use eddy_harness::simulation::{Run, ms, secs};
 
 use crate::solutions::Solution;
 
-/// How long a solution may take to serve after its start or a change of the partition. This is the longest bound in
-/// the "Recovery" sections of the design pages.
+/// How long a solution may take to serve after its start or a change of the partition. This is stricter than the bounds
+/// in `docs/performance.md`.
 const RECOVERY_TIME: Duration = secs(5);
 
 /// The anomaly that a checker reports if too few operations succeeded to check anything.

@@ -5,7 +5,7 @@
 //! ends soon after it has validated its options. A `make` command runs with `--dry-run`, and any `eddy` commands that
 //! it prints are then checked too.
 //!
-//! `make lesson-NAME` has its own tests in `book/tests/lessons.rs`.
+//! `make lesson-NAME` has its own tests in `book/tests/book/lessons.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -6,8 +6,6 @@
 
 mod cluster;
 mod odd;
-#[path = "../solutions/mod.rs"]
-mod solutions;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +18,7 @@ use tokio::runtime::Builder;
 use tokio::time::sleep;
 
 use self::cluster::{Cluster, NODES};
-use self::solutions::{Solution, solutions};
+use crate::solutions::{Solution, solutions};
 
 /// The time for an election, or for a write to reach all nodes. The slowest is g-counter, whose cache lasts 4 s.
 const SETTLE_TIME: Duration = secs(5);

@@ -294,7 +294,7 @@ fn replay_prints_responses_metrics_and_the_verdict() {
 /// operations and faults that causes a committed entry to be overwritten. The attack has been *shrunk* (minimized). The
 /// table's `shrunk` field holds a *token*, a string that encodes which operations and faults remain after shrinking.
 fn figure_8_run() -> toml::Table {
-    let lesson_toml = include_str!("../../challenges/lin-kv/lesson.toml");
+    let lesson_toml = include_str!("../../../challenges/lin-kv/lesson.toml");
     let lesson_toml: toml::Table = lesson_toml.parse().unwrap();
     let mut runs = lesson_toml["run"].as_array().unwrap().iter();
     let run = runs.find(|run| run.get("overwrite").is_some()).unwrap();
