@@ -1,5 +1,5 @@
 # Once a week: the simulated scenarios over many seeds and those of the adversary over ten times as many, each split
-# evenly over 16 machines, the use of all this from outside the repository, the searches that `make test` samples,
+# evenly over 16 machines, the use of all this from outside the repository, the searches that CI samples,
 # the container, and an audit of the dependencies.
 name: weekly
 on:
@@ -49,7 +49,7 @@ jobs:
       - name: Every seed of every step gives its shipped reference result
         run: |
           cargo test --locked --workspace --test workbench -- --ignored reference::all_seeds
-      - name: The swarm finds each flaw of the extended Raft at the seed that `make test` replays
+      - name: The swarm finds each flaw of the extended Raft at the seed that `make ci` replays
         if: ${{ !cancelled() }}
         run: |
           cargo test --locked --workspace --test workbench -- --ignored swarm::

@@ -23,7 +23,7 @@ use self::limits::Limits;
 use self::options::Options;
 use self::solutions::{Solution, solutions};
 
-/// A seed takes about four seconds, and `make test` runs a third of the seeds.
+/// A seed takes about four seconds.
 const SEEDS: u64 = 9;
 
 #[test]
