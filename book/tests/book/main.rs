@@ -1,10 +1,9 @@
 //! Tests of the book's simulator and lessons, and of all solutions in its catalog.
 //!
-//! `maelstrom_options` is a separate program, because `make sim` runs it with more seeds.
+//! `maelstrom_options` and `large_clusters` are separate programs, because `make sim` and the manual run them by name.
 
 mod answers;
 mod broken_replies;
-mod large_clusters;
 mod lessons;
 mod module;
 mod odd_requests;
