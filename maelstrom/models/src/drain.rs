@@ -79,7 +79,7 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
                     "reordered",
                     summary,
                     None,
-                    [element, last_enqueued],
+                    &[element, last_enqueued],
                 ));
             }
             if element.addition.invocation_index > last_enqueued.addition.invocation_index {

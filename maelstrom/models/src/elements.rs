@@ -187,7 +187,7 @@ impl<'a> Elements<'a> {
                     "not-empty",
                     summary,
                     Some(empty_removal),
-                    proof,
+                    &proof,
                 ));
             }
         }
@@ -226,7 +226,7 @@ fn record_removal<'a>(
             "unexpected-element",
             summary,
             Some(removal),
-            [],
+            &[],
         ));
     };
     if element.removal.is_some() {
@@ -235,7 +235,7 @@ fn record_removal<'a>(
             "duplicate-element",
             summary,
             Some(removal),
-            [*element],
+            &[*element],
         ));
     }
     if removal.completion_index < element.addition.invocation_index {
@@ -244,7 +244,7 @@ fn record_removal<'a>(
             "early-element",
             summary,
             Some(removal),
-            [*element],
+            &[*element],
         ));
     }
     element.removal = Some(removal);
@@ -257,10 +257,10 @@ pub(super) fn violation_with_proof<'a>(
     anomaly: &str,
     summary: String,
     operation: Option<&'a Attempt>,
-    elements: impl IntoIterator<Item = Element<'a>>,
+    elements: &[Element<'a>],
 ) -> CheckResult {
     let element_attempts = elements
-        .into_iter()
+        .iter()
         .flat_map(|element| [Some(element.addition), element.removal]);
     let mut attempts: Vec<&Attempt> = element_attempts.flatten().chain(operation).collect();
     attempts.sort_by_key(|attempt| attempt.invocation_index);

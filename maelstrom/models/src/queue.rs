@@ -71,7 +71,7 @@ pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
                 anomaly,
                 summary,
                 None,
-                [last_removed, later],
+                &[last_removed, later],
             ));
         }
     }

@@ -57,7 +57,7 @@ pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult>
         "not-nested",
         summary,
         None,
-        counterexample,
+        &counterexample,
     ))
 }
 

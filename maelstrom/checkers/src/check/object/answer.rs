@@ -1,7 +1,7 @@
 //! Decides whether the calls (operations) on an object are linearizable. The result is either a
 //! linearization or a minimized counterexample.
 
-use super::call_index::OpEquality;
+use super::call_index::{OpEquality, sort_by_time};
 use super::search::{SearchResult, search};
 use super::{Call, Model};
 
@@ -136,7 +136,7 @@ fn minimized_counterexample<M: Model>(
     };
     // Most counterexamples involve only calls that returned shortly before the stuck call. So sort
     // the calls by return time, and try the last call, then the last 2, the last 4, and so on.
-    counterexample.sort_by_key(|&call| calls[call].returned);
+    sort_by_time(&mut counterexample, &|call| calls[call].returned);
     let window_lengths = (0..)
         .map(|power| 1 << power)
         .take_while(|&length| length <= MAX_CALLS_TO_MINIMIZE);
@@ -150,7 +150,7 @@ fn minimized_counterexample<M: Model>(
             break;
         }
     }
-    counterexample.sort_by_key(|&call| calls[call].invoked);
+    sort_by_time(&mut counterexample, &|call| Some(calls[call].invoked));
     if counterexample.len() > MAX_CALLS_TO_MINIMIZE {
         return counterexample;
     }

@@ -53,7 +53,7 @@ impl CallIndex {
         let mut answered: Vec<usize> = (0..calls.len())
             .filter(|&call| calls[call].returned.is_some())
             .collect();
-        answered.sort_by_key(|&call| calls[call].returned);
+        sort_by_time(&mut answered, &|call| calls[call].returned);
         let (unanswered, groups) = group_equal_calls(
             &relevant_unanswered(model, calls, &answered),
             calls,
@@ -64,15 +64,16 @@ impl CallIndex {
                 |next: &UnansweredCall| Some(calls[next.call].invoked) < calls[call].returned;
             unanswered.partition_point(is_invoked_before_return) as u32
         });
-        let mut by_invocation: Vec<u32> = (0..answered.len() as u32).collect();
-        let invocation_time = |call: u32| calls[answered[call as usize]].invoked;
-        by_invocation.sort_by_key(|&call| invocation_time(call));
+        let mut by_invocation: Vec<usize> = (0..answered.len()).collect();
+        let invocation_time = |call: usize| Some(calls[answered[call]].invoked);
+        sort_by_time(&mut by_invocation, &invocation_time);
         let mut by_invocation = by_invocation.into_iter().peekable();
         let mut in_progress: Vec<u32> = Vec::new();
         let pending = answered.iter().zip(0..).map(|(&call, layer)| {
             let is_invoked_before_return =
-                |&next: &u32| Some(invocation_time(next)) < calls[call].returned;
+                |&next: &usize| invocation_time(next) < calls[call].returned;
             while let Some(next) = by_invocation.next_if(is_invoked_before_return) {
+                let next = next as u32;
                 in_progress.insert(in_progress.partition_point(|&other| other < next), next);
             }
             let pending = in_progress.clone();
@@ -106,6 +107,12 @@ impl CallIndex {
     }
 }
 
+/// Sorts the indices of calls, and keeps the order of ties. The function is not generic, so that
+/// all models share one copy of the sort.
+pub(super) fn sort_by_time(calls: &mut [usize], time_of: &dyn Fn(usize) -> Option<usize>) {
+    calls.sort_by_key(|&call| time_of(call));
+}
+
 /// Returns the unanswered calls that could have influenced the result of an answered call, directly
 /// or through another unanswered call.
 fn relevant_unanswered<M: Model>(
@@ -136,7 +143,8 @@ fn relevant_unanswered<M: Model>(
         (newly_relevant, remaining) = (found, rest);
         relevant.extend(&newly_relevant);
     }
-    relevant.sort_by_key(|&call| (calls[call].invoked, call));
+    relevant.sort_unstable();
+    sort_by_time(&mut relevant, &|call| Some(calls[call].invoked));
     relevant
 }
 
