@@ -10,6 +10,7 @@
 //! several programs on one test.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
@@ -54,10 +55,14 @@ impl Reference {
     /// Returns the results of all our programs for `suite`. The programs are in the order in which the lesson presents
     /// them.
     pub fn for_suite(suite: &Suite) -> Vec<Reference> {
-        let mut references: Vec<Reference> = serde_json::from_str(REFERENCE_JSON)
-            .expect("reference.json is generated from this type");
-        references.retain(|reference| reference.challenges.iter().any(|name| suite.has_name(name)));
-        references
+        static ALL: LazyLock<Vec<Reference>> = LazyLock::new(|| {
+            serde_json::from_str(REFERENCE_JSON)
+                .expect("reference.json is generated from this type")
+        });
+        ALL.iter()
+            .filter(|reference| reference.challenges.iter().any(|name| suite.has_name(name)))
+            .cloned()
+            .collect()
     }
 
     /// Returns the title and the first `seed_count` runs of our one-file and hardened solutions, if `suite` is a

@@ -21,6 +21,7 @@ mod programs;
 mod swarm;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use anyhow::{Result, bail};
 use serde::de::Error as _;
@@ -131,12 +132,14 @@ impl Suite {
     ///
     /// Returns an error if no suite matches. The error lists the existing suites.
     pub fn named(name: &str) -> Result<Vec<Suite>> {
-        Suite::select(Suite::parse(SUITES)?, name)
+        static BUILT_IN: LazyLock<Vec<Suite>> =
+            LazyLock::new(|| Suite::parse(SUITES).expect("the built-in suites are well-formed"));
+        Suite::select(BUILT_IN.clone(), name)
     }
 
     /// Returns all built-in suites, with the official challenges first.
     pub fn built_in() -> Vec<Suite> {
-        Suite::named("all").expect("the built-in suites are well-formed")
+        Suite::named("all").expect("there are built-in suites")
     }
 
     /// Returns the suites for Fly.io's challenges, in challenge order.

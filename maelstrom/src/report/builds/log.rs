@@ -53,7 +53,7 @@ pub fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> io::Res
 /// lacks. Shrunk runs are left out.
 pub(super) fn finished_runs(
     store: &Path,
-    selects: impl Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
+    selects: &dyn Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
 ) -> Vec<Measurement> {
     let is_wanted = |bench: Bench, record: &RunRecord, tags: &[SuiteTag]| {
         selects(bench, record, tags) && !test_options(record).iter().any(|word| word == "--shrunk")

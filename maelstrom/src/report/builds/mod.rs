@@ -79,7 +79,7 @@ impl BuildComparison {
     pub fn of_tests<'a>(store: &Path, names: &[&'a str]) -> Result<BuildComparison, &'a str> {
         let latest_build = |name: &&'a str| {
             let subject = Subject::Test((*name).to_owned());
-            let runs = log::finished_runs(store, |_, record, tags| subject.includes(record, tags));
+            let runs = log::finished_runs(store, &|_, record, tags| subject.includes(record, tags));
             let build = Build::group(runs).into_iter().next().ok_or(*name)?;
             Ok(Build {
                 label: (*name).to_owned(),
@@ -280,7 +280,7 @@ fn candidate_builds(
         return Vec::new();
     };
     let conditions = conditions_of(&newest.record);
-    let runs = log::finished_runs(store, |bench, record, tags| {
+    let runs = log::finished_runs(store, &|bench, record, tags| {
         is_member(bench, record, tags)
             || bench == newest.bench && conditions_of(record) == conditions
     });
