@@ -63,10 +63,12 @@ LONG_SEARCHES := adversary:: every_order:: exhaustive:: invariants:: swarm::
 .PHONY: test
 test: ## Tests the runtime, the solutions and Eddy; with NO_SKIPS=1 a missing tool is a failure
 	@mkdir -p target && : > $(SKIPS)
-	$(TEST_OTHERS) -- $(LONG_SEARCHES:%=--skip %)
-	$(TEST_LARGE) --lib $(LARGE_PACKAGES:%=--config profile.dev.package.%.opt-level=0)
-	$(TEST_LARGE) --test '*'
-	$(TEST_LARGE) --doc
+	status=0; \
+	$(TEST_OTHERS) -- $(LONG_SEARCHES:%=--skip %) || status=$$?; \
+	$(TEST_LARGE) --lib $(LARGE_PACKAGES:%=--config profile.dev.package.%.opt-level=0) || status=$$?; \
+	$(TEST_LARGE) --test '*' || status=$$?; \
+	$(TEST_LARGE) --doc || status=$$?; \
+	exit $$status
 	@$(LIST_SKIPS)
 
 .PHONY: ci
