@@ -177,8 +177,8 @@ fn make_runs_eddy_from_wherever_cargo_builds() {
 }
 
 /// Runs `scripts/build-suite` in an empty target directory, and returns whether its last build optimized Eddy. Cargo,
-/// `uname` and Eddy are mocks. `eddy_status` is the exit status of a simulated test.
-fn optimizes_eddy(arguments: &str, system: &str, eddy_status: u8) -> bool {
+/// `uname` and Eddy are mocks. `eddy_status` is the exit status of a simulated test. `maelstrom` is a launcher, or empty.
+fn optimizes_eddy(arguments: &str, system: &str, eddy_status: u8, maelstrom: &str) -> bool {
     let clone = tempfile::tempdir().unwrap();
     create_stub_project(clone.path());
     let suites = "maelstrom/suites.toml";
@@ -194,7 +194,8 @@ fn optimizes_eddy(arguments: &str, system: &str, eddy_status: u8) -> bool {
             chmod +x built/release/eddy
         }}
         export -f uname mock_cargo
-        MAELSTROM= CARGO=mock_cargo CARGO_TARGET_DIR=built scripts/build-suite {arguments} && cat last-build"#
+        export MAELSTROM={maelstrom} MAELSTROM_SKIP_CHECKS=1
+        CARGO=mock_cargo CARGO_TARGET_DIR=built scripts/build-suite {arguments} && cat last-build"#
     );
     let output = Command::new("bash")
         .args(["-c", &script])
@@ -216,11 +217,19 @@ fn eddy_is_optimized_for_high_rates_in_real_time() {
         ("all", true, true),
     ] {
         let actual = [("Linux", 255), ("Linux", 254), ("Darwin", 254)]
-            .map(|(system, status)| optimizes_eddy(arguments, system, status));
+            .map(|(system, status)| optimizes_eddy(arguments, system, status, ""));
         assert_eq!(
             actual,
             [on_linux, without_simulation, without_simulation],
             "{arguments}"
         );
+    }
+}
+
+#[test]
+fn eddy_is_not_optimized_for_a_test_that_maelstrom_runs() {
+    for (arguments, expected) in [("kafka", false), ("kafka eddy", true), ("jobs", true)] {
+        let actual = optimizes_eddy(arguments, "Darwin", 254, "/usr/bin/true");
+        assert_eq!(actual, expected, "{arguments}");
     }
 }
