@@ -57,6 +57,10 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           cargo test --locked --workspace --test project -- --ignored lesson_commands::
+      - name: Large clusters recover within their bounds
+        if: ${{ !cancelled() }}
+        run: |
+          cargo test --locked --workspace --test large_clusters -- --ignored
   container:
     strategy:
       fail-fast: false
