@@ -12,3 +12,4 @@ mod v0_2_1;
 mod v0_2_2;
 mod v0_2_3;
 mod v0_2_4;
+mod v0_2_5;
