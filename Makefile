@@ -134,10 +134,15 @@ test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test
 	@CARGO="$(CARGO)" scripts/build-suite $* "$(BENCH)" $(ARGS)
 	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(ARGS),-- $(ARGS)))
 
-# With ARGS=--measure, our steps run too.
+# Our stored results are simulated. On another harness, only BIN runs, or our steps if there is no BIN or ARGS has --measure.
+COMPARE_BENCH = $(or $(BENCH),$(if $(MAELSTROM),maelstrom))
+MEASURE = $(if $(BIN)$(filter --measure,$(ARGS)),,$(if $(filter-out simulated,$(COMPARE_BENCH)),--measure))
 compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcast; BIN=./mine adds yours
-	@CARGO="$(CARGO)" scripts/build-suite $* "$(BENCH)" $(ARGS)
-	$(EDDY) rank $* $(HARNESS) $(BIN_OPTIONS) $(ARGS)
+	$(if $(filter both,$(BENCH)),$(error A ranking has one harness: use BENCH=simulated, BENCH=eddy or BENCH=maelstrom))
+	@scripts/check-bench $(COMPARE_BENCH)
+	@CARGO="$(CARGO)" scripts/build-suite $* "$(COMPARE_BENCH)" $(ARGS)
+	$(strip $(EDDY) rank $* $(COMPARE_BENCH:%=--bench %) $(MEASURE) $(REPEAT:%=--seeds %)) $(BIN_OPTIONS) $(ARGS)
+	$(if $(COMPARE_BENCH),,$(if $(wildcard maelstrom/upstream/maelstrom),@echo 'To measure on Maelstrom instead: make $@ BENCH=maelstrom'))
 
 # The chart is drawn by an eddy that has the new results compiled in, so it takes a second build.
 .PHONY: reference

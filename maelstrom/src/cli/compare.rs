@@ -15,12 +15,13 @@ const EXAMPLES: &str = "\
 Examples:
   eddy compare 3d       the two latest builds in 3d: did my change help?
   eddy compare 3d 3e    the latest build in each
+  eddy compare a/store b/store
   eddy compare store/broadcast/2*";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct CompareOptions {
-    /// One test such as 3d, to compare its two latest builds. Or several tests or directories of runs, of which the
+    /// One test such as 3d, to compare its two latest builds. Or several tests, runs or stores, of which the
     /// first is the baseline [default: the test or workload of the newest run in ./store]
     #[arg(value_name = "RUN")]
     runs: Vec<PathBuf>,

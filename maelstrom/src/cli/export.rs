@@ -17,7 +17,6 @@ use eddy_harness::terminal::print_lines;
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};
-use super::usage_error;
 use crate::history::Operation;
 use crate::report::RunDirectory;
 
@@ -45,10 +44,7 @@ pub(super) fn run(options: &ExportOptions) -> Result<u8> {
         DEFAULT_STORE.as_ref(),
     )?);
     if !run.has_history() {
-        return Err(usage_error(format_args!(
-            "{} has no history: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
-            run.path().display()
-        )));
+        return Err(run_argument::no_history_error(&run));
     }
     if let Some(warning) = stale_link_warning(&options.run) {
         eprint_line(format_args!("warning: {warning}"));

@@ -102,11 +102,12 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     if let Some(warning) = stale_link_warning(&options.run) {
         eprint_line(format_args!("warning: {warning}"));
     }
-    if table.is_truncated() || recovery.is_truncated {
-        let path = path.display();
-        eprint_line(format_args!(
-            "warning: the log of messages in {path} is truncated, so later messages are missing"
-        ));
+    let later_gap = || "the log of messages is truncated, so later messages are missing".to_owned();
+    if let Some(gap) = table
+        .gap()
+        .or_else(|| recovery.is_truncated.then(later_gap))
+    {
+        eprint_line(format_args!("warning: {}: {gap}", path.display()));
     }
     let options = &MessagesOptions {
         operation: options

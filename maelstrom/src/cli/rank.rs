@@ -9,6 +9,7 @@ use anyhow::{Result, bail, ensure};
 use clap::Args;
 use eddy_harness::host::Command;
 use eddy_harness::stderr::eprint_line;
+use eddy_supervised_host::SupervisedHost;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
@@ -22,6 +23,7 @@ use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy};
 use crate::views::describe_conditions;
 use crate::views::json::write_file;
 use crate::views::ranking::Ranking;
+use crate::workload::Topology;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -30,7 +32,7 @@ Examples:
   eddy rank kafka --bin ./old --bin ./new --svg kafka.svg
   eddy rank broadcast --bin ./my-node --bench maelstrom
 
-Without --seeds, each program runs with the seeds of the shipped results.";
+Without --seeds, each program runs once in real time, or in simulation with the seeds of the shipped results.";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -89,7 +91,13 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         results = harness.run()?;
     }
     let is_incomplete = results.iter().any(SuiteResult::is_incomplete);
-    if !options.measure {
+    // The shipped results are for the default topology.
+    let omits_steps = !options.measure
+        && options
+            .harness
+            .topology
+            .is_some_and(|it| it != Topology::default());
+    if !options.measure && !omits_steps {
         results.extend(
             steps
                 .iter()
@@ -100,8 +108,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         TestSpec::parse(suite.options.iter().map(Into::into), workbench).map_err(usage_error)?;
     let mut conditions = describe_conditions(&test);
     if let Some(topology) = &options.harness.topology {
-        let qualifier = if options.measure { "" } else { " for yours" };
-        conditions += &format!(", topology {topology}{qualifier}");
+        conditions += &format!(", topology {topology}");
     }
     let default_file = Path::new("store/rank").join(format!("{}.svg", suite.bin));
     let ranking = Ranking::new(suites, conditions, &options.bin, &steps, results);
@@ -111,6 +118,11 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     } else {
         ranking.to_text()
     });
+    if omits_steps {
+        eprint_line(
+            "Our stored results are for another topology. With --measure, our steps run on this one.",
+        );
+    }
     let file = options.svg.as_ref().unwrap_or(&default_file);
     write_file(file, &ranking.to_svg())?;
     if !options.json {
@@ -146,6 +158,10 @@ fn build_tasks(
         !has_run_options || options.measure || !options.bin.is_empty(),
         "there is nothing to run with these options: name your program with --bin, or add --measure to run our steps"
     );
+    let is_simulated = options.bench.map_or_else(
+        || SupervisedHost::check_available().is_ok(),
+        |bench| bench == Bench::Simulated,
+    );
     let build_task = |program: &Path, args: &[String], name: String| {
         // Fail early if the program does not exist or is not executable.
         Command::new(program, Vec::new())?;
@@ -154,7 +170,8 @@ fn build_tasks(
             ..suite.adapt_to_program(args)
         };
         let mut task = Task::new(suite, program, workbench)?;
-        task.config.test_count = options.harness.seeds.is_none().then_some(seed_count);
+        task.config.test_count =
+            (is_simulated && options.harness.seeds.is_none()).then_some(seed_count);
         Ok(task)
     };
     let mut tasks = options

@@ -1,14 +1,16 @@
 //! Resolves a command-line argument that refers to a stored run. The argument is a path, or the name of a test such as
-//! `3d`, which means the latest run of that test.
+//! `3d`, which means the latest run of that test. The path of a store, or of a workload's directory in it, means its latest
+//! run.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use eddy_harness::stderr::eprint_line;
 
 use super::usage_error;
-use crate::report::{RunDirectory, RunState, find_runs};
-use crate::results::INTERRUPTED_REASON;
+use crate::report::{RunDirectory, RunState, find_runs, runs_within};
+use crate::results::{INTERRUPTED_REASON, StoredRun};
 use crate::spec::{SuiteTag, own_program_name};
 use crate::suite::Suite;
 
@@ -22,7 +24,7 @@ pub(super) const DEFAULT_STORE: &str = "store";
 /// Returns a usage error if `argument` is a name, and `store` has no run of such a test.
 pub(super) fn resolve(argument: &Path, store: &Path) -> Result<PathBuf> {
     let Some(name) = as_test_name(argument) else {
-        return Ok(argument.to_owned());
+        return Ok(latest_run_within(argument).unwrap_or_else(|| argument.to_owned()));
     };
     runs_of_test(name, store)
         .next()
@@ -36,16 +38,62 @@ pub(super) fn as_test_name(argument: &Path) -> Option<&str> {
         .filter(|name| !name.contains('/') && !argument.exists())
 }
 
+/// Returns the latest run in a store or in a workload's directory, preferring one that has ended. If there was a choice,
+/// a note names the run.
+fn latest_run_within(directory: &Path) -> Option<PathBuf> {
+    let runs = runs_within(directory);
+    let run = runs.iter().find(|run| has_ended(run)).or(runs.first())?;
+    if runs.len() > 1 {
+        eprint_line(format_args!(
+            "note: {} has {} runs, so this is about {}",
+            directory.display(),
+            runs.len(),
+            run.display()
+        ));
+    }
+    Some(run.clone())
+}
+
 /// Returns the runs of a test that have ended, newest first.
 fn runs_of_test(name: &str, store: &Path) -> impl Iterator<Item = PathBuf> {
-    let unfinished = [
-        RunState::Running,
-        RunState::Aborted(INTERRUPTED_REASON.to_owned()),
-    ];
-    find_runs(store).into_iter().filter(move |run| {
-        suites_of(run).any(|suite| suite.has_name(name))
-            && !unfinished.contains(&RunDirectory::open(run).state())
-    })
+    let runs = find_runs(store).into_iter();
+    runs.filter(move |run| suites_of(run).any(|suite| suite.has_name(name)) && has_ended(run))
+}
+
+/// Returns whether a run is neither in progress nor was interrupted.
+fn has_ended(run: &Path) -> bool {
+    match RunDirectory::open(run).state() {
+        RunState::Running => false,
+        RunState::Aborted(reason) => reason != INTERRUPTED_REASON,
+        RunState::Finished | RunState::Died => true,
+    }
+}
+
+/// Returns the error for a directory without a history, which says what became of its run.
+pub(super) fn no_history_error(run: &RunDirectory) -> anyhow::Error {
+    let path = run.path().display();
+    let problem = match run.state() {
+        RunState::Aborted(reason) if reason == INTERRUPTED_REASON => "it was interrupted",
+        RunState::Aborted(_) => {
+            let cause = StoredRun::read(run).cause().unwrap_or_default();
+            return usage_error(format_args!(
+                "{path} aborted before the first operation. {cause}"
+            ));
+        }
+        RunState::Running if run.has_maelstrom_files() => {
+            "it is still running, or was killed less than a minute ago"
+        }
+        RunState::Died if run.has_maelstrom_files() => "Maelstrom was killed",
+        _ => {
+            return usage_error(format_args!(
+                "{path} contains neither history.edn nor history.jsonl: expected the directory of a run, such as \
+                 store/latest; `eddy list` shows the runs"
+            ));
+        }
+    };
+    usage_error(format_args!(
+        "{path} has no history, because {problem}. Maelstrom writes the history only after the last operation"
+    ))
 }
 
 /// Returns the suites that a stored run belongs to.

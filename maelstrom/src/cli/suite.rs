@@ -159,7 +159,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         &start_time,
         &junit::suite_cases(&results),
     )?;
-    if let Some(note) = suites::one_file_note(&results) {
+    if let Some(note) = suites::one_file_note(&results, options.bench.is_some()) {
         print(&format!("\n{note}\n"));
     }
     print(&suites::links(&results, &json_path, options.file.is_none()));

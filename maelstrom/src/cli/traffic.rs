@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use eddy_inspect::traffic::{NET_JOURNAL, Traffic};
+use eddy_harness::store::NET_JOURNAL;
+use eddy_inspect::traffic::Traffic;
 
 use super::console::print;
 use super::run_argument::{self, DEFAULT_STORE};
@@ -12,7 +13,7 @@ use super::usage_error;
 use crate::Workbench;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
-use crate::results::{MachineLoad, StoredRun};
+use crate::results::{INTERRUPTED_REASON, MachineLoad, StoredRun};
 use crate::views::traffic::Report;
 
 const EXAMPLES: &str = "\
@@ -41,8 +42,8 @@ pub(super) fn run(options: &TrafficOptions, workbench: &Workbench) -> Result<u8>
             path.display()
         )));
     };
-    if let (false, Some(problem)) = (directory.has_history(), fatal_problem(&directory)) {
-        return Err(usage_error(problem));
+    if !directory.has_history() {
+        return Err(run_argument::no_history_error(&directory));
     }
     let history = directory.history()?;
     let Some(messages) = read_messages(&path, &history).map_err(usage_error)? else {
@@ -59,13 +60,14 @@ pub(super) fn run(options: &TrafficOptions, workbench: &Workbench) -> Result<u8>
         tags,
         program,
         ..
-    } = StoredRun::with_history(&directory, &history);
+    } = StoredRun::as_stored(&directory, &history);
     let report = Report {
         record: &record,
         traffic: &traffic,
         program: &program,
         tags: &tags,
         problem: fatal_problem(&directory),
+        gap: messages.gap(),
         overload: MachineLoad::read_from_run(&path).filter(|load| load.is_overloaded()),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
     };
@@ -80,7 +82,9 @@ pub(super) fn run(options: &TrafficOptions, workbench: &Workbench) -> Result<u8>
 /// Describes the problem that stopped the nodes early, or returns `None` if there was none. After such a problem, the
 /// traffic statistics are not representative.
 fn fatal_problem(directory: &RunDirectory) -> Option<String> {
-    if let RunState::Aborted(reason) = directory.state() {
+    if let RunState::Aborted(reason) = directory.state()
+        && reason != INTERRUPTED_REASON
+    {
         let first_line = reason.lines().next().unwrap_or_default();
         return Some(format!(
             "Fix this first, because it aborted the run: {first_line}"

@@ -57,8 +57,8 @@ impl StoreBrowser {
     }
 
     /// Renders a listing of a directory that has no `index.html`, and shows the directory's plots inline. If the
-    /// directory holds a run (for example, one that Maelstrom wrote), the listing also shows the run's description and
-    /// outcome.
+    /// directory holds a run (for example, one that Maelstrom wrote), the listing also shows the run's description, its
+    /// outcome and the explanation.
     fn render_directory(&self, full_path: &Path, relative_path: &str) -> Result<Response> {
         let mut names = Vec::new();
         for entry in fs::read_dir(full_path)? {
@@ -68,6 +68,7 @@ impl StoreBrowser {
         }
         names.sort_unstable();
         let run = run::ListedRun::read(&self.root, full_path);
+        let details = run.as_ref().and_then(|run| run.stored.details());
         let plots = names.iter().filter(|name| is_plot(name));
         Ok(page_response(
             relative_path.trim_end_matches('/'),
@@ -76,7 +77,8 @@ impl StoreBrowser {
             &html! {
                 @if let Some(run) = &run {
                     p { (page::badge(run.stored.status())) " " (run.description()) }
-                    @if let Some(cause) = run.stored.cause() { p { (cause) } }
+                    @if let Some(cause) = run.stored.cause() { p { b { (cause) } } }
+                    @if let Some(details) = details { pre.why { (details) } }
                 }
                 @for name in plots {
                     a href={ "./" (percent_encode(name)) } { img src={ "./" (percent_encode(name)) } alt=(name); }

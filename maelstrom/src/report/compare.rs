@@ -136,7 +136,11 @@ impl ComparedRun {
     /// `valid`. If the verdict is `valid` but the run still revealed a bug, returns a description of that bug.
     fn explanation(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
-        result.explanation.clone().or_else(|| result.bug_reason())
+        let explanation = result.explanation.clone().or_else(|| result.bug_reason());
+        [explanation, result.aside.clone()]
+            .into_iter()
+            .flatten()
+            .reduce(|text, aside| text + "\n" + &aside)
     }
 }
 

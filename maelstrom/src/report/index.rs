@@ -99,6 +99,7 @@ pub(super) fn render_page(
     let answer = Answer::new(directory, summary, results);
     let content = html! {
         (answer.render())
+        @if let Some(cause) = results.and_then(first_cause) { pre.why { (cause) } }
         @match main_explanation {
             Some(main_explanation) => {
                 p.about {
@@ -143,6 +144,12 @@ pub(super) fn render_page(
     let title = format!("{subject} · {verdict_label} · {}", summary.description);
     let nav = page::nav("index.html", inputs.links.has_messages());
     page::render(&title, &[STYLE, answer::STYLE].concat(), &nav, &content)
+}
+
+/// Returns what precedes every other explanation: a crash, or else a breach of the protocol.
+fn first_cause(results: &Results) -> Option<&str> {
+    let breach = results.breach().map(|breach| &*breach.headline);
+    results.abort_reason().or(breach)
 }
 
 /// Renders the reason why the run aborted (`summary.failure`), or else the problems that the checkers reported.

@@ -38,8 +38,7 @@ mod runs;
 mod timeline;
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::io::BufReader;
+use std::fs;
 use std::path::Path;
 use std::thread;
 
@@ -50,22 +49,22 @@ pub(crate) use browse::percent_decode;
 pub use builds::{BuildComparison, Measurement, Subject, append_to_metrics_log};
 pub use compare::Comparison;
 use eddy_harness::explanation::Explanation;
+use eddy_harness::store::NET_JOURNAL;
 pub use eddy_harness::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunState, RunSummary,
 };
 use eddy_harness::trace::{FaultInterval, Phase, fault_intervals};
 pub use eddy_harness::trace::{MessageRow, MessageTable};
 use eddy_inspect::recording::Recording;
-use eddy_inspect::traffic::{NET_JOURNAL, read_net_journal};
 pub use maelstrom::write_maelstrom_report;
 pub(crate) use messages::render_player_page;
-pub use runs::find_runs;
+pub use runs::{find_runs, runs_within};
 
 use self::latency::Timings;
 use self::links::Links;
 use crate::check::Results;
 use crate::edn::Value;
-use crate::history::History;
+pub use crate::results::{read_message_log, read_messages, read_trace};
 use eddy_harness::evaluation::RunTrace;
 
 /// The data from which all pages of a run are rendered.
@@ -221,48 +220,6 @@ pub fn write_pages(
     });
     warn_on_write_error(&mut warnings, index_result);
     warnings
-}
-
-/// Reads the messages, node states and node logs that Eddy or Maelstrom stored in a run's directory. Adds a line to
-/// `problems` for each part that cannot be read.
-pub fn read_trace(directory: &Path, run: &RunSummary<'_>, problems: &mut Vec<String>) -> RunTrace {
-    let messages = read_messages(directory, run.history);
-    RunTrace::read(
-        &RunDirectory::open(directory),
-        messages,
-        run.journal,
-        problems,
-    )
-}
-
-/// Reads the messages that Eddy or Maelstrom stored in a run's directory. `history` must be the history of the same
-/// run. Returns `None` if the run stored no messages.
-///
-/// # Errors
-///
-/// Returns an error if the messages cannot be read or parsed.
-pub fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
-    let (log, maelstrom_journal) = (directory.join(MESSAGES_FILE), directory.join(NET_JOURNAL));
-    if log.is_file() {
-        read_message_log(&log).map(Some)
-    } else if maelstrom_journal.is_dir() {
-        let record = RunDirectory::open(directory).record()?;
-        let has_partitions = record.is_some_and(|record| !record.faults.is_empty());
-        read_net_journal(&maelstrom_journal, history, has_partitions).map(Some)
-    } else {
-        Ok(None)
-    }
-}
-
-/// Reads a message log.
-///
-/// # Errors
-///
-/// Returns an error if the log cannot be read or a line is malformed.
-pub fn read_message_log(log: &Path) -> Result<MessageTable> {
-    let result = File::open(log).map_err(Into::into);
-    let result = result.and_then(|file| MessageTable::read(BufReader::new(file)));
-    result.with_context(|| format!("{}", log.display()))
 }
 
 /// Returns the names of the nodes whose logs are in the directory.

@@ -34,6 +34,24 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     runs
 }
 
+/// Returns the runs in `directory`, newest first, if it is a store or the directory of one workload in a store.
+pub fn runs_within(directory: &Path) -> Vec<PathBuf> {
+    if is_run(directory) {
+        return Vec::new();
+    }
+    let runs = find_runs(directory);
+    let Some(workload) = directory.canonicalize().ok().filter(|_| runs.is_empty()) else {
+        return runs;
+    };
+    let store = match directory.file_name().and(directory.parent()) {
+        Some(parent) if parent != Path::new("") && !directory.is_symlink() => parent.to_owned(),
+        _ => directory.join(".."),
+    };
+    let mut runs = find_runs(&store);
+    runs.retain(|run| run.parent().and_then(Path::file_name) == workload.file_name());
+    runs
+}
+
 /// Returns whether a directory contains a run.
 pub(super) fn is_run(path: &Path) -> bool {
     let marker_files = ["test.json", "eddy.log", "jepsen.log"];

@@ -43,6 +43,9 @@ pub struct RunResult {
     pub stall_headline: Option<String>,
     /// Whether the explanation names a cause.
     pub has_known_cause: bool,
+    /// What the user should know although it does not decide the outcome, such as a node that stopped answering in a
+    /// valid run on Maelstrom, or a different verdict of Eddy's.
+    pub aside: Option<String>,
     /// The events that explain a failure, and the last log lines of the nodes that were involved.
     pub evidence: Vec<String>,
     /// The lines that say where the nodes waited at the end.
@@ -310,12 +313,21 @@ impl RunResult {
     }
 
     /// Says in one line what went wrong, if anything did: the reason for the verdict, a bug in a valid run, or a doubt.
+    /// The [aside](RunResult::aside) follows.
     pub fn cause(&self) -> Option<String> {
-        match self.outcome() {
+        let cause = match self.outcome() {
             Outcome::Passed => None,
             Outcome::Inconclusive(reason) => Some(format!("Inconclusive. {reason}")),
-            Outcome::Bug(reason) if self.verdict() == Some(Verdict::Valid) => Some(reason),
+            Outcome::Bug(reason)
+                if self.verdict() == Some(Verdict::Valid) || self.breach.is_some() =>
+            {
+                Some(reason)
+            }
             Outcome::Bug(_) | Outcome::HarnessError(_) => self.problem(),
+        };
+        match (cause, &self.aside) {
+            (Some(cause), Some(aside)) => Some(format!("{}. {aside}", cause.trim_end_matches('.'))),
+            (cause, aside) => cause.or(aside.clone()),
         }
     }
 

@@ -4,26 +4,24 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use eddy_harness::audits::audit_history;
 use eddy_harness::store::{
-    MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers, value_at,
+    INTERRUPTED_REASON, MAELSTROM_STORE, RunDirectory, RunRecord, RunState, failed_checkers,
+    value_at,
 };
-use eddy_harness::warning::Warning;
 
-use super::{Metric, Metrics, RunResult, count_mismatches, is_valid_in_eddy, stored_text};
+use super::{
+    Analysis, Metric, Metrics, RunResult, Source, count_mismatches, is_valid_in_eddy, stored_text,
+};
 use crate::edn::Value;
 use crate::history::History;
 use crate::spec::SuiteTag;
-use crate::workload::{Settings, Workload, Workloads};
+use crate::workload::Workloads;
 
 /// The file in a Maelstrom run's directory that holds the command with which Eddy started Maelstrom.
 pub const MAELSTROM_COMMAND_FILE: &str = "command.txt";
 
 /// The file in a Maelstrom run's directory that holds the [stamp](crate::session::Files::stamp) of the node program.
 pub const MAELSTROM_STAMP_FILE: &str = "program-stamp.txt";
-
-/// The reason with which Eddy marks a Maelstrom run as aborted if the user has interrupted it.
-pub const INTERRUPTED_REASON: &str = "The run was interrupted.";
 
 /// A run that was read from the *store*, the directory in which Eddy saves runs. If the data for a field cannot be
 /// read, that field is `None` or empty.
@@ -48,7 +46,7 @@ pub struct StoredRun {
 }
 
 impl StoredRun {
-    /// Reads a run quickly. The history of an Eddy run is skipped, because `results.json` has all its metrics.
+    /// Reads a run. The history of an Eddy run is skipped, because `results.json` has all its metrics.
     pub fn read(directory: &RunDirectory) -> StoredRun {
         let history = directory
             .is_maelstrom_run()
@@ -57,15 +55,32 @@ impl StoredRun {
         StoredRun::with_history(directory, &history.unwrap_or_default())
     }
 
-    /// Reads a run, and uses `history` to compute the request latencies and the warnings of a Maelstrom run.
+    /// Reads a run, and uses `history` to compute the request latencies. Maelstrom stores no explanation, so its runs are
+    /// analyzed.
     pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
+        let mut run = StoredRun::as_stored(directory, history);
+        if directory.has_maelstrom_files()
+            && !history.is_empty()
+            && let Some(record) = &run.record
+            && let Ok(workload) = Workloads::default().find(&record.workload)
+            && let Some(result) = run.result.take_if(|result| result.verdict().is_some())
+        {
+            let (source, settings) = (Source::Run(directory), record.settings(&*workload));
+            let analysis = Analysis::new(history.clone(), source, &workload, &settings);
+            run.result = Some(result.explained_by(&analysis));
+        }
+        run
+    }
+
+    /// Like [`with_history`](StoredRun::with_history), but without an analysis.
+    pub fn as_stored(directory: &RunDirectory, history: &History) -> StoredRun {
         let (state, results) = (directory.state(), directory.results_edn());
         let record = read_record(directory).ok().flatten();
         let workload = workload_name(directory.path());
         let result = match (&results, &state) {
             (Some(results), _) => Some(RunResult {
                 explanation: read_explanation(directory, results),
-                warnings: read_warnings(directory, &workload, record.as_ref(), history),
+                warnings: directory.warnings(),
                 is_valid_in_eddy: is_valid_in_eddy(results),
                 recovery_observation: directory.recovery_observation(),
                 mismatches: count_mismatches(history),
@@ -128,6 +143,24 @@ impl StoredRun {
     pub fn cause(&self) -> Option<String> {
         self.result.as_ref()?.cause()
     }
+
+    /// Returns the lines that support the cause: the report of a crash, or the events and the warnings.
+    pub fn details(&self) -> Option<String> {
+        let result = self.result.as_ref()?;
+        let report = result
+            .explanation
+            .iter()
+            .filter(|_| result.verdict().is_none());
+        let warnings = result
+            .warnings
+            .iter()
+            .filter(|it| !result.reason_covers(it));
+        report
+            .flat_map(|text| text.lines().skip(1).map(str::to_owned))
+            .chain(result.evidence.iter().cloned())
+            .chain(warnings.map(|warning| format!("warning: {warning}")))
+            .reduce(|text, line| text + "\n" + &line)
+    }
 }
 
 /// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported as `broke off`, because
@@ -176,39 +209,6 @@ fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String>
     let text = json["explanation"]["text"].as_str().map(str::to_owned);
     text.or_else(|| Some(directory.maelstrom_failure()?.to_string()))
         .or_else(|| failed_checkers(results))
-}
-
-/// Returns the warnings of a run. Eddy stores its warnings with each run. Maelstrom produces no such warnings, so for a
-/// Maelstrom run this function derives them from the history.
-fn read_warnings(
-    directory: &RunDirectory,
-    workload: &str,
-    record: Option<&RunRecord>,
-    history: &History,
-) -> Vec<Warning> {
-    let name = record.map_or(workload, |record| &record.workload);
-    let workload = Workloads::default().find(name).ok();
-    let Some(workload) = workload.filter(|_| directory.is_maelstrom_run()) else {
-        return directory.warnings();
-    };
-    let settings = record.map_or_else(
-        || Settings::with_unknown_nodes(&*workload),
-        |record| record.settings(&*workload),
-    );
-    all_warnings(Some(directory), &*workload, history, &settings)
-}
-
-/// Returns the warnings that were stored with a run, followed by those of other kinds that its history shows.
-pub fn all_warnings(
-    run: Option<&RunDirectory>,
-    workload: &dyn Workload,
-    history: &History,
-    settings: &Settings,
-) -> Vec<Warning> {
-    let stored = run.map_or_else(Vec::new, RunDirectory::warnings);
-    let mut derived = audit_history(workload, history, settings);
-    derived.retain(|warning| stored.iter().all(|it| it.kind != warning.kind));
-    [stored, derived].concat()
 }
 
 /// Returns the name of a run's workload, which is the name of the run's parent directory.

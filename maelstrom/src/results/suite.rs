@@ -272,6 +272,18 @@ impl SuiteResult {
         ))
     }
 
+    /// Returns the first [aside](RunResult::aside) of the runs, preferring the run that deserves a closer look.
+    pub fn aside(&self) -> Option<&str> {
+        let notable_run = self.notable_run_index().map(|index| &self.runs[index]);
+        let mut runs = notable_run.into_iter().chain(&self.runs);
+        runs.find_map(|run| run.aside.as_deref())
+    }
+
+    /// Returns whether the test ran with the suite's own options, so that our stored results are comparable.
+    pub fn has_own_options(&self) -> bool {
+        self.custom_options_caveat().is_none()
+    }
+
     /// Returns a note for the user if custom options changed the official test.
     pub fn custom_options_caveat(&self) -> Option<String> {
         if self.suite.has_lifted_targets {

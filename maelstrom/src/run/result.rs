@@ -4,14 +4,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_harness::explanation::Explanation;
 use eddy_harness::host::{Hang, Interrupted};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
 
 use super::replay::{fails_only_by_warning, find_replay_difference, replay_differs_warning};
-use super::summary::evidence_lines;
 use super::warnings::summarize_by_kind;
 use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
@@ -22,10 +20,6 @@ use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
 use crate::table::wrap_text;
-
-/// If the stacks, the events and the log lines are longer than this, only the report has the log lines. The headline and
-/// the warnings take the rest of a screen of 25 lines.
-const DETAIL_LINES_MAX: usize = 17;
 
 /// Performs a run and writes it to the store.
 ///
@@ -203,45 +197,11 @@ fn result_from_checkers(
     // With `--deny-warnings`, any warning makes a valid run fail.
     let fails_due_to_warnings =
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();
-    let stall = results.stall_diagnosis();
-    // If the diagnosis explains a warning, its headline is that warning's text with the cause.
-    let mut warnings = warnings.to_vec();
-    let explained_warning = results.diagnosis().and_then(|diagnosis| {
-        let position = warnings
-            .iter()
-            .position(|it| it.kind.name() == diagnosis.anomaly)?;
-        Some((position, diagnosis.cause.as_ref()?))
-    });
-    if let Some((position, cause)) = explained_warning {
-        warnings[position].first += &format!(": {cause}");
-    }
-    let diagnosis_lines = results.diagnosis().into_iter().flat_map(|diagnosis| {
-        // A request that hung in a valid run is not a reason for the outcome, so no other line states its cause.
-        let is_aside = results.verdict() == Verdict::Valid
-            && stall.is_none()
-            && explained_warning.is_none()
-            && diagnosis.cause_name.is_some();
-        let headline = is_aside.then(|| wrap_text(&diagnosis.headline(), ""));
-        headline
-            .into_iter()
-            .chain(evidence_lines(diagnosis, stacks))
-    });
-    let (mut evidence, stack_lines) =
-        (Vec::from_iter(diagnosis_lines), results.stack_lines(stacks));
-    evidence.extend_from_slice(results.facts());
-    let log_lines = results.log_lines();
-    if stack_lines.len() + evidence.len() + log_lines.len() <= DETAIL_LINES_MAX {
-        evidence.extend(log_lines);
-    }
-    evidence.extend(stacks.note());
+    let mut result = RunResult::with_evidence(results, history, warnings, stacks);
+    let aside = result.aside.take().map(|headline| wrap_text(&headline, ""));
+    result.evidence.splice(..0, aside);
     RunResult {
-        stall_headline: stall.map(Explanation::headline),
-        has_known_cause: results
-            .diagnosis()
-            .is_some_and(|it| it.cause_name.is_some()),
-        evidence,
-        stacks: stack_lines,
         denied_warnings: fails_due_to_warnings.then(|| warning_lines.join("\n")),
-        ..RunResult::from_results(results, history, warnings)
+        ..result
     }
 }

@@ -8,14 +8,14 @@ use super::warnings::summarize_by_kind;
 use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Breach, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
-use crate::results::{RunResult, format_handler_problems};
+use crate::results::{Disagreement, RunResult, evidence_lines, format_handler_problems};
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
 use eddy_harness::ending::{Conclusion, Ending, proofs};
-use eddy_harness::explanation::{Evidence, Explanation};
+use eddy_harness::explanation::Explanation;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{stable_latency, value_at};
+use eddy_harness::store::{NET_JOURNAL, stable_latency, value_at};
 use eddy_harness::terminal::{Color, print_in};
 use eddy_harness::text::{self, counted, cut_off};
 use serde_json::Value as Json;
@@ -51,6 +51,8 @@ pub struct ConsoleSummary<'a> {
     pub directory: Option<&'a Path>,
     /// Whether the run is valid, but fails because of `--deny-warnings`.
     pub is_denied: bool,
+    /// Maelstrom's verdict on the same run, if that differs.
+    pub disagreement: Option<&'a Disagreement>,
 }
 
 /// A line of the summary.
@@ -84,6 +86,7 @@ impl FinishedRun {
             page: self.page(),
             directory: Some(&self.directory),
             is_denied: self.denies_warnings && self.to_result().denied_warnings.is_some(),
+            disagreement: None,
         };
         summary.print(output, || self.to_json());
     }
@@ -155,6 +158,10 @@ impl ConsoleSummary<'_> {
                 _ => Line::colored(verdict_color(verdict), name),
             },
         );
+        lines.extend(
+            self.disagreement
+                .map(|it| Line::colored(Color::Yellow, it.to_string())),
+        );
         if Ending::of(self.results, self.run.warnings).conclusion() == Conclusion::Inconclusive {
             let warnings = self.run.warnings.to_vec();
             let doubt = RunResult::from_results(self.results, self.run.history, warnings).cause();
@@ -207,7 +214,10 @@ impl ConsoleSummary<'_> {
             let program = own_program_name();
             let logs = self.directory.map(|directory| {
                 let logs = directory.join("node-logs");
-                let messages = if directory.join(MESSAGES_FILE).is_file() {
+                let messages = if [MESSAGES_FILE, NET_JOURNAL]
+                    .iter()
+                    .any(|name| directory.join(name).exists())
+                {
                     format!("; {program} messages {}", directory.display())
                 } else {
                     String::new()
@@ -242,14 +252,19 @@ impl ConsoleSummary<'_> {
     fn missed_bug_line(&self) -> Option<String> {
         let bug = proofs(self.run.warnings).next()?;
         let conclusion = Ending::of(self.results, self.run.warnings).conclusion();
-        (conclusion == Conclusion::Failed && self.results.verdict() != Verdict::Invalid)
-            .then(|| bug_line(bug))
+        let is_invalid = self.results.verdict() == Verdict::Invalid
+            || self
+                .disagreement
+                .is_some_and(|it| it.maelstrom == Verdict::Invalid);
+        (conclusion == Conclusion::Failed && !is_invalid).then(|| bug_line(bug))
     }
 
-    /// Explains why the run is not valid, in at most `lines_left` lines. A protocol error and Eddy's own diagnosis
-    /// come first, and the checkers' reports come last.
+    /// Explains why the run is not valid, in at most `lines_left` lines. A crash, a protocol error and Eddy's own
+    /// diagnosis come first, and the checkers' reports come last.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.results.breach().map(|it| it.headline.clone()));
+        let abort_lines = self.results.abort_reason().unwrap_or_default().lines();
+        let mut lines = Vec::from_iter(abort_lines.map(str::to_owned));
+        lines.extend(self.results.breach().map(|it| it.headline.clone()));
         if self.results.is_explained_by_breach() && !self.results.is_interrupted() {
             return lines;
         }
@@ -348,15 +363,6 @@ impl ConsoleSummary<'_> {
     }
 }
 
-/// Returns the events of a diagnosis, and what replays showed. Below stacks, it does not add that no cause was found.
-pub(super) fn evidence_lines(diagnosis: &Explanation, stacks: &Stacks) -> Vec<String> {
-    let mut lines = diagnosis.lines();
-    if diagnosis.evidence != Some(Evidence::NoCause) || stacks.lines().is_empty() {
-        lines.extend(diagnosis.replay_summary());
-    }
-    lines
-}
-
 /// Formats the notice for a warning that proves a bug. The notice explains that Maelstrom's verdict does not cover this
 /// bug. The caller prints the notice above the verdict line.
 pub fn bug_line(bug: &Warning) -> String {
@@ -427,6 +433,7 @@ mod tests {
             page: Some("store/index.html".into()),
             directory: Some(Path::new("store")),
             is_denied: false,
+            disagreement: None,
         };
         summary.lines().into_iter().map(|line| line.text).collect()
     }

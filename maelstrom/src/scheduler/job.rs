@@ -173,11 +173,16 @@ impl Job {
         format!("{}, seed {seed}", self.suite.name)
     }
 
-    /// Returns `true` if the suite is an official challenge and the user has overridden some of its official options.
+    /// Returns `true` if the suite is an official challenge or is built in, and the user has overridden some of its options.
     pub fn overrides_official_options(&self) -> bool {
-        let is_same_challenge = |official: &Suite| official.challenge == self.suite.challenge;
-        Suite::official().iter().any(is_same_challenge)
-            && !self.spec.challenges().iter().any(is_same_challenge)
+        let is_same_test = |other: &Suite| match &self.suite.challenge {
+            Some(_) => other.challenge == self.suite.challenge,
+            None => other.name == self.suite.name && other.options == self.suite.options,
+        };
+        Suite::built_in()
+            .into_iter()
+            .find(is_same_test)
+            .is_some_and(|built_in| !self.spec.has_options_of(&built_in))
     }
 
     /// Makes each job store the names of its suites with its runs. Jobs that share their runs get each other's names.

@@ -6,8 +6,7 @@
 //!
 //! The verdict and the metrics are Maelstrom's. Eddy checks the history again to explain a failure, and adds its
 //! report, `index.html`. Maelstrom's own timeline and diagram are kept as `maelstrom-timeline.html` and
-//! `maelstrom-messages.svg`. Maelstrom does not record which operation a message belongs to, so the report infers that
-//! from the times.
+//! `maelstrom-messages.svg`.
 //!
 //! If a node does not start or does not answer `init`, the remaining suites of that program are skipped. A failure of
 //! Maelstrom itself is reported as such, and says nothing about the node. Maelstrom and its nodes end when Eddy does,
@@ -38,10 +37,10 @@ use eddy_harness::store::{
 };
 
 use crate::history::History;
-use crate::report::{find_runs, read_messages, write_maelstrom_report};
+use crate::report::{find_runs, write_maelstrom_report};
 use crate::results::{
-    INTERRUPTED_REASON, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, MachineLoad, RunResult,
-    StoredRun, is_valid_in_eddy,
+    Analysis, INTERRUPTED_REASON, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, MachineLoad,
+    RunResult, Source, StoredRun,
 };
 use crate::run::housekeeping;
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
@@ -172,15 +171,20 @@ impl Maelstrom {
         } else {
             History::default()
         };
-        let mut result = StoredRun::with_history(&run, &history)
-            .result
+        let stored = StoredRun::as_stored(&run, &history);
+        let result = stored.result.filter(|_| !stored.is_interrupted);
+        let settings = stored.record.unwrap_or_default().settings(&*spec.workload);
+        let analysis = Analysis::new(history, Source::Run(&run), &spec.workload, &settings);
+        let mut result = result
             .ok_or_else(no_verdict_error)?
-            .with_bytes(|| read_messages(run.path(), &history).ok()?);
+            .explained_by(&analysis)
+            .with_bytes(|| analysis.trace.messages.clone());
         result.has_failed_to_start =
             result.ending() == Ending::Aborted && !have_nodes_started(&run);
-        Ok(write_report_and_add_explanation(
-            result, &run, spec, &history,
-        ))
+        let problems = write_maelstrom_report(&run, &*spec.workload, analysis)
+            .unwrap_or_else(|error| vec![format!("the report is missing: {error:#}")]);
+        print_warnings(&run, problems);
+        Ok(result)
     }
 }
 
@@ -246,33 +250,6 @@ fn output_after_last_log_line(output: &str) -> &str {
     from_last_log_line
         .split_once('\n')
         .map_or(from_last_log_line, |(_, rest)| rest)
-}
-
-/// Rechecks the history with Eddy's checker, and writes the run's HTML report. Returns `result`, which holds
-/// Maelstrom's verdict. If Eddy reaches the same verdict, Eddy's explanation is added to `result`.
-fn write_report_and_add_explanation(
-    result: RunResult,
-    run: &RunDirectory,
-    spec: &TestSpec,
-    history: &History,
-) -> RunResult {
-    let (results, problems) =
-        write_maelstrom_report(run, &*spec.workload, history, &result.warnings)
-            .unwrap_or_else(|error| (None, vec![format!("the report is missing: {error:#}")]));
-    print_warnings(run, problems);
-    match results {
-        Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
-            explanation: results.explanation(),
-            main_reason: results.main_reason(),
-            summary: results.summary(),
-            anomalies: results.failures(),
-            // Some histories crash Maelstrom's checker, so their verdict is unknown. This flag is true if Eddy's
-            // checker accepts such a history, and the run has no other problem.
-            is_valid_in_eddy: is_valid_in_eddy(&results.to_edn()),
-            ..result
-        },
-        _ => result,
-    }
 }
 
 fn print_warnings(run: &RunDirectory, problems: Vec<String>) {

@@ -81,11 +81,20 @@ impl TestSpec {
         })
     }
 
+    /// Returns whether this test has the options of `suite`, which must be built in.
+    pub fn has_options_of(&self, suite: &Suite) -> bool {
+        !self.has_interventions() && self.conditions() == conditions_of_suite(suite)
+    }
+
+    /// Returns whether the test has timed commands, as from `--schedule`, or uses `--preempt`. Preemption pauses threads,
+    /// so it would inflate the latencies that are compared with Fly.io's limits.
+    fn has_interventions(&self) -> bool {
+        self.commands.is_some() || self.config.preempt
+    }
+
     /// Returns the challenges whose official test matches this test, regardless of the node program.
     pub fn challenges(&self) -> Vec<Suite> {
-        // A test is not official if it has timed commands (from `--schedule`, for example) or uses `--preempt`.
-        // Preemption pauses threads, so it would inflate the latencies that are compared with Fly.io's limits.
-        if self.commands.is_some() || self.config.preempt {
+        if self.has_interventions() {
             return Vec::new();
         }
         let conditions = self.conditions();

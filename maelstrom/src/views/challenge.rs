@@ -96,6 +96,7 @@ impl ChallengeReport<'_> {
         // The details describe a single run. Pick the run that shows a problem best, or the first run if there is none.
         let featured_run = result.runs.get(result.notable_run_index().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrap_text(reason, "")));
+        remarks.extend(result.aside().map(|aside| wrap_text(aside, "")));
         remarks.extend(featured_run.and_then(crash_details));
         remarks.extend(
             featured_run
@@ -155,6 +156,7 @@ impl ChallengeReport<'_> {
     ) -> Vec<String> {
         let (eddy, suite) = (own_program_name(), &result.suite);
         let program = program_options(&spec.config);
+        let on_same_harness = |command: &str| result.bench.command(command);
         let directory = featured_run.and_then(|run| run.directory.as_ref());
         let directory = directory.map(|path| shell_quote(&path.to_string_lossy()));
         let command_for_run = |command: &str, purpose: &str| {
@@ -180,11 +182,11 @@ impl ChallengeReport<'_> {
                 );
                 let next_step = match next_challenge(suite) {
                     Some(next) => format!(
-                        "{eddy} test {} {program}  # the next challenge, {}",
-                        next.short_name(),
+                        "{} {program}  # the next challenge, {}",
+                        on_same_harness(&format!("test {}", next.short_name())),
                         next.bin
                     ),
-                    None => format!("{eddy} scorecard  # all challenges at once"),
+                    None => format!("{}  # all challenges at once", on_same_harness("scorecard")),
                 };
                 vec![Some(swarm_command), Some(next_step)]
             }
@@ -205,7 +207,8 @@ impl ChallengeReport<'_> {
                 vec![Some(format!("{eddy} test {name} --swarm {program}"))]
             }
             Assessment::Inconclusive(_) if featured_run.and_then(RunResult::metrics).is_some() => {
-                vec![Some(format!("{eddy} test {name} --seeds 20 {program}"))]
+                let command = on_same_harness(&format!("test {name}"));
+                vec![Some(format!("{command} --seeds 20 {program}"))]
             }
             Assessment::Inconclusive(_) => {
                 vec![Some(format!("{eddy} test {name} --bench eddy {program}"))]
@@ -229,8 +232,7 @@ impl ChallengeReport<'_> {
                 let options = self.config.to_shell();
                 let shrink_command =
                     format!("{eddy} test {name} --shrink {options}  # the smallest run that fails");
-                let messages_command = command_for_run("messages", "every message of the run")
-                    .filter(|_| result.bench != Bench::Maelstrom);
+                let messages_command = command_for_run("messages", "every message of the run");
                 vec![
                     messages_command,
                     Some(if can_shrink {

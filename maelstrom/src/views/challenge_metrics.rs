@@ -24,7 +24,11 @@ pub(super) fn format_metrics(
     metrics.push(Metric::Ok);
     let comparisons = line.comparisons(&metrics);
     let has_limits = comparisons.iter().any(Comparison::has_limit);
-    let solutions = Reference::solutions(&line.suite, result.runs.len());
+    let solutions = if result.has_own_options() {
+        Reference::solutions(&line.suite, result.runs.len())
+    } else {
+        Vec::new()
+    };
     let seeds: Vec<u64> = result.runs.iter().filter_map(|run| run.seed).collect();
 
     let mut header = vec!["worst run", "yours"];
@@ -81,9 +85,7 @@ pub(super) fn format_metrics(
 /// Says how the measurement of our solutions differs from that of the user's program.
 fn describe_our_runs(ours: &SuiteResult, yours: &SuiteResult) -> String {
     let seeds = |result: &SuiteResult| Vec::from_iter(result.runs.iter().map(|run| run.seed));
-    let conditions = if yours.custom_options_caveat().is_some() {
-        " with the official options"
-    } else if yours.bench == Bench::Simulated && seeds(ours) != seeds(yours) {
+    let conditions = if yours.bench == Bench::Simulated && seeds(ours) != seeds(yours) {
         " on other seeds"
     } else {
         ""

@@ -60,6 +60,9 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.push_note(reason);
     }
+    if let Some(aside) = result.aside() {
+        table.push_note(aside);
+    }
     for caveat in result.caveats() {
         table.push_note(&caveat);
     }

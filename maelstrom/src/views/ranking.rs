@@ -12,7 +12,7 @@ use eddy_inspect::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use serde_json::{Value as Json, json};
 
 use crate::results::{
-    Assessment, Bench, MISSING_BYTES_NOTE, Metric, Reference, Spread, SuiteResult, bytes_per_op,
+    Assessment, MISSING_BYTES_NOTE, Metric, Reference, Spread, SuiteResult, bytes_per_op,
     format_bound, format_metric_or_dash, format_metric_value,
 };
 use crate::suite::Suite;
@@ -152,32 +152,22 @@ impl Ranking {
     /// Describes how the metrics were measured: the number of runs, and the test harness. The type `Bench` identifies a
     /// test harness.
     fn methodology(&self) -> String {
-        let find_harness = |is_user_program: bool| {
-            let mut entries = self.entries.iter();
-            let entry = entries.find(|entry| (entry.kind == Kind::Own) == is_user_program);
-            entry.map(|entry| entry.result.bench)
-        };
-        let reference_harness = find_harness(false).unwrap_or(Bench::Simulated);
-        let harness_phrase =
-            match find_harness(true).filter(|&user_harness| user_harness != reference_harness) {
-                Some(user_harness) => {
-                    format!(
-                        "yours {} and ours {}",
-                        user_harness.phrase(),
-                        reference_harness.phrase()
-                    )
-                }
-                None => reference_harness.phrase().to_owned(),
+        let describe = |is_user_program: bool| {
+            let entries = self.entries.iter();
+            let result = entries
+                .filter(|entry| (entry.kind == Kind::Own) == is_user_program)
+                .map(|entry| &entry.result)
+                .max_by_key(|result| result.runs.len())?;
+            let runs = match result.runs.len() {
+                1 => "One run".to_owned(),
+                count => format!("Median and range of {}", counted(count, "run")),
             };
-        let runs = counted(
-            self.entries
-                .iter()
-                .map(|entry| entry.result.runs.len())
-                .max()
-                .unwrap_or(0),
-            "run",
-        );
-        format!("Median and range of {runs} per program, {harness_phrase}.")
+            Some(format!("{runs} per program, {}.", result.bench.phrase()))
+        };
+        match (describe(true), describe(false)) {
+            (Some(yours), Some(ours)) if yours != ours => format!("Yours: {yours}\nOurs:  {ours}"),
+            (yours, ours) => yours.or(ours).unwrap_or_default(),
+        }
     }
 
     fn suites_with_limits(&self) -> impl Iterator<Item = &Suite> {
@@ -259,9 +249,25 @@ impl Ranking {
                 self.suites[..reported_suite_count]
                     .iter()
                     .filter_map(|suite| {
-                        let reason = entry.assessment(suite).reason()?.to_owned();
-                        Some(format!("{}, {}: {reason}", entry.name, suite.short_name()))
+                        let assessment = entry.assessment(suite);
+                        // The table has the median, but every run must be within the limits.
+                        let scope = match (&assessment, entry.result.runs.len()) {
+                            (Assessment::NotSolved(_), count @ 2..)
+                                if entry.result.is_correct() =>
+                            {
+                                format!(", worst of {count} runs")
+                            }
+                            _ => String::new(),
+                        };
+                        let (name, reason) = (suite.short_name(), assessment.reason()?);
+                        Some(format!("{}, {name}{scope}: {reason}", entry.name))
                     }),
+            );
+            notes.extend(
+                entry
+                    .result
+                    .aside()
+                    .map(|aside| format!("{}: {aside}", entry.name)),
             );
         }
         notes.extend(self.entries.iter().filter_map(|entry| {

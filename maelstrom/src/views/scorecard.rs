@@ -99,7 +99,7 @@ impl ScorecardLine {
         };
         let reference_result = Reference::for_suite(&self.suite)
             .into_iter()
-            .find(|reference| reference.args == self.suite.args)
+            .find(|reference| reference.args == self.suite.args && result.has_own_options())
             .map(|reference| reference.to_result(&self.suite, result.runs.len()));
         let limits = &result.suite.limits;
         let metrics_without_limit = metrics.iter().filter(|metric| !limits.contains_key(metric));

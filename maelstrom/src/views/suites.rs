@@ -20,7 +20,7 @@ use super::challenge::build_error;
 use super::warnings::warning_lines;
 use crate::check::Verdict;
 use crate::results::{
-    Metric, Reference, RunResult, SuiteResult, format_bound, format_metric_or_dash,
+    Bench, Metric, Reference, RunResult, SuiteResult, format_bound, format_metric_or_dash,
 };
 use crate::spec::own_program_name;
 use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
@@ -73,8 +73,9 @@ fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usiz
 }
 
 /// If the hardened solution of one challenge ran, returns a paragraph about the one-file solution: its reference result
-/// for one of the suites, and the command that runs it.
-pub fn one_file_note(results: &[SuiteResult]) -> Option<String> {
+/// for one of the suites, and the command that runs it on the same harness. `names_harness` is true if the user chose
+/// that harness.
+pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<String> {
     let bin = &results.first()?.suite.bin;
     let is_hardened = |suite: &Suite| {
         suite.is_final_or_simple_solution && suite.args != SIMPLE_STRATEGY_ARGS && suite.bin == *bin
@@ -86,21 +87,32 @@ pub fn one_file_note(results: &[SuiteResult]) -> Option<String> {
     let with_limits = results
         .iter()
         .filter(|result| result.suite.limits.contains_key(&Metric::MsgsPerOp));
-    let stored = with_limits.chain(results.iter().rev()).find_map(|result| {
-        let reference = Reference::for_suite(&result.suite)
-            .into_iter()
-            .find(Reference::is_one_file_solution)?;
-        Some(reference.to_result(&result.suite, reference.runs.len()))
-    })?;
+    let candidates = with_limits.chain(results.iter().rev());
+    let (stored, bench) = candidates
+        .filter(|it| it.has_own_options())
+        .find_map(|result| {
+            let reference = Reference::for_suite(&result.suite)
+                .into_iter()
+                .find(Reference::is_one_file_solution)?;
+            Some((
+                reference.to_result(&result.suite, reference.runs.len()),
+                result.bench,
+            ))
+        })?;
     let metrics = Metric::MAIN.map(|metric| {
         let value = format_metric_or_dash(&metric, stored.worst(&metric));
         format!("{} {value}", metric.name())
     });
-    let (eddy, name) = (own_program_name(), stored.suite.short_name());
+    let name = stored.suite.short_name();
+    let mut command = bench.command(&format!("suite {name}"));
+    // `eddy suite` prefers an installed Maelstrom to a simulation.
+    if names_harness && bench == Bench::Simulated {
+        command += " --bench simulated";
+    }
     Some(format!(
         "That was the hardened solution. The one-file solution is challenges/{bin}/src/simple.rs.\n\
          Stored result for {name}, the worst of {} in simulation: {}.\n\
-         Run it: {eddy} suite {name} {}",
+         Run it: {command} {}",
         counted(stored.runs.len(), "run"),
         metrics.join(", "),
         SIMPLE_STRATEGY_ARGS.join(" ")

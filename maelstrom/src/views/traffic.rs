@@ -38,6 +38,8 @@ pub struct Report<'a> {
     pub tags: &'a [SuiteTag],
     /// Why the nodes did not finish the test, or `None` if they did. This reason is shown instead of advice.
     pub problem: Option<String>,
+    /// A clause that says why some messages are missing, if any are.
+    pub gap: Option<String>,
     /// The machine's load, if the machine was overloaded during a real-time (not simulated) run.
     pub overload: Option<MachineLoad>,
     pub is_invalid: bool,
@@ -45,13 +47,18 @@ pub struct Report<'a> {
 
 impl Report<'_> {
     pub fn to_json(&self) -> Json {
-        json!({ "traffic": self.traffic, "advice": self.advice(), "problem": self.problem })
+        json!({ "traffic": self.traffic, "advice": self.advice(), "problem": self.problem, "incomplete": self.gap })
     }
 
     pub fn to_text(&self) -> String {
         let traffic = self.traffic;
         let mut parts = vec![self.heading()];
-        if traffic.messages == 0 {
+        parts.extend(
+            self.gap
+                .as_ref()
+                .map(|gap| wrap_text(&format!("These counts are too low, because {gap}."), "")),
+        );
+        if traffic.messages == 0 && self.gap.is_none() {
             parts.push("The run has no messages that count in msgs/op.".to_owned());
         } else {
             parts.extend([
@@ -107,7 +114,10 @@ impl Report<'_> {
         // Each piece of advice points to a section of a lesson about reducing messages or hops. If the only problem is
         // that nodes wait too long before forwarding, no such section would help, so give no advice.
         let failed_count = self.challenges_failed_due_to_waiting().len();
-        if self.problem.is_some() || (failed_count > 0 && failed_count == self.suites().count()) {
+        if self.problem.is_some()
+            || self.gap.is_some()
+            || (failed_count > 0 && failed_count == self.suites().count())
+        {
             return None;
         }
         // The steps are those of the lessons on Fly.io's challenges. Other workloads have other lessons.
@@ -176,7 +186,7 @@ impl Report<'_> {
             .collect();
         if !parts.is_empty() {
             parts.join("\n\n")
-        } else if self.traffic.messages == 0 {
+        } else if self.traffic.messages == 0 || self.gap.is_some() {
             String::new()
         } else if self.traffic.dropped > 0 {
             "Faults distort the costs of this run. For advice, run the test without faults."
@@ -412,6 +422,7 @@ mod tests {
                 program: "node",
                 tags: &tags,
                 problem: None,
+                gap: None,
                 overload,
                 is_invalid: false,
             };

@@ -36,6 +36,11 @@ impl TestDirectory {
     /// Creates a test directory in which the fake Maelstrom produces an invalid broadcast run. The run is invalid
     /// because its two nodes never exchange their values.
     fn new() -> TestDirectory {
+        TestDirectory::with_run("lost-values")
+    }
+
+    /// Creates a test directory in which the fake Maelstrom produces the recorded run with this name.
+    fn with_run(run: &str) -> TestDirectory {
         let dir = TestDirectory(tempfile::tempdir().unwrap());
         fs::create_dir(dir.path("bin")).unwrap();
         for name in ["bash", "cat", "cp", "dirname", "mkdir", "wc"] {
@@ -47,7 +52,7 @@ impl TestDirectory {
         dir.write_script("maelstrom", FAKE_MAELSTROM);
         let copy_status = Command::new("cp")
             .arg("-R")
-            .arg(manifest_path("tests/stored/maelstrom/lost-values"))
+            .arg(manifest_path("tests/stored/maelstrom").join(run))
             .arg(dir.path("recorded"))
             .status();
         assert!(copy_status.unwrap().success());
@@ -144,15 +149,101 @@ fn eddy_subcommands_can_inspect_a_maelstrom_run() {
 
     assert_output(dir.eddy("compare"), 0, &["only one build"]);
     dir.eddy("suite 3b --bin ./node");
-    assert_output(
-        dir.eddy("list"),
-        0,
-        &[first_run, second_run, "1 value lost"],
-    );
+    assert_output(dir.eddy("list"), 0, &[first_run, second_run, explanation]);
     assert_output(dir.eddy("analyze"), 1, &[second_run, explanation]);
     assert_output(dir.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
     assert_output(dir.eddy("compare --details"), 0, &[first_run, second_run]);
     assert_output(dir.eddy("messages --operation 2"), 0, &["n1", "read_ok"]);
+}
+
+#[test]
+fn every_command_gives_the_same_cause() {
+    for (run, cause) in [
+        (
+            "broadcast-late-reply",
+            "because n1 replied to c7 after that client had timed out",
+        ),
+        (
+            "echo-stray-line",
+            "was not well-formed JSON: `got a request`",
+        ),
+        ("g-set-hang", "n1 sent nothing after"),
+        ("pn-counter-crash", "Node n2 crashed with exit status 1"),
+    ] {
+        let dir = TestDirectory::with_run(run);
+        // The suite's options do not matter to the fake Maelstrom, but its workload must be the run's.
+        let log = fs::read_to_string(dir.path("recorded/jepsen.log")).unwrap();
+        let workload = log.split_once(" -w ").unwrap().1.split(' ').next().unwrap();
+        let test = match workload {
+            "broadcast" => "3d",
+            "echo" => "1",
+            other => other,
+        };
+        let mut commands = vec![
+            format!("test {test} --bench maelstrom --bin ./node"),
+            format!("suite {test} --bin ./node"),
+            "analyze".to_owned(),
+            "list".to_owned(),
+            "compare store recorded".to_owned(),
+        ];
+        commands.extend(
+            (workload != "echo").then(|| format!("rank {test} --bench maelstrom --bin ./node")),
+        );
+        for command in commands {
+            let (_, text) = dir.eddy(&command);
+            assert!(text.contains(cause), "{run}: {command}: {text}");
+        }
+        let page = fs::read_to_string(dir.path("store/latest/index.html")).unwrap();
+        assert!(page.contains(cause), "{run}");
+    }
+}
+
+#[test]
+fn both_verdicts_appear_and_each_command_keeps_its_exit_code() {
+    let dir = TestDirectory::new();
+    dir.set_results(1.0, 555);
+    let both = "Maelstrom's verdict is valid, but Eddy's is invalid: Eddy checks every final read";
+    for (command, code) in [
+        ("test 3b --bench maelstrom --bin ./node", 0),
+        ("suite 3b --bin ./node", 0),
+        ("list", 0),
+        ("analyze", 1),
+    ] {
+        assert_output(dir.eddy(command), code, &[both, "did not pass it on"]);
+    }
+}
+
+#[test]
+fn ranking_runs_once_and_printed_commands_stay_on_maelstrom() {
+    let dir = TestDirectory::new();
+    dir.set_results(1.0, 555);
+    assert_output(
+        dir.eddy("rank broadcast --bench maelstrom --bin ./node"),
+        0,
+        &["Yours: One run per program, on Maelstrom. Ours: Median and range of 3 runs"],
+    );
+    assert_eq!(dir.run_count(), 1);
+    assert_output(
+        dir.eddy("test 3b --bench maelstrom --bin ./node"),
+        0,
+        &["maelstrom eddy test 3c --bench maelstrom --bin ./node"],
+    );
+}
+
+#[test]
+fn our_results_appear_only_beside_the_same_options() {
+    let dir = TestDirectory::with_run("lin-kv-relay");
+    for (options, expected) in [("", true), ("--latency 100", false)] {
+        let (_, text) = dir.eddy(&format!(
+            "test lin-kv --bench maelstrom --bin ./node {options}"
+        ));
+        let page = fs::read_to_string(dir.path("store/latest/index.html")).unwrap();
+        assert_eq!(
+            [&text, &page].map(|it| it.contains("our one-file")),
+            [expected; 2],
+            "{text}"
+        );
+    }
 }
 
 #[test]

@@ -21,6 +21,7 @@ mod manual;
 mod one_build;
 mod processes;
 mod progress;
+mod recorded_runs;
 mod recovery;
 mod reference;
 mod replays;

@@ -53,6 +53,27 @@ impl Drop for Server {
 }
 
 #[test]
+fn page_of_a_maelstrom_run_has_its_explanation() {
+    let eddy = Eddy::new();
+    let run = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/stored/maelstrom/broadcast-no-retry"
+    );
+    let script = format!(
+        r#"mkdir store/broadcast && cp -R '{run}' store/broadcast/1 && exec "$0" serve --port 0"#
+    );
+    let server = Server::start(&eddy, &script);
+    let mut connection = server.connect();
+    let request = "GET /broadcast/1/ HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+    connection.write_all(request.as_bytes()).unwrap();
+    let mut page = String::new();
+    connection.read_to_string(&mut page).unwrap();
+    for part in ["never got the value", "A partition separated"] {
+        assert!(page.contains(part), "{page}");
+    }
+}
+
+#[test]
 fn server_recovers_from_file_descriptor_exhaustion() {
     let eddy = Eddy::new();
     let server = Server::start(&eddy, r#"ulimit -n 24; exec "$0" serve --port 0"#);

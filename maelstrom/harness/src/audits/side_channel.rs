@@ -10,8 +10,7 @@
 //! value.
 //!
 //! The check covers sets, kafka, lin-kv, transactions and the final reads of counters. It ignores the value 0, which
-//! many languages return for a missing entry. It does not run on Maelstrom, or in runs that follow commands or a
-//! schedule.
+//! many languages return for a missing entry. It does not run in runs that follow commands or a schedule.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -5,7 +5,7 @@ use std::fmt;
 use crate::warning::{Warning, WarningKind};
 
 /// The most serious way in which the nodes of a run broke the protocol. It is also the error of a run that aborts
-/// for that reason.
+/// for that reason. On Maelstrom, a node that is ignored or has stopped answering counts too.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Breach {
@@ -45,6 +45,15 @@ impl Breach {
         Breach {
             kind,
             headline: format!("Protocol error: {text}."),
+            explains_run: true,
+        }
+    }
+
+    /// Creates a breach from a warning that needs no introduction, such as one about a node that stopped answering.
+    pub(crate) fn of_warning(warning: &Warning) -> Breach {
+        Breach {
+            kind: warning.kind,
+            headline: format!("{}.", warning.first),
             explains_run: true,
         }
     }

@@ -73,6 +73,8 @@ pub struct Results {
     attached: Vec<(String, Value)>,
     /// The time at which the run was interrupted, if it was.
     interrupted_at: Option<Duration>,
+    /// Why the run ended early, if that was not the user's wish.
+    abort_reason: Option<String>,
     /// What the recovery check saw after the history. It does not count toward the verdict.
     recovery_observation: RecoveryObservation,
 }
@@ -125,6 +127,7 @@ pub fn check(
         settings: settings.clone(),
         attached: Vec::new(),
         interrupted_at: None,
+        abort_reason: None,
         recovery_observation: RecoveryObservation::Skipped,
     };
     if let Some(net) = net {
@@ -155,6 +158,20 @@ impl Results {
     /// anomaly](Analysis::proves_anomaly) from the partial history, and `unknown` otherwise.
     pub fn interrupt(&mut self, at: Duration) {
         self.interrupted_at = Some(at);
+    }
+
+    /// Like [`interrupt`](Results::interrupt), for a run that aborted. `reason`, such as the report of a crash, precedes
+    /// all other explanations.
+    #[doc(hidden)]
+    pub fn abort(&mut self, at: Duration, reason: String) {
+        self.interrupt(at);
+        self.abort_reason = Some(reason);
+    }
+
+    /// Returns why the run [aborted](Results::abort), if it did.
+    #[doc(hidden)]
+    pub fn abort_reason(&self) -> Option<&str> {
+        self.abort_reason.as_deref()
     }
 
     /// Returns whether the run was [interrupted](Results::interrupt).
@@ -376,7 +393,12 @@ impl Results {
     /// if there are any, followed by the checkers' reports. Returns `None` for a valid run.
     pub fn explanation(&self) -> Option<String> {
         let headline = self.diagnosis_of_verdict().map(Explanation::headline);
-        let parts = [self.breach_of_verdict(), headline, self.reasons()];
+        let parts = [
+            self.abort_reason.clone(),
+            self.breach_of_verdict(),
+            headline,
+            self.reasons(),
+        ];
         let parts = parts.into_iter().flatten();
         parts.reduce(|all, part| all + "\n" + &part)
     }
@@ -386,7 +408,8 @@ impl Results {
     /// to report.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
-        let interruption = self.interrupted_at.map(|at| {
+        let interrupted_at = self.interrupted_at.filter(|_| self.abort_reason.is_none());
+        let interruption = interrupted_at.map(|at| {
             let at = at.as_secs_f64();
             match self.verdict() {
                 Verdict::Invalid => format!("interrupted after {at:.1} s"),

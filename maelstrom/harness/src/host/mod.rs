@@ -33,7 +33,7 @@ pub use message_limit::TooManyMessages;
 #[cfg(unix)]
 pub use output::Outputs;
 #[cfg(unix)]
-pub(crate) use output::crash_cause_from_log;
+pub(crate) use output::{crash_cause_from_log, stack_traces_in_log};
 #[cfg(unix)]
 #[doc(hidden)]
 pub use process::{

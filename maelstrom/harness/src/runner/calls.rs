@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 
 use super::quote::quote;
 use super::replies::describe_unmatched;
+use super::workers::error_warning;
 use super::{Runner, earliest};
 use crate::edn::{is_json_integer, json_text, parse_json};
 use crate::net::{Body, EndpointId, Message, Role, body_text};
@@ -167,6 +168,13 @@ pub(super) enum Purpose {
     Operation(usize),
     /// The call is a phase's own request, which is not an operation.
     Request { timeout: Duration, on_end: OnEnd },
+    /// The call is part of an operation in a [recorded](super::Recorded) run, whose history has the outcome already.
+    Recorded {
+        /// The history index of the operation's invocation.
+        invocation: usize,
+        /// The name of the operation.
+        f: Cow<'static, str>,
+    },
 }
 
 type OnEnd = Box<dyn FnOnce(&mut Runner<'_>, CallOutcome)>;
@@ -273,6 +281,7 @@ impl Runner<'_> {
                 Some(self.workers.invocation_index(worker)),
                 self.workers.timeout(worker),
             ),
+            Purpose::Recorded { invocation, .. } => (Some(invocation), self.request_timeout()),
             Purpose::Init => (None, self.nodes.init_timeout),
             Purpose::Request { timeout, .. } => (None, timeout),
             Purpose::Setup(_) | Purpose::Notification => (None, self.request_timeout()),
@@ -308,13 +317,21 @@ impl Runner<'_> {
     pub(super) fn expire_call(&mut self, now: Duration) -> Result<bool> {
         match self.calls.next_to_expire() {
             Some((deadline, client)) if deadline <= now => {
-                let msg_id = self.calls.by_client[&client].0.msg_id;
-                self.calls.timed_out.insert((client, msg_id), self.now());
-                self.end_call(client, None)?;
+                self.time_out_call(client)?;
                 Ok(true)
             }
             _ => Ok(false),
         }
+    }
+
+    /// Ends the client's pending call without a reply, if it has one.
+    pub(super) fn time_out_call(&mut self, client: EndpointId) -> Result<()> {
+        let Some((call, _)) = self.calls.by_client.get(&client) else {
+            return Ok(());
+        };
+        let msg_id = call.msg_id;
+        self.calls.timed_out.insert((client, msg_id), self.now());
+        self.end_call(client, None)
     }
 
     /// Records a message to a client that has been closed, because it may be a late reply.
@@ -462,6 +479,13 @@ impl Runner<'_> {
                 self.replies.record(&call, is_reply, self.now());
                 result
             }
+            Purpose::Recorded { f, .. } => {
+                if let Some(text) = error_warning(&outcome, &f, &self.workers.rules) {
+                    self.warn_about(EndpointId::of_node(node), WarningKind::ErrorReply, &text);
+                }
+                self.replies.record(&call, is_reply, self.now());
+                Ok(())
+            }
             Purpose::Request { on_end, .. } => {
                 self.replies.record(&call, is_reply, self.now());
                 self.net.unregister(client);
@@ -471,13 +495,13 @@ impl Runner<'_> {
         }
     }
 
-    /// Checks the reply to a request that is not an operation. The reply in an operation is checked by its client.
+    /// Checks the reply to a request that no worker sent. A worker's client checks its own replies.
     fn check_reply(&self, call: &Call, purpose: &Purpose, body: &Json) -> Result<(), Malformed> {
         match purpose {
             // Maelstrom checks only the type of this reply.
             Purpose::Init => check_type(body, "init_ok"),
             Purpose::Setup(reply_type) => Fields::of(body, reply_type)?.end(),
-            Purpose::Request { .. } => {
+            Purpose::Request { .. } | Purpose::Recorded { .. } => {
                 let request = parse_json(&call.request).unwrap_or_default();
                 let node = &self.settings.nodes[call.node];
                 self.workload

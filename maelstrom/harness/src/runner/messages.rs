@@ -54,14 +54,7 @@ impl Runner<'_> {
         receiver: EndpointId,
         message: Message,
     ) -> Result<()> {
-        self.observers.notify(Event::Delivered(Transit {
-            at: now.saturating_sub(self.origin),
-            id: message.id,
-            src: self.endpoint(message.writer),
-            dest: self.endpoint(receiver),
-            body: &message.body,
-            named_src: self.endpoint(message.src),
-        }));
+        self.notify_of_delivery(now, receiver, &message);
         match self.net.role(receiver) {
             Role::Node => self.deliver_to_node(receiver.index(), message),
             Role::Service => match self.services.handle(&message, &self.net) {
@@ -73,6 +66,22 @@ impl Runner<'_> {
             Role::Client => return self.deliver_to_client(receiver, &message),
         }
         Ok(())
+    }
+
+    pub(super) fn notify_of_delivery(
+        &self,
+        now: Duration,
+        receiver: EndpointId,
+        message: &Message,
+    ) {
+        self.observers.notify(Event::Delivered(Transit {
+            at: now.saturating_sub(self.origin),
+            id: message.id,
+            src: self.endpoint(message.writer),
+            dest: self.endpoint(receiver),
+            body: &message.body,
+            named_src: self.endpoint(message.src),
+        }));
     }
 
     fn endpoint(&self, id: EndpointId) -> Endpoint<'_> {
@@ -170,14 +179,7 @@ impl Runner<'_> {
         let (kind, problem) = match (src, self.net.resolve(&parsed.dest)) {
             (Ok(src), Ok(dest)) => {
                 self.warn_if_before_init(node, dest, line);
-                if self.net.role(src) == Role::Client && dest != writer {
-                    let text = format!(
-                        "{} to {}. {RELAY_EFFECT}",
-                        self.net.name(writer),
-                        parsed.dest
-                    );
-                    self.warnings.add(WarningKind::RelayedMessage, None, &text);
-                }
+                self.note_if_relayed(writer, [src, dest]);
                 return self.send(None, writer, [src, dest], parsed.body.into());
             }
             (Err(SendError::Unknown(name) | SendError::Gone(name)), _) => (
@@ -211,6 +213,15 @@ impl Runner<'_> {
             }
         };
         self.warn_about_line(node, kind, &problem, line);
+    }
+
+    /// Warns if a node passes a message on to another endpoint under the name of a client.
+    pub(super) fn note_if_relayed(&mut self, writer: EndpointId, [src, dest]: [EndpointId; 2]) {
+        if self.net.role(src) == Role::Client && src != writer && dest != writer {
+            let (writer, dest) = (self.net.name(writer), self.net.name(dest));
+            let text = format!("{writer} to {dest}. {RELAY_EFFECT}");
+            self.warnings.add(WarningKind::RelayedMessage, None, &text);
+        }
     }
 
     /// Warns if a node sends a message too early. Until the node has replied to `init`, it may contact only services

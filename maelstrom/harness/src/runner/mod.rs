@@ -17,6 +17,7 @@ mod diagnosis;
 mod messages;
 mod nodes;
 mod quote;
+mod recorded;
 mod replies;
 mod services;
 mod stderr;
@@ -49,6 +50,7 @@ use stderr::StderrRecorder;
 use workers::Workers;
 
 pub(crate) use calls::CallOutcome;
+pub(crate) use recorded::Recorded;
 pub(crate) use workers::Task;
 
 /// The least time between two reports of the position within a phase.

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use anyhow::Result;
 use glomers::ErrorCode;
-use serde_json::Value as Json;
 
 use super::Runner;
 use super::calls::{Call, CallOutcome, Purpose};
@@ -48,7 +47,7 @@ pub(crate) trait Task {
 pub(super) struct Workers {
     /// The workers of the client threads, followed by the extra workers.
     all: Vec<Worker>,
-    rules: Rules,
+    pub rules: Rules,
 }
 
 impl Workers {
@@ -203,10 +202,7 @@ impl Runner<'_> {
             .invocation
             .as_ref()
             .expect("an answer belongs to an operation");
-        let error_warning = match &outcome {
-            CallOutcome::Error(code, text) => error_warning(code, text, &invocation.f, rules),
-            CallOutcome::Reply(_) | CallOutcome::Timeout => None,
-        };
+        let error_warning = error_warning(&outcome, &invocation.f, rules);
         // After a timeout or an indefinite error, the outcome is normally unknown (`info`). But `rules.idempotent`
         // lists the operations that have no side effects, such as reads. They can safely be recorded as failed.
         let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
@@ -381,7 +377,10 @@ impl Completion {
 
 /// Returns a warning about an error reply, or `None` if a correct node could also send this error. For example,
 /// `temporarily-unavailable` causes no warning. `f` is the name of the operation.
-fn error_warning(code: &Json, text: &str, f: &str, rules: &Rules) -> Option<String> {
+pub(super) fn error_warning(outcome: &CallOutcome, f: &str, rules: &Rules) -> Option<String> {
+    let CallOutcome::Error(code, text) = outcome else {
+        return None;
+    };
     let code = code.as_i64()?;
     let error_code = ErrorCode::from(code);
     let is_expected = match error_code {

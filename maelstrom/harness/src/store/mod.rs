@@ -51,7 +51,13 @@ pub use record::RunRecord;
 #[doc(hidden)]
 pub use stacks::{STACKS_DIRECTORY, STACKS_FILE};
 pub use stream::LineStream;
+#[doc(hidden)]
+pub use upstream::INTERRUPTED_REASON;
+pub(crate) use upstream::IgnoredNode;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
+
+/// The name of the directory in which Maelstrom records the messages of a run.
+pub const NET_JOURNAL: &str = "net-journal";
 
 /// The name of the file that holds the [`RunRecord`].
 const RECORD_FILE: &str = "test.json";

@@ -8,8 +8,8 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::{
-    EDDY_LOG_FILE, FAILURE_FILE, LOGS_FILE, MAELSTROM_LOG_FILE, RECORD_FILE, RunDirectory,
-    RunRecord, RunState, STATES_FILE, files, upstream, value_at,
+    EDDY_LOG_FILE, FAILURE_FILE, INTERRUPTED_REASON, LOGS_FILE, MAELSTROM_LOG_FILE, RECORD_FILE,
+    RunDirectory, RunRecord, RunState, STATES_FILE, files, upstream, value_at,
 };
 use crate::edn::{self, Value};
 use crate::history::{self, History};
@@ -123,7 +123,7 @@ impl RunDirectory {
     /// invalid line, because Maelstrom ignores all later output of such a node.
     pub fn warnings(&self) -> Vec<Warning> {
         if self.is_maelstrom_run() {
-            return upstream::warnings(&self.file(MAELSTROM_LOG_FILE));
+            return Vec::from_iter(self.ignored_nodes().into_iter().map(|node| node.warning));
         }
         let results = self.results_json().unwrap_or_default();
         let stored_warnings = results["warnings"].as_array().into_iter().flatten();
@@ -163,6 +163,10 @@ impl RunDirectory {
         if let Ok(reason) = self.read(FAILURE_FILE) {
             return RunState::Aborted(reason.trim_end().to_owned());
         }
+        // Ctrl-C reaches the nodes too, so Maelstrom may report that they crashed.
+        if self.was_maelstrom_interrupted() {
+            return RunState::Aborted(INTERRUPTED_REASON.to_owned());
+        }
         if let Some(failure) = self.maelstrom_failure() {
             return RunState::Aborted(failure.to_string());
         }
@@ -185,10 +189,10 @@ impl RunDirectory {
     /// running. See also [`operation_count`](RunDirectory::operation_count).
     ///
     /// Maelstrom writes its whole history at once, after the last operation. For a Maelstrom run, this method therefore
-    /// checks only whether the run aborted.
+    /// checks only whether the run aborted for another reason than an interrupt.
     pub fn is_history_truncated(&self) -> bool {
         if !self.file(RECORD_FILE).is_file() {
-            return matches!(self.state(), RunState::Aborted(_));
+            return matches!(self.state(), RunState::Aborted(reason) if reason != INTERRUPTED_REASON);
         }
         match (self.results_json(), self.state()) {
             (Some(results), _) => results["interrupted"] == true,

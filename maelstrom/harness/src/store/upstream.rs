@@ -5,23 +5,29 @@
 //! skips entries whose values are not valid EDN.
 
 mod failure;
+mod ignored;
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
-use std::iter;
-use std::path::Path;
+use std::io::{BufReader, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use self::failure::strip_class_name;
-use super::{MAELSTROM_LOG_FILE, RunDirectory, RunRecord};
+use super::{EDDY_LOG_FILE, MAELSTROM_LOG_FILE, NET_JOURNAL, RunDirectory, RunRecord};
 use crate::edn::{self, Value};
-use crate::service;
-use crate::text::{counted, cut_off};
+use crate::text::counted;
 use crate::warning::{Warning, WarningKind};
 
 pub use failure::MaelstromFailure;
 pub(super) use failure::exceptions;
+pub(crate) use ignored::IgnoredNode;
+
+/// The reason why a Maelstrom run counts as aborted if the user has interrupted it.
+#[doc(hidden)]
+pub const INTERRUPTED_REASON: &str = "The run was interrupted.";
+
+/// The thread that logs this line runs if Maelstrom gets SIGINT or SIGTERM during a test.
+const SHUTDOWN_LINE: &str = "[Jepsen shutdown hook]";
 
 /// When Eddy launches Maelstrom, Maelstrom saves its runs here. The path is relative to Eddy's *store*, the directory
 /// that holds Eddy's own runs. Both directories have the same layout.
@@ -35,26 +41,6 @@ const EXCERPT_BYTES: u64 = 256 * 1024;
 /// while a run is in progress, but Maelstrom does not.) The limit is generous, because even a healthy run has silent
 /// periods. For example, Maelstrom waits 10 s before the final reads, and is silent while it checks the history.
 const MAX_LOG_IDLE_TIME: Duration = Duration::from_secs(60);
-
-/// An error from the log is truncated to this many characters when it is quoted in a warning. Errors can be long,
-/// because they include the node's whole invalid message.
-const MAX_ERROR_CHARS: usize = 160;
-
-/// The beginnings of the log lines that follow a quotation of a node's output.
-const QUOTE_ENDS: [&str; 3] = [
-    "Did you mean to encode",
-    "This is malformed because",
-    "\tat ",
-];
-
-/// Maelstrom logs this before it kills a node and removes it from the network.
-const TEARDOWN_LINE: &str = "maelstrom.db: Tearing down";
-
-/// Jepsen logs this once every node has answered `init`.
-const STARTED_LINE: &str = "Relative time begins now";
-
-/// The most lines that are read from a quotation of a node's output. Maelstrom prints a message with one line per field.
-const MAX_QUOTED_LINES: usize = 20;
 
 /// The names of the workload-specific options.
 const WORKLOAD_OPTIONS: [&str; 4] = [
@@ -132,99 +118,71 @@ impl RunDirectory {
         if let Some(results) = self.results_edn() {
             return MaelstromFailure::of_results(&results);
         }
-        let read_tail = |file: &Path| read_excerpt(file, SeekFrom::End(-(EXCERPT_BYTES as i64)));
         let log = read_tail(&self.file(MAELSTROM_LOG_FILE))?;
         let (_, trace) = log.rsplit_once("jepsen.core: Test crashed!")?;
-        MaelstromFailure::of_crashed_test(trace, |node| {
-            read_tail(&self.file(&format!("node-logs/{node}.log")))
+        let ignored_nodes = self.ignored_nodes();
+        let mut warnings = ignored_nodes.iter().map(|node| &node.warning);
+        // A node that Maelstrom ignores cannot answer the setup.
+        let bad_line = warnings.find(|warning| warning.kind != WarningKind::LostStartRace);
+        MaelstromFailure::of_crashed_test(trace, bad_line, |node| {
+            read_tail(&self.node_log_file(node))
         })
     }
-}
 
-/// Returns a warning for each node that printed an invalid line. Maelstrom stops reading a node's stdout after such a
-/// line, and so ignores all of the node's later messages.
-pub(super) fn warnings(log: &Path) -> Vec<Warning> {
-    let lines = File::open(log)
-        .into_iter()
-        .flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
-    let nodes = read_record(log).unwrap_or_default().nodes;
-    warnings_from_lines(
-        lines.map(|line| String::from_utf8_lossy(&line).into_owned()),
-        &nodes,
-    )
-}
-
-/// Returns the destination that an error calls invalid, if it is one of `nodes` or a service. Maelstrom starts those
-/// side by side, and registers each only as it starts.
-fn unregistered_destination<'a>(error: &'a str, nodes: &[String]) -> Option<&'a str> {
-    let (_, rest) = error.strip_prefix("Invalid dest")?.split_once(":dest \"")?;
-    let (dest, _) = rest.split_once('"')?;
-    (nodes.iter().any(|node| node == dest) || service::NAMES.contains(&dest)).then_some(dest)
-}
-
-fn warnings_from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Warning> {
-    let mut is_starting = true;
-    let mut warnings: Vec<Warning> = Vec::new();
-    let mut previous_line = String::new();
-    // The teardown itself causes errors: a killed node leaves half a line, and its peers still send it messages.
-    let mut lines = lines
-        .take_while(|line| !line.contains(TEARDOWN_LINE))
-        .peekable();
-    while let Some(line) = lines.next() {
-        is_starting &= !line.contains(STARTED_LINE);
-        // Maelstrom logs an error on two lines. The first line is like `[n1 stdout] maelstrom.process: Error!`, and the
-        // second line holds the exception.
-        let error_header = previous_line
-            .split_once(" stdout]")
-            .filter(|(_, rest)| rest.contains("Error!"));
-        let node = error_header.and_then(|(before, _)| Some(before.rsplit_once('[')?.1));
-        if let Some(node) = node
-            && warnings
+    /// Returns whether the directory has files that only Maelstrom writes. Unlike
+    /// [`is_maelstrom_run`](RunDirectory::is_maelstrom_run), this is false for a directory with just a history.
+    #[doc(hidden)]
+    pub fn has_maelstrom_files(&self) -> bool {
+        self.is_maelstrom_run()
+            && !self.file(EDDY_LOG_FILE).exists()
+            && [MAELSTROM_LOG_FILE, NET_JOURNAL]
                 .iter()
-                .all(|warning| warning.node.as_deref() != Some(node))
-        {
-            let error = strip_class_name(&line).trim_start_matches("Assert failed: ");
-            let late_endpoint = unregistered_destination(error, nodes).filter(|_| is_starting);
-            let kind = match error {
-                _ if late_endpoint.is_some() => WarningKind::LostStartRace,
-                _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
-                // The destination passed Maelstrom's validation, and then disappeared. Only a client can do that.
-                _ if error.starts_with("No such node in network") => WarningKind::ReplyToGoneClient,
-                _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
-                _ if error.contains("\"init_ok\"") => WarningKind::RepeatedInitOk,
-                _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
-                _ => WarningKind::UnknownDestination,
-            };
-            let mut first = match late_endpoint {
-                Some(dest) => format!(
-                    "{node} wrote to {dest} before Maelstrom had started it, so Maelstrom ignored {node} from then on. \
-                     A node is safe once it has received a request after init."
-                ),
-                None => format!(
-                    "Maelstrom ignored all output of {node} after this error: {}",
-                    cut_off(error, MAX_ERROR_CHARS)
-                ),
-            };
-            // After a colon, the next lines quote the node's output, up to Maelstrom's advice or the stack trace.
-            if error.ends_with(':') {
-                let is_quoted = |line: &String| QUOTE_ENDS.iter().all(|end| !line.starts_with(end));
-                let quoted_lines: Vec<String> = iter::from_fn(|| lines.next_if(is_quoted))
-                    .take(MAX_QUOTED_LINES)
-                    .map(|line| line.trim().to_owned())
-                    .collect();
-                let quote = cut_off(quoted_lines.join(" ").trim(), MAX_ERROR_CHARS);
-                first += &format!(" `{quote}`");
-            }
-            warnings.push(Warning {
-                kind,
-                node: Some(node.to_owned()),
-                count: 1,
-                first,
-            });
-        }
-        previous_line = line;
+                .any(|name| self.file(name).exists())
     }
-    warnings
+
+    /// Returns whether Maelstrom's log says that a signal ended the test.
+    pub(super) fn was_maelstrom_interrupted(&self) -> bool {
+        self.has_maelstrom_files()
+            && read_tail(&self.file(MAELSTROM_LOG_FILE))
+                .is_some_and(|log| log.contains(SHUTDOWN_LINE))
+    }
+
+    /// Returns the nodes whose output Maelstrom stopped reading, earliest first.
+    pub(crate) fn ignored_nodes(&self) -> Vec<IgnoredNode> {
+        ignored::read(&self.file(MAELSTROM_LOG_FILE))
+    }
+
+    /// Returns a warning for each of `nodes` that has a stack trace in its log.
+    pub(crate) fn stack_trace_warnings(&self, nodes: &[String]) -> Vec<Warning> {
+        let warning = |node: &String| {
+            let log = BufReader::new(File::open(self.node_log_file(node)).ok()?);
+            let (count, first_trace) = stack_traces_in_log(log)?;
+            Some(Warning {
+                kind: WarningKind::StackTrace,
+                node: Some(node.clone()),
+                count,
+                first: format!("{first_trace} (more in the log of {node})"),
+            })
+        };
+        nodes.iter().filter_map(warning).collect()
+    }
+
+    fn node_log_file(&self, node: &str) -> PathBuf {
+        self.file(&format!("node-logs/{node}.log"))
+    }
+}
+
+#[cfg(unix)]
+use crate::host::stack_traces_in_log;
+
+/// A stub for WebAssembly builds, which do not store runs and therefore have no logs to read.
+#[cfg(not(unix))]
+fn stack_traces_in_log(_: BufReader<File>) -> Option<(u64, String)> {
+    None
+}
+
+fn read_tail(log: &Path) -> Option<String> {
+    read_excerpt(log, SeekFrom::End(-(EXCERPT_BYTES as i64)))
 }
 
 /// Returns whether Maelstrom has recently written to this log.
@@ -318,82 +276,4 @@ fn describe(record: &RunRecord) -> String {
         record.latency_dist.as_deref().unwrap_or("constant"),
         record.describe_faults().unwrap_or("no faults".to_owned()),
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn stray_line_is_quoted() {
-        let log = "WARN\t[n0 stdout] maelstrom.process: Error!\n\
-                   clojure.lang.ExceptionInfo: Node n0 printed a line to STDOUT which was not well-formed JSON:\n\
-                   got a request\nDid you mean to encode this line as JSON?\n\tat slingshot.support\n";
-        let warnings = warnings_from_lines(log.lines().map(str::to_owned), &[]);
-        assert!(
-            warnings[0].first.ends_with("JSON: `got a request`"),
-            "{warnings:?}"
-        );
-    }
-
-    #[test]
-    fn races_within_maelstrom_prove_no_bug() {
-        let teardown = "INFO\t[jepsen node n0] maelstrom.db: Tearing down n0\n";
-        let proves_bug = |earlier_lines: &str, error: &str| {
-            let log =
-                format!("{earlier_lines}WARN\t[n1 stdout] maelstrom.process: Error!\n{error}\n");
-            warnings_from_lines(log.lines().map(str::to_owned), &[])
-                .iter()
-                .any(|warning| warning.kind.proves_bug())
-        };
-        for error in [
-            "java.lang.AssertionError: Assert failed: Invalid dest for message {:src \"n1\", :dest \"n0\"}",
-            "clojure.lang.ExceptionInfo: Node n1 printed a line to STDOUT which was not well-formed JSON:\n{\"sr",
-        ] {
-            assert!(proves_bug("", error), "{error}");
-            assert!(!proves_bug(teardown, error), "{error}");
-        }
-        let removed =
-            |name| format!("clojure.lang.ExceptionInfo: No such node in network: \"{name}\"");
-        assert!(!proves_bug(teardown, &removed("n0")));
-        assert!(!proves_bug("", &removed("c7")));
-    }
-
-    #[test]
-    fn message_to_an_endpoint_that_is_still_starting_is_a_lost_race() {
-        for (earlier_line, dest, expected) in [
-            ("", "n0", WarningKind::LostStartRace),
-            ("", "seq-kv", WarningKind::LostStartRace),
-            ("", "n7", WarningKind::UnknownDestination),
-            (STARTED_LINE, "n0", WarningKind::UnknownDestination),
-        ] {
-            let error = format!(
-                "java.lang.AssertionError: Assert failed: Invalid dest for message {{:dest \"{dest}\"}}"
-            );
-            let lines = [
-                earlier_line,
-                "WARN\t[n1 stdout] maelstrom.process: Error!",
-                &error,
-            ];
-            let nodes = ["n0", "n1"].map(str::to_owned);
-            let warnings = warnings_from_lines(lines.into_iter().map(str::to_owned), &nodes);
-            assert_eq!(warnings[0].kind, expected, "{dest}");
-        }
-    }
-
-    #[test]
-    fn stdout_errors_yield_one_warning_per_node() {
-        let error = "2026-01-01 10:00:00,000{GMT}\tWARN\t[n1 stdout] maelstrom.process: Error!\n\
-                     java.lang.AssertionError: Assert failed: Invalid dest for message {:src \"n1\", :dest \"c9\"}\n";
-        let log = format!("INFO\t[n0 stderr] maelstrom.process: Error!\nfine\n{error}{error}");
-        let warnings = warnings_from_lines(log.lines().map(str::to_owned), &[]);
-        let [warning] = &warnings[..] else {
-            panic!("{warnings:?}");
-        };
-        assert_eq!(
-            warning.to_string(),
-            "n1: 1 message to a client that is gone: Maelstrom ignored all output of n1 after this error: Invalid \
-             dest for message {:src \"n1\", :dest \"c9\"}"
-        );
-    }
 }

@@ -98,6 +98,8 @@ pub struct MessageTable {
     /// The time at which the history began, in microseconds. The times in the rows are relative to this time.
     origin_us: i64,
     is_truncated: bool,
+    /// Says what is missing, if the messages come from an incomplete journal of Maelstrom's.
+    journal_gap: Option<String>,
 }
 
 /// The body fields that are needed to build a row.
@@ -182,10 +184,25 @@ impl MessageTable {
         Ok(())
     }
 
-    /// Returns whether the table lacks the last messages of the run. That happens if the log reaches its size limit or
-    /// ends in the middle of a line.
+    /// Returns whether the table lacks some messages of the run. That happens if the log reaches its size limit or ends in
+    /// the middle of a line, or if Maelstrom's journal is incomplete.
     pub fn is_truncated(&self) -> bool {
-        self.is_truncated
+        self.is_truncated || self.journal_gap.is_some()
+    }
+
+    /// Says in a clause why the table [lacks messages](MessageTable::is_truncated), if it does.
+    #[doc(hidden)]
+    pub fn gap(&self) -> Option<String> {
+        let truncation = "the log of messages is truncated, so later messages are missing";
+        let truncation = self.is_truncated.then(|| truncation.to_owned());
+        self.journal_gap.clone().or(truncation)
+    }
+
+    pub(crate) fn with_gap(self, journal_gap: Option<String>) -> MessageTable {
+        MessageTable {
+            journal_gap,
+            ..self
+        }
     }
 
     fn add_event(&mut self, event: Option<MessageEvent<'_>>, writer: Option<Text<'_>>) {

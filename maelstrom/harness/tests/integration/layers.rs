@@ -11,7 +11,7 @@ const LAYERS: [&str; 9] = [
     "check metrics store workload",
     "audits runner",
     "phases",
-    "breach ending evaluation explanation inquiry values",
+    "breach ending evaluation explanation inquiry maelstrom_run values",
     "simulation",
     "compat lib",
 ];

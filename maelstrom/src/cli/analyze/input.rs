@@ -7,7 +7,7 @@ use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::cli::run_argument;
 use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
-use crate::results::{StoredRun, read_record};
+use crate::results::{INTERRUPTED_REASON, Source, read_record};
 use crate::scheduler::with_installed_launcher;
 use crate::workload::{AnyWorkload, Settings};
 
@@ -62,18 +62,7 @@ impl Input {
             record.command = record.command.take().map(with_installed_launcher);
         }
         if let Some(run) = run.as_ref().filter(|run| !run.has_history()) {
-            if let (RunState::Aborted(_), Some(cause)) = (run.state(), StoredRun::read(run).cause())
-            {
-                return Err(format!(
-                    "{} aborted before the first operation. {cause}",
-                    path.display()
-                ));
-            }
-            return Err(format!(
-                "{} contains neither history.edn nor history.jsonl: expected the directory of a run, such as \
-                 store/latest",
-                path.display()
-            ));
+            return Err(run_argument::no_history_error(run).to_string());
         }
         let workload = resolve_workload(options, &path, record.as_ref(), workbench)?;
         let mut settings = match &record {
@@ -94,6 +83,15 @@ impl Input {
             workload,
             settings,
         })
+    }
+
+    /// Returns where the history comes from.
+    pub fn source(&self) -> Source<'_> {
+        match (&self.run, &self.source_run) {
+            (Some(run), _) => Source::Run(run),
+            (None, Some(run)) => Source::FileIn(run),
+            (None, None) => Source::File,
+        }
     }
 
     /// Returns a one-line description of the input.
@@ -144,16 +142,7 @@ fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
             path.display()
         ));
     }
-    let runs = find_runs(&path);
-    match runs.first() {
-        None => Ok(path),
-        Some(newest) => Err(format!(
-            "{} is a store with {} runs: name one, such as {}",
-            path.display(),
-            runs.len(),
-            newest.display()
-        )),
-    }
+    Ok(path)
 }
 
 /// Infers the workload from a path such as `store/WORKLOAD/TIME`.
@@ -202,10 +191,11 @@ pub(super) fn unfinished_run_warning(run: &RunDirectory) -> Option<String> {
         RunState::Running => {
             Some("the run is still in progress, so its history is incomplete".to_owned())
         }
-        RunState::Aborted(reason) => {
-            let first_line = reason.lines().next().unwrap_or_default();
-            Some(format!("the run was aborted: {first_line}"))
+        RunState::Aborted(reason) if reason == INTERRUPTED_REASON => {
+            Some("the run was interrupted before Maelstrom had checked it".to_owned())
         }
+        // The analysis begins with the reason.
+        RunState::Aborted(_) => None,
         RunState::Died => Some(
             "the test harness exited without writing results, so the history may be \
              incomplete"

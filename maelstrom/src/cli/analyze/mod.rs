@@ -7,23 +7,24 @@ mod input;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::Args;
+use serde_json::json;
 
 use self::input::{Input, unfinished_run_warning};
 use super::console::stale_link_warning;
 use super::usage_error;
 use crate::Workbench;
-use crate::check::{self, Availability};
+use crate::check::Availability;
 use crate::history;
 use crate::report::{self, MESSAGES_FILE, RunDirectory, RunSummary};
-use crate::results::{MachineLoad, all_warnings};
+use crate::results::{Analysis, MachineLoad};
 use crate::run::ConsoleSummary;
 use crate::spec::{Output, SuiteTag};
 use crate::workload::Decoder;
-use eddy_harness::evaluation::{RunTrace, RunWriter, add_observations};
+use eddy_harness::evaluation::RunWriter;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{
     LOGS_FILE, RECOVERY_FILE, STACKS_FILE, STATES_FILE, warnings_for_failed_writes,
@@ -31,8 +32,8 @@ use eddy_harness::store::{
 
 #[derive(Args)]
 pub(super) struct AnalyzeOptions {
-    /// A test such as 3d for its latest run, a run directory such as store/latest, or a history file: history.edn
-    /// (plain or gzipped) or history.jsonl [default: the newest run in the store]
+    /// A test such as 3d or a store for its latest run, a run directory such as store/latest, or a history file:
+    /// history.edn (plain or gzipped) or history.jsonl [default: the newest run in the store]
     path: Option<PathBuf>,
 
     /// The run to check, by index (0 is the oldest, -1 the newest) or by directory or test
@@ -82,24 +83,23 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         Some(run) => run.history()?,
         None => history::read_file(&input.path)?,
     };
-    // A history has no messages between nodes, so their counts come from the stored results.
-    let stored_results = input.run.as_ref().and_then(RunDirectory::results_edn);
-    let net = stored_results.and_then(|results| results.get("net").cloned());
-    let mut results = check::check(&history, &*input.workload, &input.settings, net);
-    let source_run = input.source_run.as_ref();
-    let warnings = all_warnings(source_run, &*input.workload, &history, &input.settings);
-    let recovery = source_run.map(RunDirectory::recovery_observation);
-    add_observations(&mut results, &warnings, recovery.unwrap_or_default());
-    let actual_count = results.stats().overall.total() as u64;
-    let expected_count = source_run
-        .and_then(RunDirectory::operation_count)
-        .filter(|&expected_count| expected_count > actual_count);
-    let truncation_warning = expected_count.map(|expected_count| {
-        format!("the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?")
-    });
-    if source_run.is_some_and(RunDirectory::is_history_truncated) || truncation_warning.is_some() {
-        // Treat a truncated history like an interrupted run: the verdict is unknown unless an anomaly is proven.
-        results.interrupt(history.end());
+    let report_dir = options
+        .report
+        .as_deref()
+        .map(create_report_dir)
+        .transpose()?;
+    let changes_options = options.availability.is_some() || !options.workload_options.is_empty();
+    let Analysis {
+        history,
+        mut results,
+        warnings,
+        trace,
+        message_log,
+        problems: input_problems,
+        mut disagreement,
+    } = Analysis::new(history, input.source(), &input.workload, &input.settings);
+    if let Some(disagreement) = disagreement.as_mut().filter(|_| changes_options) {
+        disagreement.reason = "Eddy checked the history with your options".to_owned();
     }
     let directory = input.run.as_ref().map(RunDirectory::path);
     let record = input.record.as_ref();
@@ -112,21 +112,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         failure: None,
         warnings: &warnings,
     };
-    let report_dir = options
-        .report
-        .as_deref()
-        .map(RunDirectory::at)
-        .transpose()?;
     let mut problems = Vec::new();
-    let trace = directory.map_or_else(RunTrace::default, |directory| {
-        report::read_trace(directory, &summary, &mut problems)
-    });
-    let stored_json = input.run.as_ref().and_then(RunDirectory::results_json);
-    trace.explain_again(
-        &summary,
-        &mut results,
-        &stored_json.unwrap_or_default()["story"],
-    );
     let stacks = input.run.as_ref().map(RunDirectory::stacks).transpose();
     let stacks = stacks.unwrap_or_else(|error| {
         problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
@@ -141,12 +127,14 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
             draw_pages: Some(report::write_pages),
         };
         problems.extend(copy_run_files(input.run.as_ref(), report_dir));
+        problems.extend(warnings_for_failed_writes(message_log.map(|log| {
+            fs::write(report_dir.file(MESSAGES_FILE), log).context(MESSAGES_FILE)
+        })));
         if let Some(run) = &input.run {
             MachineLoad::copy(run.path(), report_dir.path());
             let mut tags = SuiteTag::of_run(run, record);
             for tag in &mut tags {
-                tag.has_custom_options |=
-                    options.availability.is_some() || !options.workload_options.is_empty();
+                tag.has_custom_options |= changes_options;
             }
             problems.extend(warnings_for_failed_writes([SuiteTag::store(
                 &tags, report_dir,
@@ -156,17 +144,28 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         problems.extend(writer.write_results(&results));
         page = writer.page();
     }
-    let json = || summary.results_json(&results, record, page.as_deref());
-    for problem in problems {
-        eprint_line(format_args!("eddy: {problem}"));
-    }
+    let json = || {
+        let mut json = summary.results_json(&results, record, page.as_deref());
+        if let Some(disagreement) = &disagreement {
+            json["maelstrom"] = json!({
+                "verdict": disagreement.maelstrom.name(),
+                "difference": disagreement.reason,
+            });
+        }
+        json
+    };
     let input_warnings: Vec<String> = input
         .run
         .iter()
         .filter_map(unfinished_run_warning)
-        .chain(truncation_warning)
+        .chain(input_problems)
         .chain(stale_link_warning(&input.path))
         .collect();
+    // JSON has no place for problems with the input.
+    let unshown_warnings = input_warnings.iter().filter(|_| options.json);
+    for problem in problems.iter().chain(unshown_warnings) {
+        eprint_line(format_args!("eddy: {problem}"));
+    }
     let console_summary = ConsoleSummary {
         run: &summary,
         results: &results,
@@ -178,9 +177,27 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         }),
         directory,
         is_denied: false,
+        disagreement: disagreement.as_ref(),
     };
     console_summary.print(Output::of(options.json, options.verbose), json);
     Ok(results.verdict().exit_code())
+}
+
+/// Creates the directory of `--report`, unless the report would overwrite Maelstrom's files.
+fn create_report_dir(path: &Path) -> Result<RunDirectory> {
+    let directory = RunDirectory::open(path);
+    // Eddy writes its results in both formats.
+    let has_other_results = directory.file("results.edn").exists()
+        && !directory.file("results.json").exists()
+        && directory.is_maelstrom_run();
+    if directory.has_maelstrom_files() || has_other_results {
+        return Err(usage_error(format_args!(
+            "--report {} would overwrite Maelstrom's results: name another directory, such as {}",
+            path.display(),
+            path.join("eddy").display()
+        )));
+    }
+    RunDirectory::at(path)
 }
 
 /// Copies the run's messages, node states and node logs to the report directory, so that the report can display them.

@@ -38,6 +38,9 @@ pub struct Measurement {
     pub(super) metrics: BTreeMap<String, f64>,
     /// Why the run failed, in the words of its own result.
     pub(super) reason: Option<String>,
+    /// What else went wrong; see [`RunResult::aside`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) aside: Option<String>,
     pub(super) operations: usize,
     pub(super) load: Option<MachineLoad>,
     /// The directory of the run, if it was stored. It may have been deleted since.
@@ -72,6 +75,7 @@ impl Measurement {
                 .map(|(metric, value)| (metric.name().to_owned(), *value))
                 .collect(),
             reason: result.bug_reason(),
+            aside: result.aside.clone(),
             operations: result.operations,
             load: result.load,
             directory: result.directory.clone(),

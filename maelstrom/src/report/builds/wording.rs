@@ -395,6 +395,10 @@ impl BuildComparison {
                 build.name()
             ))
         }));
+        caveats.extend(self.builds.iter().filter_map(|build| {
+            let aside = build.runs.iter().find_map(|run| run.aside.as_ref())?;
+            Some(format!("In a run of {}: {aside}", build.name()))
+        }));
         if self
             .builds
             .iter()

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use eddy_inspect::traffic::NET_JOURNAL;
+use eddy_harness::store::NET_JOURNAL;
 use maud::{Markup, html};
 
 use crate::check::Results;

@@ -1,5 +1,6 @@
 //! Explains why the history of a set workload is invalid. The explanation says which values are
-//! missing on which nodes, based on each node's last read.
+//! missing on which nodes, based on each node's last read. That read counts only if it had to
+//! return the value. A node that stopped answering may have received the value later.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,6 +39,7 @@ pub(super) fn describe(
         let process = || format!("process {}", read.process);
         (node_of(read.process).unwrap_or_else(process), read)
     });
+    let nodes = BTreeSet::from_iter(history.clients().filter_map(|op| node_of(op.process)));
     // A later read overwrites an earlier one, so the map keeps the last read of each reader. A
     // reader is a node, or a client process if the node is unknown.
     let last_reads: BTreeMap<String, &Operation> = reads_with_reader_name.collect();
@@ -46,11 +48,16 @@ pub(super) fn describe(
         (name, values.iter().collect())
     });
     let values_by_reader: BTreeMap<&String, BTreeSet<&Value>> = values_by_reader.collect();
+    let has_final_reads = last_reads.values().any(|read| read.is_final());
+    let had_to_return = |read: &Operation, element: &Element| {
+        let invocation = history.invocation(read).unwrap_or(read);
+        (read.is_final() || !has_final_reads) && element.known_index < Some(invocation.index)
+    };
     let mut groups: BTreeMap<Vec<&str>, Vec<&Value>> = BTreeMap::new();
     for element in lost {
-        let missing_on = values_by_reader
-            .iter()
-            .filter(|(_, values)| !values.contains(element.value));
+        let missing_on = values_by_reader.iter().filter(|(name, values)| {
+            !values.contains(element.value) && had_to_return(last_reads[**name], element)
+        });
         let mut missing_on: Vec<&str> = missing_on.map(|(name, _)| name.as_str()).collect();
         // Sort by length first, so that n9 comes before n10.
         missing_on.sort_by_key(|name| (name.len(), *name));
@@ -67,7 +74,9 @@ pub(super) fn describe(
         };
         let location = match names.len() {
             0 => "from earlier reads, but not from the last ones".to_owned(),
-            n if n == values_by_reader.len() && n > 1 => "on every node".to_owned(),
+            n if n == values_by_reader.len().max(nodes.len()) && n > 1 => {
+                "on every node".to_owned()
+            }
             // These names refer to client processes, because their nodes are unknown. A client does
             // not store values, so write "did not read" instead of "missing on".
             _ if node_of(last_reads[names[0]].process).is_none() => {

@@ -113,7 +113,7 @@ impl<'h> Transactions<'h> {
             {
                 return Err(format!(
                     "operation {} requested {}, but the reply has different steps: {value}. A reply must \
-                     repeat the steps of its request, each with the same function and key",
+                     repeat the steps of its request, each with the same function, key and written value",
                     operation.index, invocation.value
                 ));
             }

@@ -5,7 +5,7 @@
 //! or panics now and then would otherwise go unnoticed.
 //!
 //! A request does not count if a fault was active within one client timeout before or after it. Eddy does not check
-//! runs that follow commands or a schedule, or runs on Maelstrom.
+//! runs that follow commands or a schedule.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -17,6 +17,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<SetAnalysis>() else {
         return Vec::new();
     };
+    let has_final_reads = records.history.clients().rev().any(Operation::is_final);
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(MAX_LOST_ELEMENTS) {
         let recent_reads = records.recent_set_reads(&lost.element);
@@ -29,9 +30,11 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             .iter()
             .filter(|recent_read| seen_nodes.insert(&recent_read.node));
         // Ignore reads that began before the element was known to exist. `lost.known` is the history index at which the
-        // element was first acknowledged or returned by a read.
+        // element was first acknowledged or returned by a read. If the run has final reads, only those had to return the
+        // element. An earlier one is the last of a node that stopped answering, which may have got the element later.
         let reads_without_element = last_reads.filter(|last_read| {
             !last_read.has_element
+                && (last_read.read.is_final() || !has_final_reads)
                 && records.invocation_and_completion(last_read.read).0.index > lost.known
         });
         let mut reads: Vec<&Operation> = reads_without_element

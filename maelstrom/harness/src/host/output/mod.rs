@@ -25,6 +25,7 @@ use crate::text::cut_off;
 use lines::LineBuffer;
 use log::{NodeLog, push_recent_line};
 pub(crate) use report::crash_cause_from_log;
+pub(crate) use traces::stack_traces_in_log;
 
 /// If a line is too long, the error message quotes at most this many of its characters.
 const EXCERPT_CHARS: usize = 60;

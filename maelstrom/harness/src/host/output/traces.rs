@@ -1,6 +1,8 @@
 //! Detects stack traces on a node's stderr. A trace may be the only sign of an error, because a node can keep running
 //! after an exception.
 
+use std::io::BufRead;
+
 use crate::text::{first_chars, is_message_echo};
 
 /// The maximum number of characters kept from a line.
@@ -55,6 +57,15 @@ const COMPLAINTS: [&str; 9] = [
     "unknown",
     "unrecognized",
 ];
+
+/// Returns the number of stack traces in a whole log, and a summary of the first.
+pub(crate) fn stack_traces_in_log(log: impl BufRead) -> Option<(u64, String)> {
+    let mut detector = TraceDetector::default();
+    for line in log.split(b'\n').map_while(Result::ok) {
+        detector.scan_line(&String::from_utf8_lossy(&line));
+    }
+    detector.count_and_first_summary
+}
 
 /// Counts and summarizes the stack traces in a log.
 #[derive(Debug, Default)]

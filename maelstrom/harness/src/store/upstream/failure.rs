@@ -5,6 +5,7 @@ use std::fmt;
 use crate::check::Verdict;
 use crate::edn::Value;
 use crate::text::cut_off;
+use crate::warning::Warning;
 
 /// The maximum number of characters to quote from an exception's message. Such a message can contain an entire history.
 const MAX_MESSAGE_CHARS: usize = 300;
@@ -26,9 +27,11 @@ pub enum MaelstromFailure {
 
 impl MaelstromFailure {
     /// Determines the cause from `trace`, the stack trace that follows `Test crashed!` in `jepsen.log`. Returns `None`
-    /// if `trace` is empty. The callback `node_log` takes a node's name and returns that node's stderr.
+    /// if `trace` is empty. The callback `node_log` takes a node's name and returns that node's stderr. `bad_line` is
+    /// the warning about a node's line that Maelstrom rejected, which comes before any failure but a crash.
     pub(super) fn of_crashed_test(
         trace: &str,
+        bad_line: Option<&Warning>,
         node_log: impl FnOnce(&str) -> Option<String>,
     ) -> Option<MaelstromFailure> {
         let exception = trace.trim_start().lines().next()?;
@@ -51,9 +54,8 @@ impl MaelstromFailure {
             .lines()
             .take_while(|line| !line.starts_with("\tat "))
             .collect();
-        Some(MaelstromFailure::Node(
-            lines.join("\n").trim_end().to_owned(),
-        ))
+        let cause = bad_line.map_or_else(String::new, |warning| format!("{}. ", warning.first));
+        Some(MaelstromFailure::Node(cause + lines.join("\n").trim_end()))
     }
 
     /// Determines the cause from Maelstrom's results map. If a checker throws an exception, the map contains that
@@ -241,7 +243,7 @@ mod tests {
 
     fn parse_crash(log: &str, node_log: Option<&str>) -> MaelstromFailure {
         let (_, trace) = log.split_once("Test crashed!").unwrap();
-        MaelstromFailure::of_crashed_test(trace, |_| node_log.map(str::to_owned)).unwrap()
+        MaelstromFailure::of_crashed_test(trace, None, |_| node_log.map(str::to_owned)).unwrap()
     }
 
     fn harness_failure(text: &str) -> MaelstromFailure {

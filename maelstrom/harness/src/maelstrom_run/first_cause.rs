@@ -1,0 +1,59 @@
+//! Explains a Maelstrom run, starting with what Maelstrom's own results do not say.
+//!
+//! Eddy reads on after a bad line, and its recovery check finds a node that has stopped. Maelstrom does neither, so its
+//! checkers report only the consequences.
+
+use super::MaelstromRun;
+use crate::check::{Breach, Results};
+use crate::evaluation::RunTrace;
+use crate::store::RunSummary;
+use crate::warning::WarningKind;
+
+impl MaelstromRun {
+    /// Adds the explanation to `results`, which come from this run's history. `run` must have this run's warnings.
+    pub fn explain(&self, run: &RunSummary<'_>, results: &mut Results) {
+        if self.has_all_traffic {
+            self.trace.explain_with_paths(run, results);
+        } else {
+            RunTrace::default().explain(run, results);
+        }
+        if results.abort_reason().is_none()
+            && let Some(breach) = self
+                .ignored_node(results)
+                .or_else(|| self.silent_node(results))
+        {
+            results.put_first(breach);
+        }
+    }
+
+    /// Returns the first node that Maelstrom ignored while the history lasted.
+    fn ignored_node(&self, results: &Results) -> Option<Breach> {
+        let ignored = self.ignored_nodes.iter().find(|node| {
+            // That race is the ending of the run, and not the node's fault.
+            node.warning.kind != WarningKind::LostStartRace
+                && node.since.is_none_or(|since| since < self.history.end())
+        })?;
+        let warning = &ignored.warning;
+        let breach = if warning.kind.is_violation() {
+            Breach::new(warning.kind, &warning.first)
+        } else {
+            Breach::of_warning(warning)
+        };
+        Some(Breach {
+            explains_run: results.may_follow_from_lost_messages(),
+            ..breach
+        })
+    }
+
+    /// Returns a node that stopped answering, unless a fault excuses that, or the explanation already says why.
+    fn silent_node(&self, results: &Results) -> Option<Breach> {
+        let of_kind = |kind| self.warnings.iter().find(|warning| warning.kind == kind);
+        let is_explained = results.breach().is_some()
+            || (results.diagnosis()).is_some_and(|it| it.anomaly == "failed-requests");
+        of_kind(WarningKind::UnansweredRequest).filter(|_| !is_explained)?;
+        Some(Breach {
+            explains_run: false,
+            ..Breach::of_warning(of_kind(WarningKind::SilentNode)?)
+        })
+    }
+}

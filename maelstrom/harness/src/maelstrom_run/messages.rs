@@ -1,0 +1,85 @@
+//! Converts Maelstrom's journal to Eddy's [message log](crate::net::message_log).
+
+use std::fmt::Write;
+
+use serde_json::json;
+
+use super::journal::{Event, Kind};
+use super::links::Links;
+use crate::net::Fate;
+use crate::trace::FaultInterval;
+
+/// Returns the lines of the log. The messages are numbered in the order in which they were sent, and times count from
+/// `origin_ns`.
+///
+/// The journal does not record drops, so they are inferred from `partitions`. That list must be empty if the journal is
+/// incomplete, because a message may then have been received after all.
+pub(super) fn message_log(
+    timeline: &[&Event],
+    links: &Links,
+    origin_ns: i128,
+    partitions: &[FaultInterval],
+) -> String {
+    let time_us = |event: &Event| (event.at_ns - origin_ns).div_euclid(1000) as i64;
+    let mut received = foldhash::HashSet::default();
+    let mut last_receipts_us = foldhash::HashMap::default();
+    for event in timeline.iter().filter(|event| event.kind == Kind::Recv) {
+        received.insert(event.message.id);
+        last_receipts_us.insert(&event.message.dest, time_us(event));
+    }
+    let mut log = String::new();
+    let mut add_line = |line: std::fmt::Arguments<'_>| {
+        writeln!(log, "{line}").expect("writing to memory cannot fail");
+    };
+    let mut numbers = foldhash::HashMap::default();
+    for event in timeline {
+        let (message, at_us) = (&event.message, time_us(event));
+        if event.kind == Kind::Recv {
+            // An incomplete journal may lack the sending.
+            if let Some(number) = numbers.get(&message.id) {
+                add_line(format_args!("[{at_us},{number}]"));
+            }
+            continue;
+        }
+        let number = numbers.len();
+        numbers.insert(message.id, number);
+        let [src, dest] = [&message.src, &message.dest].map(|name| json!(name));
+        let (operation, body) = (json!(links.operations.get(&message.id)), &message.body);
+        let writer = if event.actor == message.src {
+            String::new()
+        } else {
+            format!(",{}", json!(event.actor))
+        };
+        add_line(format_args!(
+            "[{at_us},{number},{src},{dest},{operation},{body}{writer}]"
+        ));
+        if !received.contains(&message.id)
+            && let Some(&last_receipt_us) = last_receipts_us.get(&message.dest)
+            && let Some(dropped_us) = drop_time(event, at_us, last_receipt_us, partitions)
+        {
+            let fate = Fate::Partitioned.name();
+            add_line(format_args!("[{dropped_us},{number},\"{fate}\"]"));
+        }
+    }
+    log
+}
+
+/// Returns the earliest time at which a partition can have dropped a message that was never received.
+///
+/// Maelstrom drops a message when it is next in the receiver's queue. If a node stops reading its input, the queue stops
+/// too. The receiver must therefore have got another message later, unless the partition never ended.
+fn drop_time(
+    sending: &Event,
+    sent_us: i64,
+    last_receipt_us: i64,
+    partitions: &[FaultInterval],
+) -> Option<i64> {
+    let (src, dest) = (&*sending.message.src, &*sending.message.dest);
+    let first = partitions.partition_point(|it| (it.to.as_micros() as i64) < sent_us);
+    let partition = partitions[first..].iter().find(|partition| {
+        let blocked_senders = partition.blocked.get(dest);
+        blocked_senders.is_some_and(|senders| senders.contains(src))
+    })?;
+    let dropped_us = sent_us.max(partition.from.as_micros() as i64);
+    (dropped_us < last_receipt_us || partition.repair.is_none()).then_some(dropped_us)
+}

@@ -1,0 +1,172 @@
+//! Checks and explains a stored history again. Every command that says what went wrong in a Maelstrom run gets that
+//! from here, and so does `eddy analyze` for any history.
+
+use eddy_harness::audits::audit_history;
+use eddy_harness::evaluation::{RunTrace, add_observations};
+use eddy_harness::maelstrom_run::MaelstromRun;
+use eddy_harness::store::{RunDirectory, RunState, RunSummary};
+use eddy_harness::warning::Warning;
+
+use super::disagreement::Disagreement;
+use super::messages::read_trace;
+use crate::check::{self, Results};
+use crate::history::History;
+use crate::workload::{AnyWorkload, Decoder, Settings};
+
+/// Where a history comes from.
+#[derive(Clone, Copy)]
+pub enum Source<'a> {
+    /// The history is that of the run in this directory.
+    Run(&'a RunDirectory),
+    /// The history is a file in this directory. The user may have edited it, so Eddy's messages may not fit it.
+    FileIn(&'a RunDirectory),
+    /// The history is a file by itself.
+    File,
+}
+
+impl<'a> Source<'a> {
+    /// Returns the directory that holds the history, if that may be a run's.
+    pub fn directory(self) -> Option<&'a RunDirectory> {
+        match self {
+            Source::Run(directory) | Source::FileIn(directory) => Some(directory),
+            Source::File => None,
+        }
+    }
+
+    fn run(self) -> Option<&'a RunDirectory> {
+        self.directory().filter(|_| matches!(self, Source::Run(_)))
+    }
+}
+
+/// A stored history with Eddy's verdict and explanation.
+pub struct Analysis {
+    pub history: History,
+    pub results: Results,
+    pub warnings: Vec<Warning>,
+    pub trace: RunTrace,
+    /// The text of `messages.jsonl`, if it was converted from Maelstrom's journal.
+    pub message_log: Option<String>,
+    /// What is incomplete or cannot be read, each in a line.
+    pub problems: Vec<String>,
+    /// How Maelstrom's verdict differs from that in `results`, if it does.
+    pub disagreement: Option<Disagreement>,
+}
+
+impl Analysis {
+    /// Checks and explains a history.
+    pub fn new(
+        history: History,
+        source: Source<'_>,
+        workload: &AnyWorkload,
+        settings: &Settings,
+    ) -> Analysis {
+        let checker = Checker {
+            source,
+            workload,
+            settings,
+        };
+        match source.directory().filter(|it| it.has_maelstrom_files()) {
+            Some(directory) => checker.analyze_maelstrom_run(directory, history),
+            None => checker.analyze_own_run(history),
+        }
+    }
+}
+
+struct Checker<'a> {
+    source: Source<'a>,
+    workload: &'a AnyWorkload,
+    settings: &'a Settings,
+}
+
+impl Checker<'_> {
+    fn analyze_own_run(&self, history: History) -> Analysis {
+        let directory = self.source.directory();
+        let mut warnings = directory.map_or_else(Vec::new, RunDirectory::warnings);
+        let mut derived = audit_history(&**self.workload, &history, self.settings);
+        derived.retain(|warning| warnings.iter().all(|it| it.kind != warning.kind));
+        warnings.append(&mut derived);
+
+        let mut problems = Vec::new();
+        let mut results = self.check(&history, &warnings, &mut problems);
+        let (run, summary) = (self.source.run(), self.summary(&history, &warnings));
+        let trace = run.map_or_else(RunTrace::default, |run| {
+            read_trace(run.path(), &summary, &mut problems)
+        });
+        let stored_json = run.and_then(RunDirectory::results_json).unwrap_or_default();
+        trace.explain_again(&summary, &mut results, &stored_json["story"]);
+        Analysis {
+            history,
+            results,
+            warnings,
+            trace,
+            message_log: None,
+            problems,
+            disagreement: None,
+        }
+    }
+
+    fn analyze_maelstrom_run(&self, directory: &RunDirectory, history: History) -> Analysis {
+        let run = MaelstromRun::read(directory, history, self.workload, self.settings);
+        let mut problems = run.problems.clone();
+        let mut results = self.check(&run.history, &run.warnings, &mut problems);
+        run.explain(&self.summary(&run.history, &run.warnings), &mut results);
+        if directory.state() == RunState::Finished && directory.results_edn().is_none() {
+            problems
+                .push("results.edn cannot be read, so Maelstrom's verdict is unknown".to_owned());
+        }
+        Analysis {
+            disagreement: Disagreement::find(directory, &results),
+            history: run.history,
+            results,
+            warnings: run.warnings,
+            trace: run.trace,
+            message_log: run.message_log,
+            problems,
+        }
+    }
+
+    /// Runs the checkers. If the history may have lost its end, the verdict is unknown unless an anomaly is proven.
+    fn check(
+        &self,
+        history: &History,
+        warnings: &[Warning],
+        problems: &mut Vec<String>,
+    ) -> Results {
+        // A history has no messages between nodes, so their counts come from the stored results.
+        let stored_results = self.source.run().and_then(RunDirectory::results_edn);
+        let net = stored_results.and_then(|results| results.get("net").cloned());
+        let mut results = check::check(history, &**self.workload, self.settings, net);
+        let directory = self.source.directory();
+        let recovery = directory.map(RunDirectory::recovery_observation);
+        add_observations(&mut results, warnings, recovery.unwrap_or_default());
+        let Some(directory) = directory else {
+            return results;
+        };
+        let actual_count = results.stats().overall.total() as u64;
+        if let Some(expected_count) = directory.operation_count().filter(|&it| it > actual_count) {
+            problems.push(format!(
+                "the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?"
+            ));
+            results.interrupt(history.end());
+        }
+        if directory.is_history_truncated() {
+            match directory.state() {
+                RunState::Aborted(reason) => results.abort(history.end(), reason),
+                _ => results.interrupt(history.end()),
+            }
+        }
+        results
+    }
+
+    fn summary<'a>(&'a self, history: &'a History, warnings: &'a [Warning]) -> RunSummary<'a> {
+        RunSummary {
+            workload: Decoder::of(&**self.workload),
+            description: "",
+            command: None,
+            history,
+            journal: None,
+            failure: None,
+            warnings,
+        }
+    }
+}

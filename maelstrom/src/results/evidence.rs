@@ -1,0 +1,110 @@
+//! Adds the explanation of a run to its result.
+
+use eddy_harness::ending::proofs;
+use eddy_harness::explanation::{Evidence, Explanation};
+use eddy_harness::stacks::Stacks;
+use eddy_harness::warning::Warning;
+
+use super::{Analysis, RunResult};
+use crate::check::{Results, Verdict};
+use crate::history::History;
+
+/// If the stacks, the events and the log lines are longer than this, only the report has the log lines. The headline and
+/// the warnings take the rest of a screen of 25 lines.
+const DETAIL_LINES_MAX: usize = 17;
+
+impl RunResult {
+    /// Like [`from_results`](RunResult::from_results), with the events, stacks and log lines that explain the run.
+    pub fn with_evidence(
+        results: &Results,
+        history: &History,
+        warnings: &[Warning],
+        stacks: &Stacks,
+    ) -> RunResult {
+        let (diagnosis, stall) = (results.diagnosis(), results.stall_diagnosis());
+        // If the diagnosis explains a warning, its headline is that warning's text with the cause.
+        let mut warnings = warnings.to_vec();
+        let explained_warning = diagnosis.and_then(|diagnosis| {
+            let position = warnings
+                .iter()
+                .position(|it| it.kind.name() == diagnosis.anomaly)?;
+            Some((position, diagnosis.cause.as_ref()?))
+        });
+        if let Some((position, cause)) = explained_warning {
+            warnings[position].first += &format!(": {cause}");
+        }
+        let has_known_cause = diagnosis.is_some_and(|it| it.cause_name.is_some());
+        // A request that hung in a valid run is not a reason for the outcome, so no other line states its cause.
+        let is_aside = results.verdict() == Verdict::Valid
+            && stall.is_none()
+            && explained_warning.is_none()
+            && has_known_cause;
+        let mut evidence = diagnosis.map_or_else(Vec::new, |it| evidence_lines(it, stacks));
+        evidence.extend_from_slice(results.facts());
+        let (stack_lines, log_lines) = (results.stack_lines(stacks), results.log_lines());
+        let line_count = usize::from(is_aside) + stack_lines.len() + evidence.len();
+        if line_count + log_lines.len() <= DETAIL_LINES_MAX {
+            evidence.extend(log_lines);
+        }
+        evidence.extend(stacks.note());
+        RunResult {
+            stall_headline: stall.map(Explanation::headline),
+            has_known_cause,
+            aside: diagnosis.filter(|_| is_aside).map(Explanation::headline),
+            evidence,
+            stacks: stack_lines,
+            ..RunResult::from_results(results, history, warnings)
+        }
+    }
+
+    /// Adds Eddy's analysis to the result of a Maelstrom run. The verdict and the metrics remain Maelstrom's.
+    pub fn explained_by(self, analysis: &Analysis) -> RunResult {
+        let Analysis {
+            results,
+            history,
+            warnings,
+            disagreement,
+            ..
+        } = analysis;
+        let Some(verdict) = self.verdict() else {
+            return self;
+        };
+        let mut result = RunResult::with_evidence(results, history, warnings, &Stacks::default());
+        let mut remarks = Vec::new();
+        // The reason for a failed run begins with the breach anyway.
+        if verdict == Verdict::Valid && proofs(warnings).next().is_none() {
+            remarks.extend(results.breach().map(|breach| breach.headline.clone()));
+            remarks.extend(result.aside.take());
+        }
+        if let Some(disagreement) = disagreement {
+            remarks.push(disagreement.to_string());
+            if verdict == Verdict::Valid && !results.is_explained_by_breach() {
+                remarks.extend(result.problem());
+            }
+            // Eddy's findings must not overrule Maelstrom's verdict.
+            (result.anomalies, result.is_valid_in_eddy) = (self.anomalies, false);
+            if verdict == Verdict::Valid || results.verdict() == Verdict::Valid {
+                (result.explanation, result.main_reason) = (self.explanation, self.main_reason);
+                result.summary = None;
+            }
+        }
+        remarks.extend(analysis.problems.iter().map(|it| format!("Note: {it}.")));
+        RunResult {
+            termination: self.termination,
+            operations: self.operations,
+            replay_command: self.replay_command,
+            directory: self.directory,
+            aside: (!remarks.is_empty()).then(|| remarks.join(" ")),
+            ..result
+        }
+    }
+}
+
+/// Returns the events of a diagnosis, and what replays showed. Below stacks, it does not add that no cause was found.
+pub fn evidence_lines(diagnosis: &Explanation, stacks: &Stacks) -> Vec<String> {
+    let mut lines = diagnosis.lines();
+    if diagnosis.evidence != Some(Evidence::NoCause) || stacks.lines().is_empty() {
+        lines.extend(diagnosis.replay_summary());
+    }
+    lines
+}
