@@ -176,6 +176,44 @@ fn make_runs_eddy_from_wherever_cargo_builds() {
     }
 }
 
+#[test]
+fn make_compare_uses_the_harness_that_was_asked_for() {
+    for (variables, expected) in [
+        ("", "rank broadcast"),
+        (
+            "BENCH=simulated MAELSTROM=m",
+            "rank broadcast --bench simulated",
+        ),
+        ("MAELSTROM=m", "rank broadcast --bench maelstrom --measure"),
+        (
+            "BENCH=eddy ARGS=--measure",
+            "rank broadcast --bench eddy --measure",
+        ),
+        (
+            "BENCH=maelstrom REPEAT=2 BIN=mine",
+            "rank broadcast --bench maelstrom --seeds 2 --bin mine",
+        ),
+        ("BENCH=both", "or BENCH=maelstrom. Stop."),
+    ] {
+        let output = Command::new("make")
+            .args(["-n", "compare-broadcast"])
+            .args(variables.split_whitespace())
+            .env_remove("MAELSTROM")
+            .env_remove("MAKEFLAGS")
+            .current_dir(root())
+            .output()
+            .unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        let mut lines = text
+            .lines()
+            .map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
+        assert!(
+            lines.any(|line| line.ends_with(expected)),
+            "{variables}: {text}"
+        );
+    }
+}
+
 /// Runs `scripts/build-suite` in an empty target directory, and returns whether its last build optimized Eddy. Cargo,
 /// `uname` and Eddy are mocks. `eddy_status` is the exit status of a simulated test. `maelstrom` is a launcher, or empty.
 fn optimizes_eddy(arguments: &str, system: &str, eddy_status: u8, maelstrom: &str) -> bool {

@@ -33,12 +33,17 @@ impl Results {
 
         // An unusable reply only leaves the outcome of its operation unknown, and the checkers allow for that. It causes
         // a finding only if something seems to be missing at the end, because the reply was to a final read.
-        let load_end = self.settings().time_limit;
-        let follows_from_breach = failures.contains("malformed-reply")
-            || self.may_follow_from_lost_messages()
-                && (!has_anomaly(&failures)
-                    || !Breach::OF_REPLIES.contains(&kind)
-                    || unanswered(history).any(|op| op.time >= load_end));
+        let is_something_missing =
+            has_only_missing_values(&failures) || !self.workload().proves_anomaly();
+        let follows_from_breach = if !has_anomaly(&failures) || failures.contains("malformed-reply")
+        {
+            true
+        } else if Breach::OF_REPLIES.contains(&kind) {
+            let load_end = self.settings().time_limit;
+            is_something_missing && unanswered(history).any(|op| op.time >= load_end)
+        } else {
+            is_something_missing
+        };
         // A few broken replies explain neither a stall nor the timeouts of many other requests. The recovery check
         // reports a proof if such replies caused its stall.
         let is_stall = |it: &Warning| {
@@ -55,14 +60,6 @@ impl Results {
             explains_run: follows_from_breach && is_main_problem && !has_other_bug,
             ..Breach::new(kind, &text)
         });
-    }
-
-    /// Returns whether lost messages can account for all that the workload's checker found.
-    pub(crate) fn may_follow_from_lost_messages(&self) -> bool {
-        let failures = self.workload_failures();
-        !has_anomaly(&failures)
-            || has_only_missing_values(&failures)
-            || !self.workload().proves_anomaly()
     }
 
     /// Makes `breach` the headline of a run that has been explained. If it explains the run, it replaces the diagnosis.

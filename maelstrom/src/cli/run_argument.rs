@@ -86,7 +86,7 @@ pub(super) fn no_history_error(run: &RunDirectory) -> anyhow::Error {
         RunState::Died if run.has_maelstrom_files() => "Maelstrom was killed",
         _ => {
             return usage_error(format_args!(
-                "{path} contains neither history.edn nor history.jsonl: expected the directory of a run, such as \
+                "{path} has no history, neither history.edn nor history.jsonl: expected the directory of a run, such as \
                  store/latest; `eddy list` shows the runs"
             ));
         }

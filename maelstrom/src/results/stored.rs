@@ -15,7 +15,7 @@ use super::{
 use crate::edn::Value;
 use crate::history::History;
 use crate::spec::SuiteTag;
-use crate::workload::Workloads;
+use crate::workload::{Settings, Workloads};
 
 /// The file in a Maelstrom run's directory that holds the command with which Eddy started Maelstrom.
 pub const MAELSTROM_COMMAND_FILE: &str = "command.txt";
@@ -59,13 +59,18 @@ impl StoredRun {
     /// analyzed.
     pub fn with_history(directory: &RunDirectory, history: &History) -> StoredRun {
         let mut run = StoredRun::as_stored(directory, history);
+        let record = run.record.as_ref();
+        let name = record.map_or(&run.workload, |record| &record.workload);
         if directory.has_maelstrom_files()
             && !history.is_empty()
-            && let Some(record) = &run.record
-            && let Ok(workload) = Workloads::default().find(&record.workload)
+            && let Ok(workload) = Workloads::default().find(name)
             && let Some(result) = run.result.take_if(|result| result.verdict().is_some())
         {
-            let (source, settings) = (Source::Run(directory), record.settings(&*workload));
+            let settings = record.map_or_else(
+                || Settings::with_unknown_nodes(&*workload),
+                |record| record.settings(&*workload),
+            );
+            let source = Source::Run(directory);
             let analysis = Analysis::new(history.clone(), source, &workload, &settings);
             run.result = Some(result.explained_by(&analysis));
         }
@@ -144,20 +149,23 @@ impl StoredRun {
         self.result.as_ref()?.cause()
     }
 
-    /// Returns the lines that support the cause: the report of a crash, or the events and the warnings.
+    /// Returns the lines that support the cause: the events, the checkers' reports or that of a crash, and the warnings.
     pub fn details(&self) -> Option<String> {
-        let result = self.result.as_ref()?;
-        let report = result
-            .explanation
-            .iter()
-            .filter(|_| result.verdict().is_none());
+        let (result, cause) = (self.result.as_ref()?, self.cause().unwrap_or_default());
+        let reports = result.explanation.iter().flat_map(|text| text.lines());
         let warnings = result
             .warnings
             .iter()
             .filter(|it| !result.reason_covers(it));
-        report
-            .flat_map(|text| text.lines().skip(1).map(str::to_owned))
-            .chain(result.evidence.iter().cloned())
+        result
+            .evidence
+            .iter()
+            .cloned()
+            .chain(
+                reports
+                    .filter(|line| !cause.contains(line))
+                    .map(str::to_owned),
+            )
             .chain(warnings.map(|warning| format!("warning: {warning}")))
             .reduce(|text, line| text + "\n" + &line)
     }

@@ -286,7 +286,11 @@ impl ConsoleSummary<'_> {
         if lines.len() > lines_left {
             let hidden_count = lines.len() - (lines_left - 1);
             lines.truncate(lines_left - 1);
-            lines.push(format!("… {hidden_count} more lines, on the page"));
+            let place = match self.page {
+                Some(_) => "on the page",
+                None => "on the page that --report writes",
+            };
+            lines.push(format!("… {hidden_count} more lines, {place}"));
         }
         lines
     }

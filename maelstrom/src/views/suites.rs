@@ -450,7 +450,7 @@ mod tests {
                     SuiteResult::new(suite, Bench::Simulated, Vec::new())
                 })
                 .collect();
-            one_file_note(&results)
+            one_file_note(&results, false)
         };
         let text = note("broadcast", None, &[]).unwrap();
         assert!(text.contains("result for 3d"), "{text}");

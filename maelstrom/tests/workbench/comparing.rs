@@ -318,7 +318,7 @@ fn scorecard_and_ranking_enforce_limits_for_maelstrom_runs() {
         ]
     );
     assert!(
-        table.contains("yours on Maelstrom and ours in simulation"),
+        table.contains("on Maelstrom.\nOurs:  One run per program, in simulation."),
         "{table}"
     );
     let chart = fs::read_to_string(dir.path().join("store/rank/broadcast.svg")).unwrap();

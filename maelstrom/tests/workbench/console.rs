@@ -115,7 +115,7 @@ fn stored_runs_can_be_analyzed_compared_and_listed() {
     eddy.run("analyze loose.edn")
         .expect(254, &["name it with -w, one of broadcast, echo"]);
     eddy.run("analyze store")
-        .expect(254, &["store is a store with 2 runs", "store/echo/"]);
+        .expect(1, &["store has 2 runs, so this is about store/echo/"]);
 
     let comparison = eddy.run(&format!(
         "compare {first_run} store/latest --html compare.html"

@@ -168,7 +168,7 @@ fn every_command_gives_the_same_cause() {
             "was not well-formed JSON: `got a request`",
         ),
         ("g-set-hang", "n1 sent nothing after"),
-        ("pn-counter-crash", "Node n2 crashed with exit status 1"),
+        ("pn-counter-crash", "crashed with exit status 1"),
     ] {
         let dir = TestDirectory::with_run(run);
         // The suite's options do not matter to the fake Maelstrom, but its workload must be the run's.

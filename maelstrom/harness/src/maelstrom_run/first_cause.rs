@@ -5,8 +5,10 @@
 
 use super::MaelstromRun;
 use crate::check::{Breach, Results};
+use crate::ending::has_anomaly;
 use crate::evaluation::RunTrace;
 use crate::store::RunSummary;
+use crate::text::list_nodes;
 use crate::warning::WarningKind;
 
 impl MaelstromRun {
@@ -26,23 +28,27 @@ impl MaelstromRun {
         }
     }
 
-    /// Returns the first node that Maelstrom ignored while the history lasted.
+    /// Describes the first node that Maelstrom ignored while the history lasted, and names the others.
     fn ignored_node(&self, results: &Results) -> Option<Breach> {
-        let ignored = self.ignored_nodes.iter().find(|node| {
+        let ignored = self.ignored_nodes.iter().filter(|node| {
             // That race is the ending of the run, and not the node's fault.
             node.warning.kind != WarningKind::LostStartRace
                 && node.since.is_none_or(|since| since < self.history.end())
-        })?;
-        let warning = &ignored.warning;
-        let breach = if warning.kind.is_violation() {
-            Breach::new(warning.kind, &warning.first)
+        });
+        let mut warnings = ignored.map(|node| &node.warning);
+        let first = warnings.next()?;
+        let mut breach = if first.kind.is_violation() {
+            Breach::new(first.kind, &first.first)
         } else {
-            Breach::of_warning(warning)
+            Breach::of_warning(first)
         };
-        Some(Breach {
-            explains_run: results.may_follow_from_lost_messages(),
-            ..breach
-        })
+        let others = Vec::from_iter(warnings.filter_map(|warning| warning.node.as_ref()));
+        if !others.is_empty() {
+            breach.headline += &format!(" It later ignored {} too.", list_nodes(others));
+        }
+        // The node's later output is unknown, so an anomaly may have a cause of its own.
+        breach.explains_run = !has_anomaly(&results.workload_failures());
+        Some(breach)
     }
 
     /// Returns a node that stopped answering, unless a fault excuses that, or the explanation already says why.

@@ -101,14 +101,22 @@ impl Journal {
     fn new(threads: Vec<Thread>) -> Result<Journal> {
         let journal = Journal { threads };
         let mut ids = foldhash::HashSet::default();
-        let mut messages = foldhash::HashMap::default();
-        for event in journal.events() {
+        let mut first_events = foldhash::HashMap::default();
+        for event in journal.timeline() {
             ensure!(ids.insert(event.id), "event {} occurs twice", event.id);
-            let first = *messages.entry(event.message.id).or_insert(&event.message);
+            let id = event.message.id;
+            if let Some(first) = first_events.insert(id, event) {
+                ensure!(
+                    [first.kind, event.kind] == [Kind::Send, Kind::Recv]
+                        && first.message == event.message,
+                    "message {id} was not received as it was sent"
+                );
+            }
+        }
+        for thread in &journal.threads {
             ensure!(
-                *first == event.message,
-                "message {} was not received as it was sent",
-                first.id
+                thread.events.is_sorted_by_key(|event| event.at_ns),
+                "the times in one of its files go back"
             );
         }
         Ok(journal)

@@ -133,11 +133,12 @@ impl RunDirectory {
     /// [`is_maelstrom_run`](RunDirectory::is_maelstrom_run), this is false for a directory with just a history.
     #[doc(hidden)]
     pub fn has_maelstrom_files(&self) -> bool {
+        let has = |name| self.file(name).exists();
+        // Eddy writes its results in both formats.
+        let has_own_results = has("results.edn") && !has("results.json");
         self.is_maelstrom_run()
-            && !self.file(EDDY_LOG_FILE).exists()
-            && [MAELSTROM_LOG_FILE, NET_JOURNAL]
-                .iter()
-                .any(|name| self.file(name).exists())
+            && !has(EDDY_LOG_FILE)
+            && (has(MAELSTROM_LOG_FILE) || has(NET_JOURNAL) || has_own_results)
     }
 
     /// Returns whether Maelstrom's log says that a signal ended the test.

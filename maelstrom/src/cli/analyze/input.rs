@@ -195,7 +195,9 @@ pub(super) fn unfinished_run_warning(run: &RunDirectory) -> Option<String> {
             Some("the run was interrupted before Maelstrom had checked it".to_owned())
         }
         // The analysis begins with the reason.
-        RunState::Aborted(_) => None,
+        RunState::Aborted(_) => run.has_maelstrom_files().then(|| {
+            "the run aborted, so Maelstrom gave no verdict, and this one is Eddy's".to_owned()
+        }),
         RunState::Died => Some(
             "the test harness exited without writing results, so the history may be \
              incomplete"

@@ -154,6 +154,11 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         }
         json
     };
+    // The summary has the problems with the input, but JSON has no place for them.
+    let unshown_problems = input_problems.iter().filter(|_| options.json);
+    for problem in problems.iter().chain(unshown_problems) {
+        eprint_line(format_args!("eddy: {problem}"));
+    }
     let input_warnings: Vec<String> = input
         .run
         .iter()
@@ -161,11 +166,6 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .chain(input_problems)
         .chain(stale_link_warning(&input.path))
         .collect();
-    // JSON has no place for problems with the input.
-    let unshown_warnings = input_warnings.iter().filter(|_| options.json);
-    for problem in problems.iter().chain(unshown_warnings) {
-        eprint_line(format_args!("eddy: {problem}"));
-    }
     let console_summary = ConsoleSummary {
         run: &summary,
         results: &results,
@@ -185,12 +185,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
 
 /// Creates the directory of `--report`, unless the report would overwrite Maelstrom's files.
 fn create_report_dir(path: &Path) -> Result<RunDirectory> {
-    let directory = RunDirectory::open(path);
-    // Eddy writes its results in both formats.
-    let has_other_results = directory.file("results.edn").exists()
-        && !directory.file("results.json").exists()
-        && directory.is_maelstrom_run();
-    if directory.has_maelstrom_files() || has_other_results {
+    if RunDirectory::open(path).has_maelstrom_files() {
         return Err(usage_error(format_args!(
             "--report {} would overwrite Maelstrom's results: name another directory, such as {}",
             path.display(),
