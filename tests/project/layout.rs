@@ -81,7 +81,7 @@ fn every_challenge_has_the_same_layout() {
         let folder = challenges.join(&name);
         if LIBRARIES.contains(&name.as_str()) {
             assert_only_live_code(&folder.join("src"));
-        } else if name != "README.md" {
+        } else if folder.is_dir() {
             assert_layout(&folder);
         }
     }

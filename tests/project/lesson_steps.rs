@@ -98,9 +98,7 @@ fn follow_page(folder: &Path, page: &str) -> Vec<Step> {
         };
         let title = format!("{challenge}: {heading}");
         let code = fs::read_to_string(folder.join(file)).unwrap();
-        // The reader keeps the starter's name for the node.
-        let section = section.replace(&format!("struct {} ", node_name(&code)), "struct MyNode ");
-        let commands = follow_section(&section, &mut program);
+        let commands = follow_section(section, &mut program);
         if heading != "The one-file solution" {
             let message = format!("{title} (left) does not lead to {file}");
             // The starter has its own `main`.
@@ -121,11 +119,6 @@ fn follow_page(folder: &Path, page: &str) -> Vec<Step> {
 fn last_quoted_file(section: &str) -> Option<&str> {
     let (_, rest) = section.rsplit_once("```rust ")?;
     rest.split_whitespace().next()
-}
-
-fn node_name(code: &str) -> &str {
-    let (_, rest) = code.split_once("impl Node for ").unwrap();
-    rest.split(' ').next().unwrap()
 }
 
 /// Deletes the items that a "Delete" sentence names, and pastes the Rust blocks. Returns the tests that state a result.

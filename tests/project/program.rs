@@ -1,4 +1,4 @@
-//! A file of the reader's project, and the edits that a lesson's "Following along" describes.
+//! A file of the reader's project, and the edits that "Typing along" in `challenges/SETUP.md` describes.
 
 use std::collections::BTreeMap;
 

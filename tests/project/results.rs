@@ -51,8 +51,7 @@ fn regenerated(document: &str) -> String {
             "simulated" => tables::simulated(),
             "maelstrom" => tables::maelstrom(),
             "short-way" => maelstrom_commands::short_way(),
-            "maelstrom-commands" => maelstrom_commands::commands(challenge()),
-            "without-eddy" => maelstrom_commands::without_eddy(challenge()),
+            "following-along" => maelstrom_commands::following_along(challenge()),
             _ => panic!("{document} asks for the unknown text {name}"),
         };
         expected += &format!("{START}{name} -->\n\n{generated}\n{END}{after}");
@@ -88,7 +87,8 @@ fn manual_is_up_to_date() {
 
 #[test]
 fn lessons_have_the_maelstrom_commands_of_their_suites() {
-    for challenge in MAELSTROM_WORKLOADS {
+    // The reader of echo runs our programs, and has no project yet.
+    for challenge in MAELSTROM_WORKLOADS.iter().filter(|name| **name != "echo") {
         let page = format!("challenges/{challenge}/README.md");
         expect_file![root().join(&page)].assert_eq(&regenerated(&page));
     }

@@ -225,7 +225,12 @@ fn extract_items(file: &Path, names: &[&str]) -> Result<String, String> {
     }
     let items: Vec<String> = names
         .iter()
-        .map(|name| items::extract(&source, name))
+        .map(|name| match name.split_once('=') {
+            Some((name, shown_as)) => items::extract(&source, name).map(|item| {
+                item.replacen(&format!("struct {name}"), &format!("struct {shown_as}"), 1)
+            }),
+            None => items::extract(&source, name),
+        })
         .collect::<Result<_, _>>()
         .map_err(|problem| format!("{}: {problem}", file.display()))?;
     Ok(items.join("\n\n"))

@@ -105,6 +105,7 @@
 //! | info string | content |
 //! |---|---|
 //! | `rust src/node.rs learn Node::handle` | The items `learn` and `Node::handle` from the file `src/node.rs`, with their doc comments. |
+//! | `rust src/simple.rs Kafka=MyNode` | The struct `Kafka` under the name that it has in the reader's project. |
 //! | `rust src/node.rs impl Server new tick` | The methods `new` and `tick` of `Server`, inside an `impl` block. `impl Node for MyNode handle` works too. |
 //! | `rust src/node.rs` | The whole file, without the module's doc comment. |
 //! | `console` | A command such as `$ make lesson-broadcast RUN=flood`, followed by the end of its output: the adversary's actions, the verdict and the verdict's explanation. |

@@ -19,8 +19,9 @@ use tempfile::TempDir;
 use crate::executable::write_executable;
 
 /// The pages to check in addition to the lessons.
-const PAGES: [&str; 5] = [
+const PAGES: [&str; 6] = [
     "README.md",
+    "challenges/SETUP.md",
     "docs/basics.md",
     "docs/guide.md",
     "docs/install.md",
