@@ -64,13 +64,15 @@ pub fn render_lesson(
     Ok(writer.finish())
 }
 
-/// Renders part of a lesson as a hint. Hints appear on the editor page, where readers write their own node. Commands
-/// that replay a scenario become links to the lesson page. These links are relative, because both pages are in the same
-/// directory.
-pub fn render_hint(text: &str, spec: &LessonSpec, resolver: &mut dyn Resolver) -> String {
-    Writer::parse(text, CommandStyle::Links(spec), resolver)
-        .finish()
-        .html
+/// Renders text of a lesson for a page without a cluster: a further page, or the hints on the editor page.
+/// Commands that replay a scenario become links to the lesson page. These links are relative, because both pages are in
+/// the same directory.
+pub fn render_with_links(
+    text: &str,
+    spec: &LessonSpec,
+    resolver: &mut dyn Resolver,
+) -> RenderedMarkdown {
+    Writer::parse(text, CommandStyle::Links(spec), resolver).finish()
 }
 
 /// How to render the commands that replay a scenario.
@@ -391,6 +393,17 @@ mod tests {
         ] {
             assert!(html.contains(part), "{html}");
         }
+    }
+
+    #[test]
+    fn command_on_a_further_page_links_to_the_lesson() {
+        let spec = LessonSpec::parse("broadcast", LESSON_TOML).unwrap();
+        let text = "`make lesson-broadcast RUN=flood STEP=retry` passes.";
+        let html = render_with_links(text, &spec, &mut StubResolver).html;
+        assert!(
+            html.contains(r#"href="index.html?run=flood&amp;step=retry""#),
+            "{html}"
+        );
     }
 
     #[test]

@@ -51,6 +51,7 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         repository,
         out,
         url,
+        specs: &specs,
         seen: BTreeSet::new(),
         pending: Vec::new(),
     };
@@ -98,6 +99,7 @@ struct Site<'a> {
     repository: PathBuf,
     out: &'a Path,
     url: Option<&'a SiteUrl>,
+    specs: &'a [LessonSpec],
     /// The repository-relative paths of the files whose pages have been written or queued.
     seen: BTreeSet<PathBuf>,
     /// The files in `seen` whose pages have not been written yet.
@@ -224,7 +226,7 @@ impl Site<'_> {
             .map(|(step, text)| {
                 (
                     step,
-                    PreEscaped(lesson::render_hint(text, &spec, &mut resolver)),
+                    PreEscaped(lesson::render_with_links(text, &spec, &mut resolver).html),
                 )
             })
             .collect();
@@ -368,13 +370,17 @@ impl Site<'_> {
                 // A Markdown file that contains the placeholder `@CRATE@` is a template. The next match arm shows
                 // templates as source code.
                 "md" if !text.contains("@CRATE@") => {
+                    let spec = self.specs.iter().find(|spec| spec.has_page(file));
                     let mut resolver = FileResolver {
                         site: self,
                         file,
                         page: file,
                         sources: None,
                     };
-                    let rendered = lesson::render(&text, &mut resolver);
+                    let rendered = match spec {
+                        Some(spec) => lesson::render_with_links(&text, spec, &mut resolver),
+                        None => lesson::render(&text, &mut resolver),
+                    };
                     if !rendered.title.is_empty() {
                         title = rendered.title;
                     }

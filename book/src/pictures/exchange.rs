@@ -63,7 +63,7 @@ pub(super) struct Exchange {
     /// The rule for drawing state bars, as a tuple of a JSON pointer, an expected value and a label template. Each node
     /// [reports](glomers::Context::show) its state as JSON, and the pointer selects a field of that state. The node's
     /// lane has a bar for as long as the field has the expected value. In the expected value, `{}` stands for the
-    /// node's name.
+    /// node's name. The expected value `*` matches any value.
     state: Option<(String, String, String)>,
 }
 
@@ -289,7 +289,7 @@ impl Drawing<'_> {
                 let state: Json = serde_json::from_str(&state.state).unwrap_or_default();
                 let is_match = state
                     .pointer(pointer)
-                    .is_some_and(|field| *field == *expected_value);
+                    .is_some_and(|field| expected_value == "*" || *field == *expected_value);
                 (time_us, is_match.then(|| fill_template(template, &state)))
             });
             // Each element of `changes` is a time and the label that the bar has from then on. `None` means that there

@@ -54,6 +54,10 @@ impl Lesson {
             pictures: Vec::new(),
             figures: Vec::new(),
         };
+        for page in &spec.pages {
+            let text = read(&folder.join(page))?;
+            lesson.pictures.push((page.clone(), text));
+        }
         let challenge = &*folder.file_name().unwrap_or_default().to_string_lossy();
         let mut reports = Reports::new();
         let mut problems = Vec::new();
@@ -97,11 +101,29 @@ impl Lesson {
             .map_err(|problem| format!("{challenge}/{page}: {problem}"))
         };
         lesson.readme = fill("README.md", &lesson.readme)?;
-        for page in &spec.pages {
-            let text = fill(page, &read(&folder.join(page))?)?;
-            lesson.pictures.push((page.clone(), text));
+        for (page, text) in lesson.further_pages() {
+            *text = fill(page, text)?;
         }
         Ok(Some(lesson))
+    }
+
+    /// Returns the name and the text of each page other than the README.
+    fn further_pages(&mut self) -> impl Iterator<Item = &mut (String, String)> {
+        self.pictures
+            .iter_mut()
+            .filter(|(name, _)| name.ends_with(".md"))
+    }
+
+    /// Updates the numbers in a sentence, on whichever page has it.
+    fn update_sentence(&mut self, sentence: &str, values: &[(String, f64)]) -> Result<(), String> {
+        for (_, text) in self.further_pages() {
+            if let Ok(updated) = metrics::update_sentence(text, sentence, values) {
+                *text = updated;
+                return Ok(());
+            }
+        }
+        self.readme = metrics::update_sentence(&self.readme, sentence, values)?;
+        Ok(())
     }
 
     fn readme_contains(&self, phrase: &str) -> bool {
@@ -134,7 +156,7 @@ impl Lesson {
         }
         let values = metrics::compute(&outcome);
         for sentence in &claim.says {
-            self.readme = metrics::update_sentence(&self.readme, sentence, &values)?;
+            self.update_sentence(sentence, &values)?;
         }
         if claim.step == run.step {
             self.figures.push(metrics::format_line(run.name(), &values));

@@ -21,6 +21,9 @@ const COMMAND_PREFIX: &str = "make lesson-";
 pub struct LessonSpec {
     #[serde(skip)]
     challenge: String,
+    /// The file names of the lesson's pages other than `README.md`.
+    #[serde(default)]
+    pages: Vec<String>,
     #[serde(default, rename = "step")]
     steps: Vec<Step>,
     #[serde(default, rename = "run")]
@@ -31,7 +34,7 @@ pub struct LessonSpec {
 #[serde(deny_unknown_fields)]
 struct Step {
     name: String,
-    /// The heading of the step's section. It is `None` if the step appears only in an exercise.
+    /// The heading of the step's section. It is `None` if the step appears only in an exercise, or on a further page.
     #[serde(skip_serializing)]
     heading: Option<String>,
     /// The name of the scenario that demonstrates the step.
@@ -186,6 +189,12 @@ impl LessonSpec {
             );
         }
         Ok(spec)
+    }
+
+    /// Returns whether `file`, which is relative to the repository, is one of the lesson's further pages.
+    pub fn has_page(&self, file: &Path) -> bool {
+        let folder = Path::new("challenges").join(&self.challenge);
+        self.pages.iter().any(|page| folder.join(page) == file)
     }
 
     /// Returns the number of steps.
