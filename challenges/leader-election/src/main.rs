@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
-use leader_election::{Clock, Strategy, Timing, Variant};
+use leader_election::{Clock, Timing, Variant};
 use raft::{Disk, FileDisk, StartMode};
 
 /// A node that takes part in leader election.
@@ -47,7 +47,7 @@ fn parse_clock_rate(text: &str) -> Result<f64, String> {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if arguments.start.is_some() && arguments.strategy != Variant::Step(Strategy::Lease) {
+    if arguments.start.is_some() && arguments.strategy != Variant::Hardened {
         let text = "--start needs a strategy that stores its data: hardened";
         Arguments::command()
             .error(ErrorKind::ArgumentConflict, text)

@@ -19,10 +19,11 @@ const LEASE: Duration = Duration::from_millis(1000);
 /// How long a promise lasts after its request was received. The extra 1% allows for clock drift.
 const PROMISE: Duration = Duration::from_millis(1010);
 
-/// The pause between renewals. With a longer pause, a single failed renewal would end the lease.
-const RENEWAL_PAUSE: Duration = Duration::from_millis(300);
+/// The time from the start of one renewal to the start of the next, whether or not it succeeds. If one renewal is lost,
+/// the next still returns before the lease ends. With a longer interval, it might not.
+const RENEWAL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// How long a node waits for its peers to answer. Two slow renewals and the pause between them fit into one lease.
+/// How long a node waits for its peers to answer. The round trip between two nodes must be shorter.
 const CALL_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The longest pause between a node's campaigns, per node in the cluster. With shorter pauses, more nodes campaign at
@@ -49,24 +50,24 @@ pub enum Reply {
     CopyLeaseOk(LeaseCopy),
 }
 
-/// The reply to a pre-vote or a vote request.
+/// A node's reply when another node asks for its support.
 #[derive(Serialize, Deserialize)]
 pub struct Answer {
     agrees: bool,
 }
 
 /// A node's promise to vote for no other node than `to`.
-struct Promise {
+pub struct Promise {
     /// `None` after a start, when the node may have forgotten a promise to any node.
-    to: Option<NodeId>,
-    until: Instant,
+    pub to: Option<NodeId>,
+    pub until: Instant,
 }
 
 /// A node's right to lead.
-struct Lease {
-    leader: NodeId,
-    term: Term,
-    until: Instant,
+pub struct Lease {
+    pub leader: NodeId,
+    pub term: Term,
+    pub until: Instant,
 }
 
 /// A lease in a message. It carries a duration, because an `Instant` means nothing on another node.
@@ -77,13 +78,13 @@ pub struct LeaseCopy {
     remaining: Duration,
 }
 
-pub struct Election {
-    promise: RefCell<Promise>,
+pub struct MyNode {
+    pub promise: RefCell<Promise>,
     /// This node's own lease, or its copy of the leader's. It may have ended.
-    lease: RefCell<Option<Lease>>,
+    pub lease: RefCell<Option<Lease>>,
 }
 
-impl Node for Election {
+impl Node for MyNode {
     type Request = Request;
     type Reply = Reply;
 
@@ -119,7 +120,7 @@ impl Node for Election {
     }
 }
 
-impl Election {
+impl MyNode {
     /// Creates a node that votes for nobody at first, because it may have made a promise just before a crash.
     pub fn new(_: &Context) -> Self {
         Self {
@@ -172,6 +173,7 @@ impl Election {
     async fn lead(&self, mut until: Instant, cx: &Context) {
         let term = cx.wall_clock().as_millis() as Term;
         while Instant::now() < until {
+            let started_at = Instant::now();
             // A renewal must arrive before the lease ends. After a gap, another node may have led in a higher term.
             if let Some(renewed_until) = self.win_lease(cx).await
                 && Instant::now() < until
@@ -183,7 +185,9 @@ impl Election {
                     until,
                 }));
             }
-            cx.sleep(RENEWAL_PAUSE).await;
+            // A renewal that has timed out has used up the interval, so the next one leaves at once.
+            let pause = RENEWAL_INTERVAL.saturating_sub(started_at.elapsed());
+            cx.sleep(pause).await;
         }
     }
 
@@ -238,5 +242,5 @@ async fn quorum_agrees(request: Request, cx: &Context) -> bool {
 }
 
 fn main() -> std::process::ExitCode {
-    run(Election::new)
+    run(MyNode::new)
 }

@@ -1,13 +1,11 @@
-//! The solution (step 4 of the lesson): a majority elects a leader. The leader holds a *lease*, which expires after a
-//! fixed time.
+//! The hardened solution: a majority elects a leader. The leader holds a *lease*, which expires after a fixed time.
 //!
 //! A leader claims leadership only while its lease is valid according to its own monotonic clock. Until the lease
 //! expires, a majority of the nodes refuses to vote for another node. The only assumption is that the rates of the
 //! nodes' monotonic clocks differ by at most 1% ([`CLOCK_RATE_ERROR`]). Wall clocks are not used.
 //!
-//! [`Elector`] implements the algorithm. A node wraps the elector, sends the elector's messages, and persists the term
-//! and the vote in the `raft` crate's write-ahead log. The node type is named [`Lease`], after the command-line option
-//! `--strategy hardened`.
+//! [`Elector`] implements the algorithm. The node, [`Lease`], sends the elector's messages, and persists the term and
+//! the vote in the `raft` crate's write-ahead log.
 
 pub(crate) mod clock;
 mod elector;
@@ -24,12 +22,36 @@ use tokio::sync::Notify;
 pub use elector::{Elector, Output};
 pub use timing::{CLOCK_RATE_ERROR, Timing};
 
+use crate::watched::report_election_state;
 use crate::{Clock, Term};
 use message::{Envelope, Packet};
 
 /// When the write-ahead log exceeds this size, it is rewritten to hold only the latest term and vote. The log reaches
 /// this size after about a thousand elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
+
+/// A request from a client, or a message from another node.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    /// Asks which node is the leader.
+    Leader,
+    /// A message of the election.
+    Lease(Envelope),
+}
+
+/// The replies to clients.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Reply {
+    /// Names the current leader, as far as the replying node knows. A node may name itself.
+    LeaderOk {
+        /// The leader.
+        leader: NodeId,
+        /// The leader's term.
+        term: Term,
+    },
+}
 
 /// A node that takes part in lease-based leader election (`--strategy hardened`).
 pub struct Lease {
@@ -60,6 +82,32 @@ impl Command for NoCommand {
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Outgoing {
     Lease(Envelope),
+}
+
+impl Node for Lease {
+    type Request = Request;
+    type Reply = Option<Reply>;
+
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        match request {
+            // There must be no `.await` between the lookup and the reply, because a lease could expire in the meantime.
+            Request::Leader => {
+                let (leader, term) = self
+                    .leader()
+                    .ok_or_else(|| Error::temporarily_unavailable("no leader"))?;
+                Ok(Some(Reply::LeaderOk { leader, term }))
+            }
+            Request::Lease(envelope) => {
+                cx.refuse_clients()?;
+                self.receive(cx, envelope);
+                Ok(None)
+            }
+        }
+    }
+
+    async fn background(&self, cx: &Context) {
+        self.run(cx).await;
+    }
 }
 
 impl Lease {
@@ -133,7 +181,7 @@ impl Lease {
     fn report_state(&self, cx: &Context) {
         let elector = self.elector.borrow();
         let leader = elector.leader(self.clock.now());
-        crate::report_election_state(cx, leader, elector.term(), elector.is_candidate());
+        report_election_state(cx, leader, elector.term(), elector.is_candidate());
     }
 
     /// Runs until the disk or the admission fails. Returns the reason for a failed admission.

@@ -1,251 +1,160 @@
-//! Step 2 of the lesson (`README.md`): the Bully algorithm (Garcia-Molina, 1982). The live node with the highest ID
-//! becomes the leader. The paper calls the leader the *coordinator*. This step is **wrong**: a partition can isolate
-//! the coordinator, which keeps leading even after the other nodes elect a new one.
+//! Step 2: the Bully algorithm. Only the leader sends heartbeats. When they stop, the highest live node takes over.
 //!
-//! When a node suspects that the coordinator has crashed, it sends ELECTION to all *higher* nodes (nodes with higher
-//! IDs). If no higher node answers OK in time, the sender becomes the coordinator and announces this to all lower
-//! nodes. If a higher node does answer, that node takes over the election.
-//!
-//! The paper assumes that every live node answers in time. If that assumption is false, the algorithm can elect a new
-//! coordinator while the old coordinator is still active.
-
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+//! **Wrong**: each side of a partition has its own highest live node.
 
 use glomers::prelude::*;
-use tokio::sync::Notify;
-use tokio::time::{Instant, sleep_until};
 
-use crate::{Term, next_wall_clock_term, positions_by_node};
+/// The time between heartbeats.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The interval between the coordinator's heartbeats.
-pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
+/// A node is suspected after this much silence, which is long enough for one lost heartbeat.
+const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
-/// How long a node waits for a heartbeat before it suspects that the coordinator has crashed. By then, the node has
-/// missed two heartbeats. The lesson's final solution, [`Lease`](crate::Lease), uses a lease of the same length, so
-/// both algorithms detect a crash about equally fast.
-pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
+/// How long a node waits for its peers to answer. The round trip between two nodes must be shorter.
+const CALL_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// How long a node waits for an OK before it assumes that all higher nodes have crashed.
-pub const OK_TIMEOUT: Duration = Duration::from_millis(250);
+/// How often a node checks whether it still has a leader.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// After receiving an OK, a node waits this long for a new coordinator. If none announces itself, the node starts
-/// another election.
-pub const COORDINATOR_TIMEOUT: Duration = Duration::from_millis(500);
+/// The number of a leadership: the time at which it began, in milliseconds since the Unix epoch.
+type Term = u64;
 
-/// The messages of the algorithm.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(tag = "bully", rename_all = "snake_case")]
-pub enum Message {
-    /// The sender is starting an election. Sent to all higher nodes.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Request {
+    Leader,
     Election,
-    /// The reply to `Election`: the sender is alive and takes over the election.
-    Ok,
-    /// The sender is the coordinator. Sent to all lower nodes.
-    Coordinator {
-        /// The coordinator's term.
-        term: Term,
-    },
-    /// The coordinator is alive.
-    Heartbeat {
-        /// The coordinator's term.
-        term: Term,
-    },
+    Heartbeat { term: Term },
 }
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Outgoing {
-    Bully(Message),
+pub enum Reply {
+    LeaderOk { leader: NodeId, term: Term },
+    ElectionOk,
 }
 
-/// A node's current phase.
-#[derive(Debug)]
-enum Phase {
-    /// The node is the coordinator, and sends its next heartbeat at `deadline`.
-    Coordinating { term: Term, deadline: Instant },
-    /// The node follows a coordinator. If no heartbeat arrives by `deadline`, the node begins an election.
-    Following {
-        coordinator: NodeId,
-        term: Term,
-        deadline: Instant,
-    },
-    /// The node has sent ELECTION. If no OK arrives by `deadline`, the node becomes the coordinator.
-    Electing { deadline: Instant },
-    /// The node has received OK. If no coordinator announces itself by `deadline`, the node begins another election.
-    Waiting { deadline: Instant },
+/// The latest heartbeat that a node has accepted.
+struct Heartbeat {
+    leader: NodeId,
+    term: Term,
+    heard_at: Instant,
 }
 
-/// A node that runs the Bully algorithm.
-pub struct Bully {
-    /// Each node's position in the node list. A later position counts as a higher ID.
-    positions: BTreeMap<NodeId, usize>,
-    /// This node's position.
-    position: usize,
-    state: RefCell<State>,
-    state_changed: Notify,
+#[derive(Default)]
+pub struct MyNode {
+    /// A leader records its own heartbeats here too.
+    heartbeat: RefCell<Option<Heartbeat>>,
 }
 
-struct State {
-    phase: Phase,
-    highest_term: Term,
-}
+impl Node for MyNode {
+    type Request = Request;
+    type Reply = Option<Reply>;
 
-impl Bully {
-    /// Creates a node that begins an election as soon as [`run`](Self::run) starts. The algorithm requires an election
-    /// whenever a node restarts.
-    pub fn new(cx: &Context) -> Self {
-        let positions = positions_by_node(cx);
-        Self {
-            position: positions[cx.id()],
-            positions,
-            state: RefCell::new(State {
-                phase: Phase::Waiting {
-                    deadline: Instant::now(),
-                },
-                highest_term: 0,
-            }),
-            state_changed: Notify::new(),
+    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+        if !matches!(request, Request::Leader) {
+            cx.refuse_clients()?;
         }
+        let no_leader = || Error::temporarily_unavailable("no leader");
+        Ok(match request {
+            Request::Leader => {
+                let (leader, term) = self.leader().ok_or_else(no_leader)?;
+                Some(Reply::LeaderOk { leader, term })
+            }
+            Request::Election => Some(Reply::ElectionOk),
+            Request::Heartbeat { term } => {
+                self.follow(cx.sender(), term, cx);
+                None
+            }
+        })
     }
 
-    /// Returns the coordinator and its term, or `None` during an election.
-    pub fn leader(&self, cx: &Context) -> Option<(NodeId, Term)> {
-        match &self.state.borrow().phase {
-            Phase::Coordinating { term, .. } => Some((cx.id().into(), *term)),
-            Phase::Following {
-                coordinator, term, ..
-            } => Some((coordinator.clone(), *term)),
-            Phase::Electing { .. } | Phase::Waiting { .. } => None,
-        }
-    }
-
-    /// Handles a message from another node.
-    pub fn receive(&self, cx: &Context, message: Message) {
-        let sender = cx.sender();
-        let Some(&position) = self.positions.get(sender) else {
-            return;
-        };
-        let is_sender_higher = position > self.position;
-        let state = &mut *self.state.borrow_mut();
-        match (message, &state.phase) {
-            (Message::Election, phase) => {
-                cx.send(sender, &Outgoing::Bully(Message::Ok));
-                if !matches!(phase, Phase::Electing { .. } | Phase::Waiting { .. }) {
-                    self.hold_election(state, cx);
-                }
-            }
-            (Message::Ok, Phase::Electing { .. }) => {
-                let deadline = Instant::now() + COORDINATOR_TIMEOUT;
-                state.phase = Phase::Waiting { deadline };
-            }
-            (Message::Ok, _) => {}
-            (Message::Coordinator { term }, _) if is_sender_higher => {
-                state.follow_coordinator(sender, term)
-            }
-            // The sender is a coordinator. Follow it, unless this node already follows a higher coordinator.
-            (Message::Heartbeat { term }, phase) if is_sender_higher => {
-                let knows_higher_coordinator = match phase {
-                    Phase::Following { coordinator, .. } => self.positions[coordinator] > position,
-                    _ => false,
-                };
-                if !knows_higher_coordinator {
-                    state.follow_coordinator(sender, term);
-                }
-            }
-            // A lower node claims to be the coordinator. Start an election to replace it.
-            (
-                Message::Coordinator { term } | Message::Heartbeat { term },
-                Phase::Coordinating { .. } | Phase::Following { .. },
-            ) => {
-                state.highest_term = state.highest_term.max(term);
-                self.hold_election(state, cx);
-            }
-            (Message::Coordinator { term } | Message::Heartbeat { term }, _) => {
-                state.highest_term = state.highest_term.max(term);
-            }
-        }
-        self.state_changed.notify_one();
-    }
-
-    /// Runs the algorithm's timers. Call this from `Node::background`.
-    pub async fn run(&self, cx: &Context) {
+    async fn background(&self, cx: &Context) {
         loop {
-            let leader = self.leader(cx);
-            let (deadline, term) = {
-                let state = self.state.borrow();
-                (state.phase.deadline(), state.highest_term)
-            };
-            let is_electing = leader.is_none();
-            // Report this node's role to the test harness, which displays it.
-            crate::report_election_state(cx, leader, term, is_electing);
-            tokio::select! {
-                biased;
-                () = self.state_changed.notified() => {}
-                () = sleep_until(deadline) => self.on_timeout(cx),
+            if self.leader().is_none() {
+                self.campaign(cx).await;
             }
-        }
-    }
-
-    /// Handles the timeout of the current phase.
-    fn on_timeout(&self, cx: &Context) {
-        let state = &mut *self.state.borrow_mut();
-        match state.phase {
-            Phase::Coordinating { term, .. } => {
-                let deadline = Instant::now() + HEARTBEAT_INTERVAL;
-                state.phase = Phase::Coordinating { term, deadline };
-                for peer in cx.peers() {
-                    cx.send(peer, &Outgoing::Bully(Message::Heartbeat { term }));
-                }
-            }
-            Phase::Electing { .. } => self.become_coordinator(state, cx),
-            Phase::Following { .. } | Phase::Waiting { .. } => self.hold_election(state, cx),
-        }
-    }
-
-    /// Sends ELECTION to all higher nodes. If there are none, becomes the coordinator at once.
-    fn hold_election(&self, state: &mut State, cx: &Context) {
-        let higher_nodes = &cx.nodes()[self.position + 1..];
-        if higher_nodes.is_empty() {
-            return self.become_coordinator(state, cx);
-        }
-        let deadline = Instant::now() + OK_TIMEOUT;
-        state.phase = Phase::Electing { deadline };
-        for node in higher_nodes {
-            cx.send(node, &Outgoing::Bully(Message::Election));
-        }
-    }
-
-    /// Becomes the coordinator, and sends COORDINATOR to all lower nodes.
-    fn become_coordinator(&self, state: &mut State, cx: &Context) {
-        let term = next_wall_clock_term(cx, state.highest_term);
-        state.highest_term = term;
-        let deadline = Instant::now() + HEARTBEAT_INTERVAL;
-        state.phase = Phase::Coordinating { term, deadline };
-        for node in &cx.nodes()[..self.position] {
-            cx.send(node, &Outgoing::Bully(Message::Coordinator { term }));
+            cx.sleep(CHECK_INTERVAL).await;
         }
     }
 }
 
-impl State {
-    fn follow_coordinator(&mut self, coordinator: &str, term: Term) {
-        self.highest_term = self.highest_term.max(term);
-        self.phase = Phase::Following {
-            coordinator: coordinator.into(),
+impl MyNode {
+    pub fn new(_: &Context) -> Self {
+        Self::default()
+    }
+
+    /// Returns the leader and its term, unless the leader has been silent for too long.
+    pub fn leader(&self) -> Option<(NodeId, Term)> {
+        let heartbeat = self.heartbeat.borrow();
+        let heartbeat = heartbeat.as_ref()?;
+        let is_live = heartbeat.heard_at.elapsed() < SUSPECT_AFTER;
+        is_live.then(|| (heartbeat.leader.clone(), heartbeat.term))
+    }
+
+    /// Returns whether `node` ranks at least as high as this node's leader, or as this node if it has no leader.
+    fn may_follow(&self, node: &str, cx: &Context) -> bool {
+        match self.leader() {
+            Some((leader, _)) => rank(node, cx) >= rank(&leader, cx),
+            None => rank(node, cx) >= rank(cx.id(), cx),
+        }
+    }
+
+    /// Accepts a heartbeat from `node`, unless its rank is too low. Returns whether it did.
+    fn follow(&self, node: &str, term: Term, cx: &Context) -> bool {
+        if !self.may_follow(node, cx) {
+            return false;
+        }
+        self.heartbeat.replace(Some(Heartbeat {
+            leader: node.into(),
             term,
-            deadline: Instant::now() + SUSPECT_AFTER,
-        };
+            heard_at: Instant::now(),
+        }));
+        true
+    }
+
+    /// Holds an election. If this node wins, it leads as long as it can.
+    async fn campaign(&self, cx: &Context) {
+        if higher_node_answers(cx).await {
+            // That node holds its own election, so give it time to win.
+            cx.sleep(SUSPECT_AFTER).await;
+        } else {
+            self.lead(cx).await;
+        }
+    }
+
+    /// Begins a term, and sends heartbeats until a higher node takes over.
+    async fn lead(&self, cx: &Context) {
+        let term = cx.wall_clock().as_millis() as Term;
+        while self.follow(cx.id(), term, cx) {
+            for peer in cx.peers() {
+                cx.send(peer, &Request::Heartbeat { term });
+            }
+            cx.sleep(HEARTBEAT_INTERVAL).await;
+            if self.leader().is_none() {
+                // This node was paused for so long that the others have given up on it.
+                return;
+            }
+        }
     }
 }
 
-impl Phase {
-    fn deadline(&self) -> Instant {
-        match self {
-            Phase::Coordinating { deadline, .. }
-            | Phase::Following { deadline, .. }
-            | Phase::Electing { deadline }
-            | Phase::Waiting { deadline } => *deadline,
+/// Returns a node's position in the node list. Comparing IDs instead would put `n10` below `n9`.
+fn rank(node: &str, cx: &Context) -> usize {
+    let position = cx.nodes().iter().position(|id| **id == *node);
+    position.expect("the node is in the list")
+}
+
+/// Sends `election` to all nodes of a higher rank, and returns whether any of them answers in time.
+async fn higher_node_answers(cx: &Context) -> bool {
+    let calls: Vec<glomers::Call<Value>> = cx.nodes()[rank(cx.id(), cx) + 1..]
+        .iter()
+        .map(|node| cx.call_within(CALL_TIMEOUT, node, &Request::Election))
+        .collect();
+    for call in calls {
+        if call.await.is_ok() {
+            return true;
         }
     }
+    false
 }

@@ -1,5 +1,9 @@
 //! Helpers for the tests: a simulated cluster that can run any election strategy, and faults that target the leader.
 
+// `Variant::node` hides a node's type, but `ObservedNode` has to look at its replies.
+#[path = "../../src/programs/mod.rs"]
+mod programs;
+
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,11 +14,13 @@ use eddy_harness::net::{EndpointId, FaultId, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_harness::workload::{self, LeaderElectionAnalysis};
-use glomers::{Context, Error, Node, Result};
-use leader_election::{Clock, LeaderElection, Reply, Request, Timing};
+use glomers::{AnyNode, Context, Node, Result};
+use leader_election::{Clock, Lease, Timing};
 use raft::Disks;
+use serde_json::json;
 
-pub use leader_election::Strategy;
+use self::programs::{step1_first_live, step2_bully, step3_majority};
+pub use leader_election::Variant;
 
 /// The one-way network latency.
 pub const LATENCY: Duration = ms(10);
@@ -26,21 +32,26 @@ pub const DISK_SYNC_LATENCY: Duration = ms(2);
 #[derive(Clone, Default)]
 pub struct LatestClaim(Rc<Cell<Option<usize>>>);
 
+impl LatestClaim {
+    fn observe(&self, node: impl Node) -> AnyNode {
+        let claim = self.clone();
+        AnyNode::new(ObservedNode { node, claim })
+    }
+}
+
 /// Wraps a node, and updates a [`LatestClaim`] whenever the node names itself as the leader in a reply to a client.
-pub struct ObservedNode {
-    node: LeaderElection,
+struct ObservedNode<N> {
+    node: N,
     claim: LatestClaim,
 }
 
-impl Node for ObservedNode {
-    type Request = Request;
-    type Reply = Option<Reply>;
+impl<N: Node> Node for ObservedNode<N> {
+    type Request = N::Request;
+    type Reply = N::Reply;
 
-    async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
+    async fn handle(&self, request: N::Request, cx: &Context) -> Result<N::Reply> {
         let reply = self.node.handle(request, cx).await?;
-        if let Some(Reply::LeaderOk { leader, .. }) = &reply
-            && **leader == *cx.id()
-        {
+        if json!(reply)["leader"] == cx.id() {
             self.claim.0.set(Some(node_index(cx)));
         }
         Ok(reply)
@@ -75,25 +86,31 @@ impl Default for LeaseOptions {
     }
 }
 
-/// Returns a function that creates each node of a cluster.
+/// Returns a function that creates each node of a cluster. The one-file solution has its own in `simple.rs`.
 pub fn node_factory(
-    strategy: Strategy,
+    strategy: Variant,
     options: LeaseOptions,
     claim: &LatestClaim,
-) -> impl Fn(&Context) -> Result<ObservedNode> + Clone + use<> {
+) -> impl Fn(&Context) -> Result<AnyNode> + Clone + use<> {
     let claim = claim.clone();
     move |cx: &Context| {
-        let disk = || Ok(options.disks.open(cx.id(), &mut cx.rng()));
-        let rate = options.clock_rates.get(node_index(cx)).copied();
-        let clock = Clock::at_rate(rate.unwrap_or(1.0));
-        let node = strategy.node(cx, disk, options.timing.clone(), clock)?;
-        let claim = claim.clone();
-        Ok::<_, Error>(ObservedNode { node, claim })
+        Ok(match strategy {
+            Variant::FirstLive => claim.observe(step1_first_live::MyNode::new(cx)),
+            Variant::Bully => claim.observe(step2_bully::MyNode::new(cx)),
+            Variant::Majority => claim.observe(step3_majority::MyNode::new(cx)),
+            Variant::Hardened => {
+                let disk = options.disks.open(cx.id(), &mut cx.rng());
+                let rate = options.clock_rates.get(node_index(cx)).copied();
+                let clock = Clock::at_rate(rate.unwrap_or(1.0));
+                claim.observe(Lease::new(cx, disk, options.timing.clone(), clock)?)
+            }
+            _ => panic!("{strategy:?} is not supported"),
+        })
     }
 }
 
 /// Creates a cluster of `node_count` nodes with a network latency of [`LATENCY`].
-pub fn cluster(seed: Seed, strategy: Strategy, node_count: usize) -> (Simulation, LatestClaim) {
+pub fn cluster(seed: Seed, strategy: Variant, node_count: usize) -> (Simulation, LatestClaim) {
     let claim = LatestClaim::default();
     let make_node = node_factory(strategy, LeaseOptions::default(), &claim);
     let simulation = Simulation::new(seed)

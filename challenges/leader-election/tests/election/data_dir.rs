@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use glomers::{AnyNode, Context, Result};
-use leader_election::{Clock, LeaderElection, Timing};
+use leader_election::{Clock, Lease, Timing};
 use raft::FileDisk;
 use serde_json::json;
 
@@ -12,7 +12,7 @@ use raft_test_support::start_mode::assert_only_data_dir_needs_roll_call;
 
 fn make_node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     let timing = Timing::of_lease(Duration::from_secs(1));
-    Ok(AnyNode::new(LeaderElection::lease(
+    Ok(AnyNode::new(Lease::new(
         cx,
         disk,
         timing,

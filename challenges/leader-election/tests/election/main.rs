@@ -3,6 +3,7 @@
 mod adversary;
 mod clocks;
 mod cluster;
+mod compat;
 mod cost;
 mod data_dir;
 mod every_order;

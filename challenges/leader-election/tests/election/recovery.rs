@@ -4,7 +4,7 @@
 use eddy_harness::simulation::{Load, Simulation, ms};
 use eddy_harness::workload;
 use glomers::{Context, Result};
-use leader_election::{Clock, LeaderElection, Timing};
+use leader_election::{Clock, Lease, Timing};
 use raft::{Disks, MemoryDisk};
 
 use raft_test_support::disk_loss::{
@@ -13,8 +13,8 @@ use raft_test_support::disk_loss::{
 };
 use test_support::recovery::{Bounds, assert_recovers};
 
-fn node(cx: &Context, disk: MemoryDisk) -> Result<LeaderElection> {
-    LeaderElection::lease(cx, disk, Timing::default(), Clock::at_rate(1.0))
+fn node(cx: &Context, disk: MemoryDisk) -> Result<Lease> {
+    Lease::new(cx, disk, Timing::default(), Clock::at_rate(1.0))
 }
 
 fn load() -> Load {

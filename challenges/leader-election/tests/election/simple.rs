@@ -95,25 +95,49 @@ fn await_message(node: &mut ControlledNode, kind: &str) -> Value {
     panic!("the node sent no {kind}");
 }
 
+/// Plays n1, which agrees to the node's next request of this type after a delay.
+fn agree_after(node: &mut ControlledNode, kind: &str, delay_ms: u64) {
+    let id = await_message(node, kind)["msg_id"].take();
+    node.run_for(ms(delay_ms));
+    node.send(
+        "n1",
+        json!({"type": "answer", "agrees": true, "in_reply_to": id}),
+    );
+}
+
+fn claimed_term(node: &mut ControlledNode) -> Value {
+    node.run_for(ms(1));
+    node.send("c1", json!({"type": "leader", "msg_id": 1}));
+    await_message(node, "leader_ok")["term"].take()
+}
+
 #[test]
 fn renewal_that_arrives_after_the_lease_has_ended_does_not_revive_the_term() {
     let mut leader = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
-    let mut agree_after = |kind, delay_ms| {
-        let id = await_message(&mut leader, kind)["msg_id"].take();
-        leader.run_for(ms(delay_ms));
-        leader.send(
-            "n1",
-            json!({"type": "answer", "agrees": true, "in_reply_to": id}),
-        );
-    };
-    agree_after("pre_vote", 0);
-    agree_after("vote", 0);
-    agree_after("vote", 0);
-    // One renewal times out, so the next is sent 100 ms before the lease ends.
-    agree_after("vote", 400);
-    agree_after("vote", 200);
+    agree_after(&mut leader, "pre_vote", 0);
+    agree_after(&mut leader, "vote", 0);
+    agree_after(&mut leader, "vote", 0);
+    // Two renewals time out, so the next is sent 100 ms before the lease ends.
+    agree_after(&mut leader, "vote", 310);
+    agree_after(&mut leader, "vote", 310);
+    agree_after(&mut leader, "vote", 200);
     leader.send("c1", json!({"type": "leader", "msg_id": 1}));
     assert_eq!(await_message(&mut leader, "error")["code"], 11);
+}
+
+/// The round trip is just below the call timeout, which is the worst case.
+#[test]
+fn one_lost_renewal_does_not_end_the_lease() {
+    let mut leader = ControlledNode::start("n0", &["n0", "n1"], node).expect("it starts");
+    agree_after(&mut leader, "pre_vote", 0);
+    agree_after(&mut leader, "vote", 0);
+    agree_after(&mut leader, "vote", 290);
+    let term = claimed_term(&mut leader);
+    await_message(&mut leader, "vote");
+    agree_after(&mut leader, "vote", 290);
+    // Without the last renewal, the lease would have ended by now.
+    leader.run_for(ms(200));
+    assert_eq!(claimed_term(&mut leader), term);
 }
 
 #[test]

@@ -1,20 +1,19 @@
-//! The lesson in `README.md` presents a series of election strategies, called *steps*. These tests show what each step
-//! achieves and how it fails. The final step is the lease strategy. It appears here only for comparison, and has its
-//! own tests in `lease.rs`.
+//! Tests what each step of the lesson achieves, and how it fails. The one-file solution has its tests in `simple.rs`,
+//! and the hardened solution in `lease.rs`.
 
 use eddy_harness::check::Verdict;
 use eddy_harness::nemesis::Fault;
 use eddy_harness::simulation::{ms, secs};
 use eddy_harness::steering::Schedule;
 
-use crate::cluster::{LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
+use crate::cluster::{LeaderFault, LeaderNemesis, Variant, analysis, cluster, load};
 
 /// The strategies that allow split brain (two leaders at once) under some fault.
-const UNSAFE_STRATEGIES: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
+const UNSAFE_STRATEGIES: [Variant; 3] = [Variant::FirstLive, Variant::Bully, Variant::Majority];
 
 /// Tries up to five seeds, and returns whether the fault causes split brain in at least one run. Each run uses three
 /// nodes, and the fault hits their leader for three seconds. The checker's explanation of each run is printed.
-fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
+fn causes_split_brain(strategy: Variant, fault: LeaderFault) -> bool {
     (0..5).any(|seed| {
         // `latest_claim` tracks which node last claimed to be the leader, so that the nemesis can target that node.
         let (simulation, latest_claim) = cluster(seed.into(), strategy, 3);
@@ -59,51 +58,47 @@ fn crashed_leader_is_replaced() {
 }
 
 #[test]
-fn partition_causes_split_brain_in_bully_strategy() {
-    assert!(causes_split_brain(Strategy::Bully, LeaderFault::Isolate));
-}
-
-#[test]
 fn partition_or_pause_causes_split_brain_in_first_live_strategy() {
-    assert!(causes_split_brain(
-        Strategy::FirstLive,
-        LeaderFault::Isolate
-    ));
-    assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Pause));
+    assert!(causes_split_brain(Variant::FirstLive, LeaderFault::Isolate));
+    assert!(causes_split_brain(Variant::FirstLive, LeaderFault::Pause));
 }
 
 #[test]
-fn majority_strategy_tolerates_partition_but_not_pause() {
-    assert!(!causes_split_brain(
-        Strategy::Majority,
-        LeaderFault::Isolate
-    ));
-    assert!(causes_split_brain(Strategy::Majority, LeaderFault::Pause));
+fn bully_strategy_tolerates_pause_but_not_partition() {
+    assert!(!causes_split_brain(Variant::Bully, LeaderFault::Pause));
+    assert!(causes_split_brain(Variant::Bully, LeaderFault::Isolate));
 }
 
-/// The leader, `n0`, still receives messages, but every message that it sends is lost. The README illustrates this
-/// scenario.
 #[test]
-fn one_way_partition_causes_split_brain_in_majority_strategy() {
+fn majority_strategy_tolerates_pause_and_partition() {
+    assert!(!causes_split_brain(Variant::Majority, LeaderFault::Pause));
+    assert!(!causes_split_brain(Variant::Majority, LeaderFault::Isolate));
+}
+
+/// n1 leads when n2 restarts. n2 wins n0 over, but cannot reach n1. The README illustrates this scenario.
+#[test]
+fn voter_that_changes_sides_causes_split_brain_in_majority_strategy() {
     let split_brain = |strategy| {
         let commands = r#"
-            {"at": 2, "do": "cut", "groups": [["n0"], ["n1", "n2"]], "one_way": true}
-            {"at": 5, "do": "heal"}
+            {"at": 2, "do": "kill", "node": "n2"}
+            {"at": 4, "do": "cut", "groups": [["n1"], ["n2"]]}
+            {"at": 5, "do": "restart", "node": "n2"}
+            {"at": 7, "do": "heal"}
         "#;
         let node_names = ["n0", "n1", "n2"].map(str::to_owned);
         let schedule = Schedule::parse(commands, &node_names).expect("the schedule is valid");
         let (simulation, _) = cluster(1.into(), strategy, 3);
         let run = simulation
             .commands(schedule)
-            .run(load(3).time_limit(secs(6)));
+            .run(load(3).time_limit(secs(8)));
         analysis(&run).split_brain()
     };
-    assert!(split_brain(Strategy::Majority) > secs(1));
-    assert_eq!(split_brain(Strategy::Lease), ms(0));
+    assert!(split_brain(Variant::Majority) > ms(300));
+    assert_eq!(split_brain(Variant::Hardened), ms(0));
 }
 
 #[test]
 fn lease_strategy_tolerates_partition_and_pause() {
-    assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Isolate));
-    assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Pause));
+    assert!(!causes_split_brain(Variant::Hardened, LeaderFault::Isolate));
+    assert!(!causes_split_brain(Variant::Hardened, LeaderFault::Pause));
 }
