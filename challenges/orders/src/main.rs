@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use orders::archive::Directory;
-use orders::{Options, REQUEST_TIMEOUT, Strategy, Variant};
+use orders::{Options, REQUEST_TIMEOUT, Variant};
 use raft::{Disk, FileDisk, StartMode};
 
 /// A sharded order service that never oversells its stock.
@@ -53,7 +53,7 @@ struct Arguments {
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = parse_seconds)]
     idle: Duration,
 
-    /// Milliseconds after which a request times out.
+    /// Milliseconds after which a request times out. The lesson's steps and `simple` do not use it.
     #[arg(long, value_name = "MS", default_value_t = REQUEST_TIMEOUT.as_millis() as u64)]
     request_timeout: u64,
 }
@@ -69,7 +69,7 @@ fn main() -> ExitCode {
     if arguments.start.is_some()
         && !matches!(
             arguments.strategy,
-            Variant::Step(Strategy::OneLog | Strategy::Parts | Strategy::Sharded)
+            Variant::OneLog | Variant::Parts | Variant::Hardened
         )
     {
         let text = "--start needs a strategy that stores its data: one-log, parts or hardened";

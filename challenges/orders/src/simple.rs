@@ -11,6 +11,9 @@
 //! Nodes talk only to the two services, so this design tolerates partitions, pauses, and crashes of any number of
 //! nodes. It does not tolerate an outage of either service. It also does not scale: every node reads every entry, and
 //! the log is never shortened, so a restarted node must read all of it before it replies.
+//!
+//! A batch takes three or more round trips to the services, and each must be shorter than the call timeout of 1 s. From
+//! 500 ms of latency, no request succeeds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +27,7 @@ const READ_WINDOW: u64 = 100;
 /// The index of an entry in the log, which is also the entry's key in lin-kv.
 type Position = u64;
 
-/// The requests of one batch. An empty entry fills a hole.
+/// The requests of one batch.
 type Entry = Vec<Request>;
 
 /// A product, and how many of it an order asks for.
@@ -57,7 +60,7 @@ pub enum Request {
     },
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
     RestockOk,
@@ -80,7 +83,7 @@ pub enum Reply {
     },
 }
 
-#[derive(Clone, Copy, Default, PartialEq, Serialize)]
+#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OrderStatus {
     #[default]
@@ -90,7 +93,7 @@ pub enum OrderStatus {
     Paid,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentStatus {
     Held,
@@ -103,13 +106,13 @@ type Pending = (Request, oneshot::Sender<Result<Reply>>);
 
 /// A node that appends its clients' requests to the log in batches.
 #[derive(Default)]
-pub struct Orders {
+pub struct MyNode {
     /// The requests that have arrived since the current batch began.
     next_batch: RefCell<Vec<Pending>>,
     new_work: Notify,
 }
 
-impl Node for Orders {
+impl Node for MyNode {
     type Request = Request;
     type Reply = Reply;
 
@@ -141,6 +144,12 @@ impl Node for Orders {
                 }
             }
         }
+    }
+}
+
+impl MyNode {
+    pub fn new(_: &Context) -> Self {
+        Self::default()
     }
 }
 
@@ -222,7 +231,7 @@ fn read(position: Position, cx: &Context) -> glomers::Call<ReadOk> {
     cx.call("lin-kv", &json!({"type": "read", "key": position}))
 }
 
-/// The state machine. It uses no clock, randomness or messages, so its state depends only on the log.
+/// The state machine. It uses no clock, randomness or messages, so its state depends only on the requests.
 #[derive(Default)]
 struct Shop {
     products: BTreeMap<String, Product>,
@@ -341,5 +350,5 @@ impl Shop {
 }
 
 fn main() -> std::process::ExitCode {
-    run(|_| Orders::default())
+    run(MyNode::new)
 }

@@ -1,36 +1,44 @@
-//! The values of `--strategy`, in the order of the lesson (`README.md`).
+//! The values of `--strategy`, in the order of the lesson (`README.md`, and then `SHARDING.md`).
 
 use clap::ValueEnum;
-use clap::builder::PossibleValue;
 use glomers::{AnyNode, Context, Result};
 use raft::Disk;
 
 use crate::hardened::archive::Files;
+use crate::hardened::server::{Commit, Server};
+use crate::programs::{step1_one_node, step2_primary, step3_shared_log};
+use crate::watched::Watched;
 use crate::{Options, Orders, simple};
 
-/// How the shop replicates its stock and commits orders. Each strategy is a step of the lesson.
+/// A value of `--strategy`: a step of the lesson, one of the two complete solutions, or a variant of the hardened one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Strategy {
-    /// One node holds all the stock. The shop is unavailable if that node dies.
+#[non_exhaustive]
+pub enum Variant {
+    /// One node holds all the stock. Wrong: a crash loses everything.
     OneNode,
-    /// The node with the highest ID is the primary, and the others are backups. Wrong: a partition causes split brain.
+    /// The oldest live node is the primary, and the others are backups. Wrong: a partition causes split brain.
+    Primary,
+    /// All nodes share one log in lin-kv. Wrong: a crash can leave a hole that blocks the shop.
+    SharedLog,
+    /// The one-file solution: a shared log whose readers fill its holes.
+    Simple,
+    /// The hardened node with a primary that Bully elects, instead of Raft. Wrong: a partition causes split brain.
     Bully,
-    /// Each shard's primary is its first live replica. Wrong: a partition causes split brain.
+    /// The hardened node with each shard's first live replica as its primary. Wrong: a partition causes split brain.
     Ring,
-    /// Three nodes use Raft to replicate one log of all orders.
+    /// The hardened solution with one shard: three nodes use Raft to replicate one log of all orders.
     OneLog,
-    /// Each shard has a Raft log and sells its products independently. Wrong: an order can be partly filled.
+    /// The hardened solution without two-phase commit. Wrong: an order can be partly filled.
     Parts,
     /// The hardened solution: each shard reserves its products, and an order needs all of its reservations.
-    #[value(name = "hardened", alias = "sharded")]
-    Sharded,
+    #[value(alias = "sharded")]
+    Hardened,
 }
 
-impl Strategy {
-    /// Creates a node that follows this strategy.
+impl Variant {
+    /// Creates a node of this variant. The steps and the one-file solution ignore `options`.
     ///
-    /// The `storage` callback returns a disk for the Raft logs and an archive for old orders. Only the Raft-based
-    /// strategies call it.
+    /// `storage` returns a disk for the Raft logs and an archive for old orders. Only the variants with Raft call it.
     ///
     /// # Errors
     ///
@@ -40,82 +48,34 @@ impl Strategy {
         cx: &Context,
         storage: impl FnOnce() -> Result<(D, F)>,
         options: &Options,
-    ) -> Result<Orders> {
-        match self {
-            Self::OneNode => Ok(Orders::one_node(cx, options)),
-            Self::Bully => Ok(Orders::bully(cx, options)),
-            Self::Ring => Ok(Orders::ring(cx, options)),
-            Self::OneLog => {
-                let single_shard_options = Options {
-                    shards: 1,
-                    ..options.clone()
-                };
-                let (disk, files) = storage()?;
-                Orders::sharded(cx, disk, files, &single_shard_options)
-            }
-            Self::Parts => {
-                let (disk, files) = storage()?;
-                Orders::in_parts(cx, disk, files, options)
-            }
-            Self::Sharded => {
-                let (disk, files) = storage()?;
-                Orders::sharded(cx, disk, files, options)
-            }
-        }
-    }
-}
-
-/// A value of `--strategy`. Callers may match on [`Strategy`] exhaustively, so the one-file solution cannot be added there.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Variant {
-    /// A step of the lesson. The last step is the hardened solution.
-    Step(Strategy),
-    /// The one-file solution.
-    Simple,
-}
-
-impl ValueEnum for Variant {
-    /// The hardened solution comes last, where the book expects it.
-    fn value_variants<'a>() -> &'a [Self] {
-        &[
-            Self::Step(Strategy::OneNode),
-            Self::Step(Strategy::Bully),
-            Self::Step(Strategy::Ring),
-            Self::Step(Strategy::OneLog),
-            Self::Step(Strategy::Parts),
-            Self::Simple,
-            Self::Step(Strategy::Sharded),
-        ]
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        match self {
-            Self::Step(step) => step.to_possible_value(),
-            Self::Simple => Some(
-                PossibleValue::new("simple")
-                    .help("The one-file solution: all nodes share one log in lin-kv"),
-            ),
-        }
-    }
-}
-
-impl Variant {
-    /// Creates a node of this variant. The arguments and errors are those of [`Strategy::node`].
-    pub fn node<D: Disk, F: Files>(
-        self,
-        cx: &Context,
-        storage: impl FnOnce() -> Result<(D, F)>,
-        options: &Options,
     ) -> Result<AnyNode> {
-        self.create(Box::new(|strategy| strategy.node(cx, storage, options)))
+        let server = |options: &Options, commit| {
+            let (disk, files) = storage()?;
+            Server::new(cx, disk, files, options, commit)
+        };
+        self.create(cx, options, Box::new(server))
     }
 
     /// This function is not generic, so the nodes are compiled once, and not in every crate that creates one.
-    fn create(self, step: Box<dyn FnOnce(Strategy) -> Result<Orders> + '_>) -> Result<AnyNode> {
-        match self {
-            Self::Step(strategy) => step(strategy).map(AnyNode::new),
-            Self::Simple => Ok(AnyNode::new(simple::Orders::default())),
-        }
+    fn create(self, cx: &Context, options: &Options, server: MakeServer<'_>) -> Result<AnyNode> {
+        Ok(match self {
+            Self::OneNode => AnyNode::new(step1_one_node::MyNode::new(cx)),
+            Self::Primary => AnyNode::new(Watched(step2_primary::MyNode::new(cx))),
+            Self::SharedLog => AnyNode::new(step3_shared_log::MyNode::new(cx)),
+            Self::Simple => AnyNode::new(simple::MyNode::new(cx)),
+            Self::Bully => AnyNode::new(Orders::bully(cx, options)),
+            Self::Ring => AnyNode::new(Orders::ring(cx, options)),
+            Self::OneLog => {
+                let options = Options {
+                    shards: 1,
+                    ..options.clone()
+                };
+                AnyNode::new(server(&options, Commit::Atomic)?)
+            }
+            Self::Parts => AnyNode::new(server(options, Commit::InParts)?),
+            Self::Hardened => AnyNode::new(server(options, Commit::Atomic)?),
+        })
     }
 }
+
+type MakeServer<'a> = Box<dyn FnOnce(&Options, Commit) -> Result<Server> + 'a>;

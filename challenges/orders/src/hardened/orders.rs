@@ -1,4 +1,4 @@
-//! The coordinator of two-phase commit, as used by the final solution.
+//! The coordinator of two-phase commit.
 //!
 //! Products are partitioned across shards. Each order also has a *home shard*, which stores the decision to accept or
 //! reject the order. When a node receives an order from a client, that node becomes the order's coordinator. It runs

@@ -7,10 +7,10 @@ use std::time::Duration;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::workload;
-use glomers::{Context, Result};
-pub use orders::Strategy;
+use glomers::{AnyNode, Context, Result};
+use orders::Options;
+pub use orders::Variant;
 use orders::archive::MemoryFiles;
-use orders::{Options, Orders};
 use raft::Disks;
 
 /// The latency of a message.
@@ -21,20 +21,20 @@ pub const SYNC_TIME: Duration = ms(1);
 
 /// Returns a node factory. The nodes keep their Raft logs on `disks`. They archive old orders to in-memory files.
 pub fn node_factory(
-    strategy: Strategy,
+    strategy: Variant,
     options: Options,
     disks: Disks,
-) -> impl Fn(&Context) -> Result<Orders> + Clone + use<> {
+) -> impl Fn(&Context) -> Result<AnyNode> + Clone + use<> {
     node_factory_with_files(strategy, options, disks, MemoryFiles::new(SYNC_TIME))
 }
 
 /// Like `node_factory`, but the nodes archive old orders to `files`.
 pub fn node_factory_with_files(
-    strategy: Strategy,
+    strategy: Variant,
     options: Options,
     disks: Disks,
     files: MemoryFiles,
-) -> impl Fn(&Context) -> Result<Orders> + Clone + use<> {
+) -> impl Fn(&Context) -> Result<AnyNode> + Clone + use<> {
     move |cx: &Context| {
         let storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));
         strategy.node(cx, storage, &options)
@@ -44,7 +44,7 @@ pub fn node_factory_with_files(
 /// Creates a cluster of five nodes, with [`LATENCY`] between them.
 pub fn cluster(
     seed: impl Into<eddy_harness::seed::Seed>,
-    strategy: Strategy,
+    strategy: Variant,
     options: Options,
 ) -> Simulation {
     cluster_with_size(5, seed, strategy, options)
@@ -54,7 +54,7 @@ pub fn cluster(
 pub fn cluster_with_size(
     count: usize,
     seed: impl Into<eddy_harness::seed::Seed>,
-    strategy: Strategy,
+    strategy: Variant,
     options: Options,
 ) -> Simulation {
     Simulation::new(seed)

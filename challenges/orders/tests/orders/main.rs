@@ -2,6 +2,7 @@
 
 mod adversary;
 mod cluster;
+mod compat;
 mod cost;
 mod data_dir;
 mod elastic;

@@ -4,9 +4,9 @@
 use eddy_harness::nemesis::{Fault, Kill, Target};
 use eddy_harness::simulation::{Load, Simulation, for_seeds, ms, secs};
 use eddy_harness::workload;
-use glomers::{Context, Result};
+use glomers::{AnyNode, Context, Result};
 use orders::archive::MemoryFiles;
-use orders::{Options, Orders, Strategy};
+use orders::{Options, Orders, Variant};
 use raft::{Disks, MemoryDisk};
 use tokio::time::sleep;
 
@@ -17,11 +17,11 @@ use raft_test_support::disk_loss::{
 };
 use test_support::recovery::{Bounds, assert_recovers};
 
-fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
+fn node(cx: &Context, disk: MemoryDisk) -> Result<AnyNode> {
     // In the disk-loss tests, the node loses its disk on every restart. The disk would also hold the node's archive of
     // old orders, so start with an empty set of archive files.
     let storage = || Ok((disk, MemoryFiles::default().of(cx.id())));
-    Strategy::Sharded.node(cx, storage, &Options::default())
+    Variant::Hardened.node(cx, storage, &Options::default())
 }
 
 fn load() -> Load {
@@ -31,7 +31,7 @@ fn load() -> Load {
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let cluster = |seed, &node_count: &usize| {
-        cluster_with_size(node_count, seed, Strategy::Sharded, Options::default())
+        cluster_with_size(node_count, seed, Variant::Hardened, Options::default())
     };
     assert_recovers(&Bounds::WITH_LEADER, &[3], cluster, |_| load());
 }

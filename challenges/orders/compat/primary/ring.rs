@@ -1,14 +1,12 @@
-//! Not a step of the lesson: sharding without consensus, which `DESIGN.md` compares with the steps.
+//! Sharding without consensus. A consistent-hash ring assigns products to shards. Each shard has an ordered list of
+//! member nodes, and the first live member is the primary.
 //!
-//! A variant of the lesson's step 2 (primary-backup replication). A consistent-hash ring assigns products to shards.
-//! Each shard has an ordered list of member nodes, and the first live member is the primary.
-//!
-//! **Wrong**, like step 2: during a partition, each side has its own primary, so the same item can be sold twice. A
+//! **Wrong**: during a partition, each side has its own primary, so the same item can be sold twice. A
 //! crash can also lose an order, because the primary replies without waiting for the backups.
 
 use glomers::prelude::*;
 
-use crate::programs::primary::{ExecutedCommand, PrimaryBackup, Step};
+use super::{ExecutedCommand, PrimaryBackup, Step};
 
 /// Chooses a shard's first live member to be the primary.
 pub(crate) struct FirstLive;

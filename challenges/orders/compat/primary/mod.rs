@@ -1,13 +1,15 @@
 //! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands and
 //! forwards them to the backups.
 //!
-//! Two steps of the lesson, `bully` and `ring`, use this module. Each implements [`Step`] to choose the primary and to
+//! Two strategies, `bully` and `ring`, use this module. Each implements [`Step`] to choose the primary and to
 //! decide when the client gets its reply.
 //!
-//! Both steps assume that a silent node has crashed. A partition can therefore cause split brain: two primaries sell
+//! Both assume that a silent node has crashed. A partition can therefore cause split brain: two primaries sell
 //! the same items. When the partition heals, one primary discards its state and adopts the other primary's state.
 
+pub(super) mod bully;
 mod replica;
+pub(super) mod ring;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -15,7 +17,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use leader_election::bully;
 use rand::RngExt;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -82,7 +83,7 @@ struct PrimaryOk {
     answer: Answer,
 }
 
-/// The behavior that differs between the lesson's steps: which node is the primary, and when a client gets its reply.
+/// The behavior that differs between the two strategies: which node is the primary, and when a client gets its reply.
 pub(crate) trait Step: 'static {
     /// Returns which of a shard's `members` this node believes to be the primary, or `None` if it knows of no primary.
     fn primary(&self, replicas: &PrimaryBackup, members: &[NodeId], cx: &Context)
@@ -100,7 +101,7 @@ pub(crate) trait Step: 'static {
     fn join_cluster(&self, replicas: &PrimaryBackup, cx: &Context);
 
     /// Handles a message of the Bully algorithm.
-    fn receive_bully(&self, _cx: &Context, _message: bully::Message) {}
+    fn receive_bully(&self, _cx: &Context, _message: leader_election::bully::Message) {}
 }
 
 /// A command that the primary has executed but not yet replicated.
@@ -152,7 +153,7 @@ impl PrimaryBackup {
     }
 
     /// Handles a message of the Bully algorithm.
-    pub(crate) fn receive_bully(&self, cx: &Context, message: bully::Message) {
+    pub(crate) fn receive_bully(&self, cx: &Context, message: leader_election::bully::Message) {
         if self.0.is_ready.get() {
             self.0.step.receive_bully(cx, message);
         }

@@ -1,4 +1,4 @@
-//! Step 2 of the lesson: primary-backup replication. The live node with the highest ID is the primary.
+//! Primary-backup replication in which the live node with the highest ID is the primary.
 //!
 //! **Wrong** during a partition: each side assumes that the other side has crashed, and elects its own primary. The two
 //! primaries can then sell the same item twice.
@@ -9,7 +9,7 @@ use glomers::prelude::*;
 use leader_election::Bully;
 use leader_election::bully::Message;
 
-use crate::programs::primary::{ExecutedCommand, PrimaryBackup, Step};
+use super::{ExecutedCommand, PrimaryBackup, Step};
 
 /// Chooses the primary with the Bully leader election algorithm.
 pub(crate) struct HighestId(Rc<Bully>);

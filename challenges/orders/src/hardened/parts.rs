@@ -1,5 +1,5 @@
-//! Step 4 of the lesson: each shard has its own Raft log. An order is split into *parts*, one for each shard that holds
-//! any of the ordered products. Each shard sells its part independently.
+//! Sharding without two-phase commit, for `--strategy parts`. An order is split into *parts*, one for each shard that
+//! holds any of the ordered products. Each shard sells its part independently.
 //!
 //! **Wrong**: there is no atomic commit. If one shard is out of stock, the order is rejected, but the other shards sell
 //! their parts anyway.
