@@ -8,7 +8,7 @@ use jobs::Variant;
 /// A load balancer that distributes jobs across all nodes.
 #[derive(Parser)]
 struct Arguments {
-    /// How to choose the worker for a job.
+    /// The step of the lesson, the one-file solution, or the policy of the hardened balancer, to run.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "hardened")]
     strategy: Variant,
 }

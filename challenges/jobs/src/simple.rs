@@ -12,8 +12,12 @@
 //! before it moved. Nothing is stored, so a node that restarts forgets which jobs it ran, and loses the jobs of the
 //! clients that were waiting for it.
 //!
-//! A job stays in a live worker's queue even if a slot is free elsewhere. Short jobs therefore wait behind long ones,
-//! and a node that was cut off works through its backlog alone. A worker keeps the ID of every job that it ran.
+//! A job stays in a live worker's queue even if a slot is free elsewhere, so short jobs wait behind long ones. A job
+//! that takes more than a second is confirmed only by the next retry, up to a second after it has finished. A worker
+//! keeps the ID of every job that it ran.
+//!
+//! A node that is cut off has only its own slots, and never sheds load. Under the default load, the busiest node then
+//! falls so far behind that all of its clients time out, and it works through that backlog alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -84,7 +88,7 @@ struct Peer {
     silent_intervals: u32,
 }
 
-pub struct Balancer {
+pub struct MyNode {
     live_peers: RefCell<BTreeMap<NodeId, Peer>>,
     capacity: Cell<Capacity>,
     /// Has one permit per free slot. Jobs get their permits in the order in which they arrived.
@@ -94,7 +98,7 @@ pub struct Balancer {
     finished_jobs: RefCell<BTreeSet<String>>,
 }
 
-impl Node for Balancer {
+impl Node for MyNode {
     type Request = Request;
     type Reply = Option<Reply>;
 
@@ -146,7 +150,7 @@ impl Node for Balancer {
     }
 }
 
-impl Balancer {
+impl MyNode {
     pub fn new(_: &Context) -> Self {
         Self {
             live_peers: RefCell::default(),
@@ -261,5 +265,5 @@ impl Balancer {
 }
 
 fn main() -> std::process::ExitCode {
-    run(Balancer::new)
+    run(MyNode::new)
 }

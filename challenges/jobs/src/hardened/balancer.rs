@@ -13,9 +13,10 @@ use glomers::prelude::*;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep_until};
 
-use crate::PeerRequest;
 use crate::hardened::intake::{Intake, WorkerIndex};
-use crate::hardened::message::{Answer, Attempt, Capacity, JobId, Mode, Outcome, Report, Run};
+use crate::hardened::message::{
+    Answer, Attempt, Capacity, JobId, Mode, Outcome, PeerRequest, Report, Run,
+};
 use crate::hardened::peer::{DecayingCount, Peer};
 use crate::hardened::policy::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 use crate::hardened::worker::Worker;

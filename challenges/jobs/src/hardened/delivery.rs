@@ -15,9 +15,8 @@ use std::time::Duration;
 use glomers::Result;
 use tokio::time::Instant;
 
-use crate::PeerRequest;
 use crate::hardened::balancer::{Assignment, Balancer};
-use crate::hardened::message::{Answer, Attempt, Mode, Outcome, Run, StatusQuery};
+use crate::hardened::message::{Answer, Attempt, Mode, Outcome, PeerRequest, Run, StatusQuery};
 use crate::hardened::policy::Job;
 use crate::hardened::polling::{AttemptResult, OVERDUE_AFTER, poll_job_status};
 use crate::hardened::worker::{JobStatus, Refusal};

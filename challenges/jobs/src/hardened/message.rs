@@ -138,6 +138,16 @@ pub enum Outcome {
     Alive,
 }
 
+/// The requests that nodes send to each other.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub(crate) enum PeerRequest {
+    Run(Run),
+    Ask(StatusQuery),
+    Probe(Report),
+    Report(Report),
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

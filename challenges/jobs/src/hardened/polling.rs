@@ -7,10 +7,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::PeerRequest;
 use crate::hardened::balancer::Balancer;
 use crate::hardened::health::MAX_MISSED_REPLIES;
-use crate::hardened::message::{Answer, Attempt, JobId, Outcome, StatusQuery};
+use crate::hardened::message::{Answer, Attempt, JobId, Outcome, PeerRequest, StatusQuery};
 use crate::hardened::peer::Peer;
 
 /// A job becomes overdue this long after its reply was expected.

@@ -1,11 +1,45 @@
-//! Tests the strengths and weaknesses of the load-balancing policies. Each policy is one *step* of the lesson in this
-//! crate's README. The tests that inject faults are in module `policies`.
+//! Tests what each step of the lesson achieves and how it fails, and compares the policies of its closing section.
 
-use eddy_harness::simulation::secs;
+use eddy_harness::nemesis::{Fault, Kill, Target};
+use eddy_harness::net::Latency;
+use eddy_harness::seed::Seed;
+use eddy_harness::simulation::{Simulation, secs};
 use eddy_harness::workload::JobsAnalysis;
+use glomers::Context;
+use jobs::Variant;
 use jobs::policy::Kind;
 
-use crate::cluster::{Scenario, analysis, cluster, load};
+use crate::cluster::{LATENCY, NODES, Scenario, analysis, cluster, load};
+
+fn step_cluster(step: Variant) -> Simulation {
+    Simulation::new(Seed(1))
+        .nodes(NODES, move |cx: &Context| step.node(cx))
+        .latency(Latency::constant(LATENCY))
+}
+
+#[test]
+fn second_sample_keeps_small_workers_from_being_overloaded() {
+    let [one, two] = [Variant::OneSample, Variant::TwoSamples].map(|step| {
+        let run = step_cluster(step).run(load(Scenario::Unequal, 0.7).time_limit(secs(6)));
+        run.assert_valid();
+        analysis(&run).slowdown(0.99).expect("jobs ran")
+    });
+    assert!(one > 100.0 && two < 50.0, "{one} and {two}");
+}
+
+/// All jobs arrive at n0, so no client depends on the dead node itself.
+#[test]
+fn dead_worker_loses_jobs_unless_they_move() {
+    let [without_moving, with_moving] = [Variant::TwoSamples, Variant::Simple].map(|step| {
+        let load = load(Scenario::Equal, 0.3).option("skew", 1.0);
+        let run = step_cluster(step)
+            .nemesis(Kill::of(Target::Node(3)).between(secs(1), secs(3)))
+            .run(load.time_limit(secs(5)).fault_free_tail(secs(0)));
+        analysis(&run).unanswered()
+    });
+    assert!(without_moving > 0);
+    assert_eq!(with_moving, 0);
+}
 
 /// Returns the analysis of a run whose load is 70% of the cluster's capacity.
 fn analyze(policy: Kind, scenario: Scenario) -> JobsAnalysis {
@@ -23,15 +57,15 @@ fn p99_slowdown(policy: Kind, scenario: Scenario) -> f64 {
     slowdown.expect("jobs ran")
 }
 
-/// Compares each step's slowdown with the slowdown of a central scheduler, which has one queue for all workers.
+/// Compares each policy's slowdown with the slowdown of a central scheduler, which has one queue for all workers.
 ///
 /// The `two-choices` policy assigns each job to one worker's queue as soon as the job arrives. A job can then wait
 /// there while another worker is idle, so this policy is much slower than the central scheduler. The `hardened` policy is
 /// nearly as fast as the central scheduler.
 #[test]
-fn each_step_lowers_p99_slowdown() {
-    let steps = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];
-    let ratios_to_central = steps.map(|policy| {
+fn each_policy_lowers_p99_slowdown() {
+    let policies = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];
+    let ratios_to_central = policies.map(|policy| {
         let ratio = analyze(policy, Scenario::Equal).ratio_to_central();
         ratio.expect("jobs ran")
     });

@@ -1,4 +1,4 @@
-//! Step 3 of the lesson, `two-choices`: choose the less loaded of two random workers.
+//! The `two-choices` policy, which chooses the less loaded of two random workers.
 //!
 //! A worker has one or more *slots*, and each slot runs one job at a time. The worker's *load* is its number of jobs
 //! per slot. Nodes learn about the load from reports that the workers send.

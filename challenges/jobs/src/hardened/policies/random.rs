@@ -1,4 +1,4 @@
-//! Step 1 of the lesson, `random`: choose a worker uniformly at random.
+//! The `random` policy, which chooses a worker uniformly at random.
 //!
 //! This policy needs no state, and balances the load well if jobs are numerous, short and similar. It ignores how busy
 //! and how powerful each worker is. A weak worker gets as many jobs as a strong one, and can stay overloaded.

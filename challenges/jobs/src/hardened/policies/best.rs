@@ -1,5 +1,5 @@
-//! Step 4 of the lesson, `hardened`: jobs stay unassigned until a slot is free, and short jobs go first. Every node is also
-//! a worker. A worker has one or more *slots*, and each slot runs one job at a time.
+//! The default policy, `hardened`: jobs stay unassigned until a slot is free, and short jobs go first. Every node is
+//! also a worker. A worker has one or more *slots*, and each slot runs one job at a time.
 //!
 //! - *Late binding*: a waiting job is not tied to a worker, so it can take a slot that becomes free anywhere. The node
 //!   uses job sizes to predict when a slot will become free, and sends the job just in time.

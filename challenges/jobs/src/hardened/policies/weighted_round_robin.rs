@@ -1,5 +1,3 @@
-//! Not a step of the lesson: a common policy that `DESIGN.md` compares with the steps.
-//!
 //! The `weighted-round-robin` policy, which cycles through the workers but favors those with a higher *weight*. A
 //! worker's weight is its number of *slots*, and each slot runs one job at a time.
 //!

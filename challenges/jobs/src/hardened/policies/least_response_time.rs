@@ -1,5 +1,3 @@
-//! Not a step of the lesson: a common policy that `DESIGN.md` compares with the steps.
-//!
 //! The `least-response-time` policy, which prefers workers that have recently responded quickly.
 //!
 //! Like the load balancers in Finagle and Linkerd, the policy chooses the worker with the lowest

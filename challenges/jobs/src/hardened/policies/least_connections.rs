@@ -1,5 +1,3 @@
-//! Not a step of the lesson: a common policy that `DESIGN.md` compares with the steps.
-//!
 //! The `least-connections` policy, which chooses the worker with the fewest outstanding jobs from this node.
 //!
 //! A job is *outstanding* from the time it is sent until the worker reports it as finished. Outstanding jobs accumulate

@@ -1,4 +1,4 @@
-//! Step 2 of the lesson, `round-robin`: choose each worker in turn. Every node is also a worker.
+//! The `round-robin` policy, which chooses each worker in turn. Every node is also a worker.
 //!
 //! This policy gives every worker the same *number* of jobs, which is enough if all jobs and all workers are alike. It
 //! ignores job sizes and worker capacities. Each node cycles through the workers independently of the other nodes.
