@@ -2,7 +2,7 @@
 //!
 //! A command's comment starts with its result: an assessment (`solved`, `not solved` or `inconclusive`) or, where only
 //! the checker tells two steps apart, a verdict (`valid` or `invalid`). It ends with `needs Eddy` if Maelstrom cannot
-//! run the test, or would not see the failure.
+//! run the test, or would not see the failure. A lesson whose workload only Eddy has says that once instead.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use tempfile::TempDir;
 
 use crate::compile::{compile_in_starter, eddy};
 use crate::lesson_steps::{Command, Step, all_pages};
-use crate::suites::{runs_on_maelstrom, suites};
+use crate::suites::{MAELSTROM_WORKLOADS, runs_on_maelstrom, suites};
 
 const NEEDS_EDDY: &str = ", needs Eddy";
 
@@ -86,6 +86,15 @@ fn only_eddy_rejects(challenge: &Value) -> bool {
             .any(misses_limit)
 }
 
+/// Returns whether a reader knows that a command needs Eddy, from its comment or from its workload.
+fn is_marked(command: &Command) -> bool {
+    let name = command.line.split_whitespace().nth(2).unwrap();
+    command.comment.ends_with(NEEDS_EDDY)
+        || suites()
+            .iter()
+            .any(|suite| suite.name == name && !MAELSTROM_WORKLOADS.contains(&&*suite.bin))
+}
+
 /// Returns the first command that rejects `before` and accepts `after`, as each of the two steps shows it.
 fn fix<'a>(before: &'a Step, after: &'a Step) -> Option<[&'a Command; 2]> {
     after.commands.iter().find_map(|accepts| {
@@ -126,7 +135,7 @@ impl Reader {
         let challenges = report["challenges"].as_array().unwrap();
         if Claim::of(command) == Claim::NotSolved
             && challenges.iter().any(only_eddy_rejects)
-            && !command.comment.ends_with(NEEDS_EDDY)
+            && !is_marked(command)
         {
             return Err(format!(
                 "{}: the comment of `{arguments}` should end with `{NEEDS_EDDY}`",
@@ -237,16 +246,13 @@ fn each_step_shows_a_test_and_each_fix_one_that_rejects_the_step_before() {
 fn test_that_maelstrom_cannot_run_is_marked() {
     let suites = suites();
     for step in all_pages().iter().flatten() {
-        for Command { line, comment, .. } in &step.commands {
+        for command in &step.commands {
+            let line = &command.line;
             let name = line.split_whitespace().nth(2).unwrap();
             let suite = suites.iter().find(|suite| suite.name == name);
             let runs =
                 runs_on_maelstrom(line) && suite.is_none_or(|it| runs_on_maelstrom(&it.options));
-            assert!(
-                runs || comment.ends_with(NEEDS_EDDY),
-                "{}: {line}",
-                step.title
-            );
+            assert!(runs || is_marked(command), "{}: {line}", step.title);
         }
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::program::Program;
 
 /// The challenges whose steps are not programs for the Rust starter.
-const NOT_TYPED_ALONG: [&str; 4] = ["echo", "jobs", "leader-election", "orders"];
+const NOT_TYPED_ALONG: [&str; 1] = ["echo"];
 
 /// A numbered section with code, or "The one-file solution" if the reader can type and test it.
 pub struct Step {
