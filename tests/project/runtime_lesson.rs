@@ -69,6 +69,14 @@ fn following_the_lesson_produces_the_runtime() {
 }
 
 #[test]
+fn example_of_futures_and_tasks_compiles() {
+    let mut project = Project::default();
+    project.follow(LESSON);
+    let source = project.file("src/bin/naps.rs").source();
+    Runtime::compile("naps", "").compile_node("naps", &source);
+}
+
+#[test]
 fn each_step_fails_a_challenge_and_then_passes_it() {
     let mut project = Project::default();
     let steps: Vec<Vec<Test>> = LESSON

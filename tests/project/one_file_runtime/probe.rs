@@ -9,6 +9,7 @@ enum Request {
     Panic,
     Ignore,
     BadReply,
+    RawReply { value: Value },
     Call { limit_ms: u64 },
     DropCall,
     Retry,
@@ -19,6 +20,8 @@ enum Request {
 enum Reply {
     Ok(Number),
     Unserializable(Vec<u8>),
+    #[serde(untagged)]
+    Raw(Value),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -41,6 +44,7 @@ impl Node for Probe {
             Request::Panic => panic!("on request"),
             Request::Ignore => return Ok(None),
             Request::BadReply => return Ok(Some(Reply::Unserializable(Vec::new()))),
+            Request::RawReply { value } => return Ok(Some(Reply::Raw(value))),
             Request::Call { limit_ms } => call(Duration::from_millis(limit_ms)).await?,
             Request::DropCall => {
                 drop(call(Duration::MAX));

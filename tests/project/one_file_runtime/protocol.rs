@@ -102,6 +102,9 @@ fn failed_request_gets_an_error_and_the_node_continues() {
     for (request, code) in [
         (json!({"type": "panic"}), 13),
         (json!({"type": "bad_reply"}), 13),
+        (json!({"type": "raw_reply", "value": "{text}"}), 13),
+        (json!({"type": "raw_reply", "value": [1]}), 13),
+        (json!({"type": "raw_reply", "value": 7}), 13),
         (json!({"type": "shout"}), 10),
         (json!({"type": "double", "number": "two"}), 12),
         (json!({"type": 1}), 12),
