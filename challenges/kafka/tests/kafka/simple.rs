@@ -56,3 +56,31 @@ fn offsets_committed_during_a_partition_reach_every_node() {
     assert!(run.net().dropped > 0, "the partition dropped no messages");
     assert_eq!(listed_offsets[..3], vec![json!({"a": 5, "b": 1}); 3]);
 }
+
+#[test]
+fn lasting_partition_does_not_raise_the_number_of_batches() {
+    let commands = r#"
+        {"at": 1, "do": "cut", "groups": [["n0"], ["n1", "n2"]]}
+        {"at": 20, "do": "heal"}
+    "#;
+    let node_names = ["n0", "n1", "n2"].map(str::to_owned);
+    let run = Simulation::new(Seed(1))
+        .nodes(3, node)
+        .latency(Latency::constant(ms(10)))
+        .commands(Schedule::parse(commands, &node_names).unwrap())
+        .record_all_messages()
+        .run(load(3, 50.0).concurrency(30).time_limit(secs(22)));
+    run.assert_valid();
+    let batches_from = |start| {
+        let window = secs(start)..secs(start + 5);
+        let events = run.journal().events().iter();
+        events
+            .filter(|event| event.kind == EventKind::Send && window.contains(&event.time))
+            .filter(|event| event.message.body.contains(r#""replicate""#))
+            .count()
+    };
+    // Each of the three nodes sends each of its two peers at most one batch per second.
+    for count in [batches_from(3), batches_from(15)] {
+        assert!((1..=3 * 2 * 5).contains(&count), "{count} batches");
+    }
+}
