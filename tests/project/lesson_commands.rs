@@ -24,6 +24,7 @@ const STEPS_WITHOUT_A_FIX: &[(&str, &str)] = &[
     ("broadcast: The one-file solution", "cheaper"),
     ("g-counter: 4.", "cheaper"),
     ("g-counter: 5.", "cheaper"),
+    ("g-counter: The one-file solution", "cheaper"),
     ("g-set: The one-file solution", "cheaper"),
     ("kafka: 4.", "cheaper"),
     ("kafka: The one-file solution", "cheaper"),

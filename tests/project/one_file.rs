@@ -91,6 +91,10 @@ fn lesson_followed_to_its_one_file_solution_runs_in_the_starter() {
     let reply = last_step_reply("broadcast", &requests);
     assert_eq!(reply["messages"], json!([7]));
 
+    let add = json!({"type": "add", "delta": 7});
+    let reply = last_step_reply("g-counter", &[add, json!({"type": "read"})]);
+    assert_eq!(reply["value"], 7);
+
     let send = json!({"type": "send", "key": "a", "msg": 7});
     let poll = json!({"type": "poll", "offsets": {"a": 0}});
     let reply = last_step_reply("kafka", &[send, poll]);

@@ -9,11 +9,15 @@
 //! of the cache therefore begins with a write.
 //!
 //! Nodes talk only to seq-kv, so every acknowledged add survives partitions, pauses and crashes.
-//! Adds fail while seq-kv is down. If the network duplicates a compare-and-set, the second copy
-//! fails. If its error arrives before the success reply, the node retries and the add counts twice.
-//! Concurrent adds at one node are correct, but they slow each other down. A refresh reads the keys
-//! one by one, so the final reads of N nodes can be stale if a message takes longer than
-//! 1.5 s / (N + 1), or longer than 400 ms.
+//! The design has these limits:
+//!
+//! - Adds fail while seq-kv is down. Concurrent adds at one node slow each other down.
+//! - A restarted node has an empty cache, so its reads can drop to 0 until its first refresh. That
+//!   refresh starts with the node's first request, or after 5 s.
+//! - If the network duplicates a compare-and-set, the second copy fails. If its error arrives
+//!   before the success reply, the node retries and the add counts twice.
+//! - A refresh reads the keys one by one, so the final reads of N nodes can be stale if a message
+//!   takes longer than 1.5 s / (N + 1), or longer than 400 ms.
 
 use std::collections::BTreeMap;
 
