@@ -17,7 +17,7 @@ struct Mistake {
     symptom: &'static str,
 }
 
-const MISTAKES: [Mistake; 6] = [
+const MISTAKES: [Mistake; 10] = [
     Mistake {
         correct: "prev_log_index: next_index - 1,",
         wrong: "prev_log_index: next_index,",
@@ -39,14 +39,35 @@ const MISTAKES: [Mistake; 6] = [
         symptom: "a new term kept the old vote",
     },
     Mistake {
-        correct: "let result = self.server.borrow_mut().propose(",
-        wrong: "let mut server = self.server.borrow_mut(); let result = server.propose(",
-        symptom: "borrowed",
+        correct: "let result = self.server().propose(",
+        wrong: "let mut server = self.server(); let result = server.propose(",
+        symptom: "the server is borrowed across an await",
     },
     Mistake {
         correct: "drop(self.clients.split_off(&index));",
         wrong: "",
         symptom: "a client waits for an entry that is gone",
+    },
+    Mistake {
+        correct: "let is_from_leader = rpc.term == self.current_term;",
+        wrong: "let is_from_leader = true;",
+        symptom: "acted on an old message",
+    },
+    // The remaining mistakes harm only liveness.
+    Mistake {
+        correct: "if vote_granted {",
+        wrong: "self.timer = election_timeout(cx); if vote_granted {",
+        symptom: "an election was put off",
+    },
+    Mistake {
+        correct: "theirs >= ours",
+        wrong: "theirs.0 >= ours.0 && theirs.1 >= ours.1",
+        symptom: "a vote was refused without a reason",
+    },
+    Mistake {
+        correct: "Role::Follower | Role::Candidate =>",
+        wrong: "Role::Candidate => {} Role::Follower =>",
+        symptom: "the timer has stopped",
     },
 ];
 
@@ -58,7 +79,7 @@ fn each_raft_mistake_changes_one_place() {
 }
 
 #[test]
-#[ignore = "compiles and simulates six programs; `make ci` runs it"]
+#[ignore = "compiles and simulates ten programs; `make ci` runs it"]
 fn raft_with_a_mistake_is_not_solved_and_names_the_invariant() {
     if !can_simulate() {
         return skipped("the lessons' commands need ptrace on Linux");

@@ -7,7 +7,10 @@ use std::pin::pin;
 use glomers::AnyNode;
 use glomers::prelude::*;
 
-use crate::simple::{MyNode, Reply, Request, Role};
+use crate::simple::{Entry, MyNode, Operation, Reply, Request, Role, Server};
+
+/// How many entries at the end of a Raft log Eddy gets to see.
+const SHOWN_ENTRIES: usize = 12;
 
 /// Returns a node that behaves like `node`, and calls `report` whenever its background task has run.
 pub(crate) fn watched<N: Node>(node: N, report: fn(&N, &Context)) -> AnyNode {
@@ -29,6 +32,28 @@ pub(crate) fn show_replica(
             .collect();
         json!({ "role": role, "view": view, "has": labels })
     });
+}
+
+/// Returns the state of a Raft server that Eddy draws, and compares with that of the other servers.
+fn raft_state(server: &Server) -> Value {
+    let entries = &server.log[1..];
+    let omitted = entries.len().saturating_sub(SHOWN_ENTRIES);
+    let describe = |entry: &Entry| json!({"entry": label(&entry.operation), "term": entry.term});
+    json!({
+        "role": format!("{:?}", server.role).to_lowercase(),
+        "term": server.current_term,
+        "log": entries[omitted..].iter().map(describe).collect::<Value>(),
+        "before": omitted,
+        "committed": server.commit_index,
+    })
+}
+
+fn label(operation: &Operation) -> String {
+    match operation {
+        Operation::Read { key } => format!("{key}?"),
+        Operation::Write { key, value } => format!("{key}={value}"),
+        Operation::Cas { key, from, to } => format!("{key}={from}→{to}"),
+    }
 }
 
 /// Runs `task`, and calls `after_poll` each time the task has been polled.
@@ -73,7 +98,7 @@ impl Watched {
         let raft = MyNode::new(cx);
         // The book's readers can restart nodes, which breaks the invariants. In WebAssembly, a panic would end the whole
         // simulation.
-        raft.server.borrow_mut().skips_checks = cfg!(target_family = "wasm");
+        raft.server().monitor.is_lenient = cfg!(target_family = "wasm");
         Self {
             raft,
             skips_term_check: false,
@@ -84,7 +109,7 @@ impl Watched {
     /// entry from an earlier term. Such an entry can still be overwritten, as in Figure 8 of the paper.
     pub fn without_term_check(cx: &Context) -> Self {
         let raft = MyNode::new(cx);
-        raft.server.borrow_mut().skips_checks = true;
+        raft.server().monitor.is_lenient = true;
         Self {
             raft,
             skips_term_check: true,
@@ -94,12 +119,12 @@ impl Watched {
     /// Reports the node's state, even before its first change. If the Figure 8 bug is enabled, a leader first commits
     /// every entry that a quorum has stored.
     fn after_poll(&self, cx: &Context) {
-        let mut server = self.raft.server.borrow_mut();
+        let mut server = self.raft.server();
         if self.skips_term_check && server.role == Role::Leader {
             let index = server.quorum_index(cx);
             server.commit(index);
         }
-        cx.show(|| server.picture());
+        cx.show(|| raft_state(&server));
     }
 }
 

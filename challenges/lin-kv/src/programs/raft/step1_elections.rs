@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, TryLockError};
 
 use glomers::prelude::*;
 
@@ -32,8 +33,8 @@ pub struct Server {
     /// On a candidate: the servers that have voted for it.
     votes: BTreeSet<NodeId>,
 
-    /// The state at the last checkpoint.
-    status: Status,
+    /// For the checks at the end of the file. Raft does not need it.
+    pub monitor: Monitor,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -87,38 +88,32 @@ pub struct AppendEntriesReply {
 
 impl Server {
     /// Grants at most one vote per term (§5.2).
-    fn on_request_vote(&mut self, rpc: RequestVote, cx: &Context) {
+    fn on_request_vote(&mut self, rpc: &RequestVote, cx: &Context) -> RequestVoteReply {
         self.observe_term(rpc.term, cx);
         let candidate = NodeId::from(cx.sender());
         let can_vote = self.voted_for.is_none() || self.voted_for.as_ref() == Some(&candidate);
 
         let vote_granted = rpc.term == self.current_term && can_vote;
         if vote_granted {
-            self.check_current(rpc.term);
             self.voted_for = Some(candidate);
             self.timer = election_timeout(cx);
         }
         self.checkpoint("on_request_vote", cx);
-        let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
-        assert!(!vote_granted || is_recorded, "a vote was not recorded");
         let term = self.current_term;
-        let reply = RequestVoteReply { term, vote_granted };
-        cx.send(cx.sender(), &Request::RequestVoteReply(reply));
+        RequestVoteReply { term, vote_granted }
     }
 
     /// Accepts the sender as leader if `rpc.term` is current (§5.2).
-    fn on_append_entries(&mut self, rpc: AppendEntries, cx: &Context) {
+    fn on_append_entries(&mut self, rpc: &AppendEntries, cx: &Context) -> AppendEntriesReply {
         self.observe_term(rpc.term, cx);
         if rpc.term == self.current_term {
-            self.check_current(rpc.term);
             self.role = Role::Follower;
             self.leader_id = Some(cx.sender().into());
             self.timer = election_timeout(cx);
         }
         self.checkpoint("on_append_entries", cx);
         let term = self.current_term;
-        let reply = AppendEntriesReply { term };
-        cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
+        AppendEntriesReply { term }
     }
 
     // Rules for all servers
@@ -126,19 +121,15 @@ impl Server {
     /// Becomes a follower if a message shows that a later term has begun (§5.1).
     fn observe_term(&mut self, term: Term, cx: &Context) {
         if term > self.current_term {
-            self.enter_term(term, cx);
-            self.checkpoint("enter_term", cx);
+            if self.role == Role::Leader {
+                self.timer = election_timeout(cx);
+            }
+            self.current_term = term;
+            self.voted_for = None;
+            self.leader_id = None;
+            self.role = Role::Follower;
+            self.checkpoint("observe_term", cx);
         }
-    }
-
-    fn enter_term(&mut self, term: Term, cx: &Context) {
-        if self.role == Role::Leader {
-            self.timer = election_timeout(cx);
-        }
-        self.current_term = term;
-        self.voted_for = None;
-        self.leader_id = None;
-        self.role = Role::Follower;
     }
 
     fn on_tick(&mut self, cx: &Context) {
@@ -171,10 +162,9 @@ impl Server {
         self.count_vote(cx.id(), cx);
     }
 
-    fn on_request_vote_reply(&mut self, reply: RequestVoteReply, cx: &Context) {
+    fn on_request_vote_reply(&mut self, reply: &RequestVoteReply, cx: &Context) {
         self.observe_term(reply.term, cx);
         if self.role == Role::Candidate && reply.term == self.current_term && reply.vote_granted {
-            self.check_current(reply.term);
             self.count_vote(cx.sender(), cx);
         }
     }
@@ -204,7 +194,7 @@ impl Server {
         self.timer = HEARTBEAT_INTERVAL;
     }
 
-    fn on_append_entries_reply(&mut self, reply: AppendEntriesReply, cx: &Context) {
+    fn on_append_entries_reply(&mut self, reply: &AppendEntriesReply, cx: &Context) {
         self.observe_term(reply.term, cx);
     }
 }
@@ -228,8 +218,7 @@ pub enum Reply {
 }
 
 pub struct MyNode {
-    pub server: RefCell<Server>,
-    has_panicked: Cell<bool>,
+    server: Mutex<Server>,
 }
 
 impl Node for MyNode {
@@ -237,14 +226,9 @@ impl Node for MyNode {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        let _guard = PanicGuard::new(&self.has_panicked);
-        let server = || self.server.borrow_mut();
         match request {
             Request::Leader => return self.leader().map(Some),
-            Request::RequestVote(rpc) => server().on_request_vote(rpc, cx),
-            Request::RequestVoteReply(reply) => server().on_request_vote_reply(reply, cx),
-            Request::AppendEntries(rpc) => server().on_append_entries(rpc, cx),
-            Request::AppendEntriesReply(reply) => server().on_append_entries_reply(reply, cx),
+            message => self.server().receive(&message, cx),
         }
         Ok(None)
     }
@@ -253,8 +237,8 @@ impl Node for MyNode {
         cx.wait_for_cluster().await;
         loop {
             cx.sleep(TICK).await;
-            let _guard = PanicGuard::new(&self.has_panicked);
-            self.server.borrow_mut().on_tick(cx);
+            self.server().on_tick(cx);
+            assert!(!self.server().timer.is_zero(), "the timer has stopped");
         }
     }
 }
@@ -262,14 +246,22 @@ impl Node for MyNode {
 impl MyNode {
     pub fn new(cx: &Context) -> Self {
         Self {
-            server: RefCell::new(Server::new(cx)),
-            has_panicked: Cell::new(false),
+            server: Mutex::new(Server::new(cx)),
         }
+    }
+
+    /// Locks the server. A rule that panics poisons the mutex, which stops the node's next tick.
+    pub fn server(&self) -> MutexGuard<'_, Server> {
+        self.server.try_lock().unwrap_or_else(|error| match error {
+            TryLockError::WouldBlock => panic!("the server is borrowed across an await"),
+            // Unlike `panic!`, this prints no second trace to distract from the first.
+            TryLockError::Poisoned(_) => std::panic::resume_unwind(Box::new("a rule has panicked")),
+        })
     }
 
     /// Tells a client who leads, as far as this node knows.
     fn leader(&self) -> Result<Reply> {
-        let server = self.server.borrow();
+        let server = self.server();
         let term = server.current_term;
         match server.leader_id.clone() {
             Some(leader) => Ok(Reply::LeaderOk { leader, term }),
@@ -278,50 +270,86 @@ impl MyNode {
     }
 }
 
-// Watching and checking. Nothing here affects what a correct server sends.
+// Logging and checking
 
-/// The part of a server's state that `checkpoint` compares.
+#[derive(Default)]
+pub struct Monitor {
+    last_status: Status,
+    last_line: String,
+    /// Lets a server run on with a broken invariant, to show what that does to clients.
+    pub is_lenient: bool,
+}
+
+/// The part of a server's state that the checks compare.
 #[derive(Default, PartialEq)]
 struct Status {
     term: Term,
     role: Role,
     vote: Option<NodeId>,
     leader: Option<NodeId>,
+    timer: Duration,
+    votes: usize,
 }
 
 impl Server {
-    /// Logs what `rule` has changed, and checks the invariants. A panic names the caller's line.
-    #[track_caller]
-    fn checkpoint(&mut self, rule: &str, cx: &Context) {
-        let new = Status {
+    /// Passes another server's message to its rule, checks the outcome, and sends any reply.
+    fn receive(&mut self, message: &Request, cx: &Context) {
+        let old = self.status();
+        match message {
+            Request::RequestVote(rpc) => {
+                let reply = self.on_request_vote(rpc, cx);
+                self.check_effect(&old, rpc.term, reply.vote_granted);
+                self.check_vote(rpc, &reply, cx);
+                cx.send(cx.sender(), &Request::RequestVoteReply(reply));
+            }
+            Request::AppendEntries(rpc) => {
+                let reply = self.on_append_entries(rpc, cx);
+                self.check_effect(&old, rpc.term, rpc.term == self.current_term);
+                cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
+            }
+            Request::RequestVoteReply(reply) => {
+                self.on_request_vote_reply(reply, cx);
+                self.check_effect(&old, reply.term, false);
+            }
+            Request::AppendEntriesReply(reply) => {
+                self.on_append_entries_reply(reply, cx);
+                self.check_effect(&old, reply.term, false);
+            }
+            _ => unreachable!("`handle` serves the clients' operations"),
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status {
             term: self.current_term,
             role: self.role,
             vote: self.voted_for.clone(),
             leader: self.leader_id.clone(),
-        };
-        if new != self.status {
-            cx.log(&format!(
-                "{rule:<20} term={} {:?} vote={} leader={}",
-                new.term,
-                new.role,
-                new.vote.as_deref().unwrap_or("-"),
-                new.leader.as_deref().unwrap_or("-"),
-            ));
-            cx.show(|| self.picture());
+            timer: self.timer,
+            votes: self.votes.len(),
         }
-        let old = std::mem::replace(&mut self.status, new);
-        self.check_election(&old, cx);
     }
 
-    /// Checks the term of a message that is about to take effect.
-    #[track_caller]
-    fn check_current(&self, term: Term) {
-        assert!(term == self.current_term, "acted on another term's message");
+    /// Logs what `rule` has changed, and checks the invariants.
+    fn checkpoint(&mut self, rule: &str, cx: &Context) {
+        let new = self.status();
+        let vote = new.vote.as_deref().unwrap_or("-");
+        let leader = new.leader.as_deref().unwrap_or("-");
+        let line = format!(
+            "term={} {:?} vote={vote} leader={leader}",
+            new.term, new.role,
+        );
+        if line != self.monitor.last_line {
+            cx.log(&format!("{rule:<20} {line}"));
+            self.monitor.last_line = line;
+        }
+        if !self.monitor.is_lenient {
+            self.check_election(&self.monitor.last_status, &new, cx);
+        }
+        self.monitor.last_status = new;
     }
 
-    #[track_caller]
-    fn check_election(&self, old: &Status, cx: &Context) {
-        let new = &self.status;
+    fn check_election(&self, old: &Status, new: &Status, cx: &Context) {
         if new.term == old.term {
             let same_vote = old.vote.is_none() || new.vote == old.vote;
             assert!(same_vote, "the vote changed within a term");
@@ -336,45 +364,38 @@ impl Server {
                 Role::Leader => panic!("a new term kept the old role"),
             }
         }
-        if new.role != Role::Follower {
-            let has_own_vote = new.vote.as_deref() == Some(cx.id());
-            assert!(has_own_vote, "a candidate did not vote for itself");
-        }
-        let has_majority = 2 * self.votes.len() > cx.nodes().len();
+        let has_own_vote = new.vote.as_deref() == Some(cx.id());
+        let has_majority = 2 * new.votes > cx.nodes().len();
         match new.role {
-            Role::Follower => {}
+            Role::Follower => return,
             Role::Candidate => assert!(new.leader.is_none(), "a candidate ignored the leader"),
             Role::Leader => assert!(has_majority, "a minority elected the leader"),
         }
+        assert!(has_own_vote, "a candidate did not vote for itself");
     }
 
-    /// Returns the state that Eddy draws, and compares with that of the other nodes.
-    pub fn picture(&self) -> Value {
-        json!({
-            "role": format!("{:?}", self.role).to_lowercase(),
-            "term": self.current_term,
-        })
-    }
-}
-
-/// Passes a panic on to the node's other tasks, like a poisoned mutex. The runtime survives a panic
-/// in a handler, but one in `background` stops the node, which fails the test.
-struct PanicGuard<'a>(&'a Cell<bool>);
-
-impl<'a> PanicGuard<'a> {
-    fn new(has_panicked: &'a Cell<bool>) -> Self {
-        if has_panicked.get() {
-            // Unlike `panic!`, this prints no second trace to distract from the first.
-            std::panic::resume_unwind(Box::new("stopping after an earlier panic"));
+    /// Checks what a message of `term` has done to the state and the timer.
+    fn check_effect(&self, old: &Status, term: Term, delays_election: bool) {
+        assert!(term <= self.current_term, "a later term was ignored");
+        let may_act = term == self.current_term;
+        assert!(may_act || self.status() == *old, "acted on an old message");
+        let is_reset = self.timer >= ELECTION_TIMEOUT.start;
+        if self.role == Role::Leader {
+            assert!(!is_reset, "the next heartbeat comes too late");
+        } else if delays_election || old.role == Role::Leader {
+            assert!(is_reset, "the election timer was not reset");
+        } else {
+            assert!(self.timer == old.timer, "an election was put off");
         }
-        Self(has_panicked)
     }
-}
 
-impl Drop for PanicGuard<'_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            self.0.set(true);
+    fn check_vote(&self, rpc: &RequestVote, reply: &RequestVoteReply, cx: &Context) {
+        if reply.vote_granted {
+            let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
+            assert!(is_recorded, "a vote was not recorded");
+        } else if rpc.term == self.current_term {
+            let has_voted = self.voted_for.is_some();
+            assert!(has_voted, "a vote was refused without a reason");
         }
     }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, TryLockError};
 
 use glomers::prelude::*;
 
@@ -16,9 +17,6 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The timer resolution. A longer tick would make simultaneous election timeouts more likely.
 const TICK: Duration = Duration::from_millis(10);
-
-/// How many entries at the end of the log Eddy gets to see.
-const SHOWN_ENTRIES: usize = 12;
 
 type Term = u64;
 type Index = usize;
@@ -45,8 +43,8 @@ pub struct Server {
     /// On a leader: how often `next_index` has moved back for each follower.
     retries: BTreeMap<NodeId, u64>,
 
-    /// The state at the last checkpoint.
-    status: Status,
+    /// For the checks at the end of the file. Raft does not need it.
+    pub monitor: Monitor,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -128,59 +126,53 @@ pub struct AppendEntriesReply {
 
 impl Server {
     /// Grants at most one vote per term (§5.2).
-    fn on_request_vote(&mut self, rpc: RequestVote, cx: &Context) {
+    fn on_request_vote(&mut self, rpc: &RequestVote, cx: &Context) -> RequestVoteReply {
         self.observe_term(rpc.term, cx);
         let candidate = NodeId::from(cx.sender());
         let can_vote = self.voted_for.is_none() || self.voted_for.as_ref() == Some(&candidate);
 
         let vote_granted = rpc.term == self.current_term && can_vote;
         if vote_granted {
-            self.check_current(rpc.term);
             self.voted_for = Some(candidate);
             self.timer = election_timeout(cx);
         }
         self.checkpoint("on_request_vote", cx);
-        let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
-        assert!(!vote_granted || is_recorded, "a vote was not recorded");
         let term = self.current_term;
-        let reply = RequestVoteReply { term, vote_granted };
-        cx.send(cx.sender(), &Request::RequestVoteReply(reply));
+        RequestVoteReply { term, vote_granted }
     }
 
     /// Accepts the sender as leader if `rpc.term` is current. Stores the new entries if the local
     /// log has the entry that precedes them. The logs then agree through the last new entry (§5.3).
-    fn on_append_entries(&mut self, rpc: AppendEntries, cx: &Context) {
+    fn on_append_entries(&mut self, rpc: &AppendEntries, cx: &Context) -> AppendEntriesReply {
         self.observe_term(rpc.term, cx);
         let is_from_leader = rpc.term == self.current_term;
         if is_from_leader {
-            self.check_current(rpc.term);
             self.role = Role::Follower;
             self.leader_id = Some(cx.sender().into());
             self.timer = election_timeout(cx);
         }
-        self.checkpoint("on_append_entries", cx);
 
         let prev_log_term = self.term_at(rpc.prev_log_index);
         let success = is_from_leader && prev_log_term == Some(rpc.prev_log_term);
         if success {
-            self.append_after(rpc.prev_log_index, rpc.entries);
+            self.append_after(rpc.prev_log_index, &rpc.entries);
             self.checkpoint("append_after", cx);
         }
-        let reply = AppendEntriesReply {
+        self.checkpoint("on_append_entries", cx);
+        AppendEntriesReply {
             term: self.current_term,
             success,
             retries: rpc.retries,
-        };
-        cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
+        }
     }
 
     /// Stores a leader's entries. The log is truncated only at a conflict, because a delayed
     /// request must not remove the entries that a later request has added.
-    fn append_after(&mut self, prev_log_index: Index, entries: Vec<Entry>) {
+    fn append_after(&mut self, prev_log_index: Index, entries: &[Entry]) {
         for (index, entry) in (prev_log_index + 1..).zip(entries) {
-            if self.log.get(index).map(|own| own.term) != Some(entry.term) {
+            if self.term_at(index) != Some(entry.term) {
                 self.log.truncate(index);
-                self.log.push(entry);
+                self.log.push(entry.clone());
             }
         }
     }
@@ -190,19 +182,15 @@ impl Server {
     /// Becomes a follower if a message shows that a later term has begun (§5.1).
     fn observe_term(&mut self, term: Term, cx: &Context) {
         if term > self.current_term {
-            self.enter_term(term, cx);
-            self.checkpoint("enter_term", cx);
+            if self.role == Role::Leader {
+                self.timer = election_timeout(cx);
+            }
+            self.current_term = term;
+            self.voted_for = None;
+            self.leader_id = None;
+            self.role = Role::Follower;
+            self.checkpoint("observe_term", cx);
         }
-    }
-
-    fn enter_term(&mut self, term: Term, cx: &Context) {
-        if self.role == Role::Leader {
-            self.timer = election_timeout(cx);
-        }
-        self.current_term = term;
-        self.voted_for = None;
-        self.leader_id = None;
-        self.role = Role::Follower;
     }
 
     fn on_tick(&mut self, cx: &Context) {
@@ -235,10 +223,9 @@ impl Server {
         self.count_vote(cx.id(), cx);
     }
 
-    fn on_request_vote_reply(&mut self, reply: RequestVoteReply, cx: &Context) {
+    fn on_request_vote_reply(&mut self, reply: &RequestVoteReply, cx: &Context) {
         self.observe_term(reply.term, cx);
         if self.role == Role::Candidate && reply.term == self.current_term && reply.vote_granted {
-            self.check_current(reply.term);
             self.count_vote(cx.sender(), cx);
         }
     }
@@ -266,7 +253,6 @@ impl Server {
 
     /// Appends a client's operation, and sends it to the followers.
     fn propose(&mut self, operation: Operation, cx: &Context) {
-        assert!(self.role == Role::Leader, "a non-leader proposed an entry");
         let term = self.current_term;
         self.log.push(Entry { term, operation });
         self.checkpoint("propose", cx);
@@ -285,30 +271,25 @@ impl Server {
     /// they are lost, the follower rejects the next request, and `next_index` moves back.
     fn send_append_entries(&mut self, follower: &str, cx: &Context) {
         let next_index = self.next_index[follower];
-        let request = Request::AppendEntries(AppendEntries {
+        let rpc = AppendEntries {
             term: self.current_term,
             prev_log_index: next_index - 1,
             prev_log_term: self.log[next_index - 1].term,
             entries: self.log[next_index..].to_vec(),
             retries: self.retries[follower],
-        });
-        if let Request::AppendEntries(rpc) = &request {
-            let fits = self.term_at(rpc.prev_log_index) == Some(rpc.prev_log_term)
-                && rpc.prev_log_index + rpc.entries.len() == self.last_log_index();
-            assert!(fits, "append_entries does not match the leader's log");
-        }
-        cx.send(follower, &request);
+        };
+        self.check_request(&rpc);
+        cx.send(follower, &Request::AppendEntries(rpc));
         self.next_index.insert(follower.into(), self.log.len());
     }
 
     /// Sends the whole log again if a follower has rejected a request (§5.3).
-    fn on_append_entries_reply(&mut self, reply: AppendEntriesReply, cx: &Context) {
+    fn on_append_entries_reply(&mut self, reply: &AppendEntriesReply, cx: &Context) {
         self.observe_term(reply.term, cx);
         // A reply from an earlier term describes a log that may have changed since.
         if self.role != Role::Leader || reply.term != self.current_term {
             return;
         }
-        self.check_current(reply.term);
         let follower = cx.sender();
         if !reply.success && reply.retries == self.retries[follower] {
             // One gap makes the follower reject every request in flight. Retry only for the first.
@@ -350,8 +331,7 @@ pub enum Request {
 }
 
 pub struct MyNode {
-    pub server: RefCell<Server>,
-    has_panicked: Cell<bool>,
+    server: Mutex<Server>,
 }
 
 impl Node for MyNode {
@@ -359,16 +339,11 @@ impl Node for MyNode {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        let _guard = PanicGuard::new(&self.has_panicked);
-        let server = || self.server.borrow_mut();
         match request {
             Request::Add { element } => return self.submit(Operation::Add { element }, cx).await,
             Request::Read => return Ok(Some(self.read())),
             Request::Forward { operation } => return self.execute(operation, cx).await,
-            Request::RequestVote(rpc) => server().on_request_vote(rpc, cx),
-            Request::RequestVoteReply(reply) => server().on_request_vote_reply(reply, cx),
-            Request::AppendEntries(rpc) => server().on_append_entries(rpc, cx),
-            Request::AppendEntriesReply(reply) => server().on_append_entries_reply(reply, cx),
+            message => self.server().receive(&message, cx),
         }
         Ok(None)
     }
@@ -377,8 +352,8 @@ impl Node for MyNode {
         cx.wait_for_cluster().await;
         loop {
             cx.sleep(TICK).await;
-            let _guard = PanicGuard::new(&self.has_panicked);
-            self.server.borrow_mut().on_tick(cx);
+            self.server().on_tick(cx);
+            assert!(!self.server().timer.is_zero(), "the timer has stopped");
         }
     }
 }
@@ -386,15 +361,23 @@ impl Node for MyNode {
 impl MyNode {
     pub fn new(cx: &Context) -> Self {
         Self {
-            server: RefCell::new(Server::new(cx)),
-            has_panicked: Cell::new(false),
+            server: Mutex::new(Server::new(cx)),
         }
+    }
+
+    /// Locks the server. A rule that panics poisons the mutex, which stops the node's next tick.
+    pub fn server(&self) -> MutexGuard<'_, Server> {
+        self.server.try_lock().unwrap_or_else(|error| match error {
+            TryLockError::WouldBlock => panic!("the server is borrowed across an await"),
+            // Unlike `panic!`, this prints no second trace to distract from the first.
+            TryLockError::Poisoned(_) => std::panic::resume_unwind(Box::new("a rule has panicked")),
+        })
     }
 
     /// Forwards a client's operation to the leader, or executes it here. Never retries: after a
     /// timeout the outcome is unknown, because the leader may have appended the operation.
     async fn submit(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
-        let leader_id = self.server.borrow().leader_id.clone();
+        let leader_id = self.server().leader_id.clone();
         match leader_id {
             Some(leader) if *leader != *cx.id() => {
                 let request = Request::Forward { operation };
@@ -406,17 +389,17 @@ impl MyNode {
 
     /// Appends an operation to the log, and acknowledges it at once. Only the leader can do this.
     async fn execute(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
-        if self.server.borrow().role != Role::Leader {
+        if self.server().role != Role::Leader {
             return Err(Error::temporarily_unavailable("no leader is available"));
         }
-        self.server.borrow_mut().propose(operation, cx);
+        self.server().propose(operation, cx);
         Ok(Some(Reply::AddOk))
     }
 
     /// Returns the elements in this node's own log.
     fn read(&self) -> Reply {
         let mut value = Vec::new();
-        for entry in &self.server.borrow().log {
+        for entry in &self.server().log {
             if let Operation::Add { element } = &entry.operation {
                 value.push(element.clone());
             }
@@ -425,57 +408,91 @@ impl MyNode {
     }
 }
 
-// Watching and checking. Nothing here affects what a correct server sends.
+// Logging and checking
 
-/// The part of a server's state that `checkpoint` compares.
+#[derive(Default)]
+pub struct Monitor {
+    last_status: Status,
+    last_line: String,
+    /// Lets a server run on with a broken invariant, to show what that does to clients.
+    pub is_lenient: bool,
+}
+
+/// The part of a server's state that the checks compare.
 #[derive(Default, PartialEq)]
 struct Status {
     term: Term,
     role: Role,
     vote: Option<NodeId>,
     leader: Option<NodeId>,
+    timer: Duration,
+    votes: usize,
     last_index: Index,
     last_term: Term,
 }
 
 impl Server {
-    /// Logs what `rule` has changed, and checks the invariants. A panic names the caller's line.
-    #[track_caller]
-    fn checkpoint(&mut self, rule: &str, cx: &Context) {
-        let new = Status {
+    /// Passes another server's message to its rule, checks the outcome, and sends any reply.
+    fn receive(&mut self, message: &Request, cx: &Context) {
+        let old = self.status();
+        match message {
+            Request::RequestVote(rpc) => {
+                let reply = self.on_request_vote(rpc, cx);
+                self.check_effect(&old, rpc.term, reply.vote_granted);
+                self.check_vote(rpc, &reply, cx);
+                cx.send(cx.sender(), &Request::RequestVoteReply(reply));
+            }
+            Request::AppendEntries(rpc) => {
+                let reply = self.on_append_entries(rpc, cx);
+                self.check_effect(&old, rpc.term, rpc.term == self.current_term);
+                cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
+            }
+            Request::RequestVoteReply(reply) => {
+                self.on_request_vote_reply(reply, cx);
+                self.check_effect(&old, reply.term, false);
+            }
+            Request::AppendEntriesReply(reply) => {
+                self.on_append_entries_reply(reply, cx);
+                self.check_effect(&old, reply.term, false);
+            }
+            _ => unreachable!("`handle` serves the clients' operations"),
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status {
             term: self.current_term,
             role: self.role,
             vote: self.voted_for.clone(),
             leader: self.leader_id.clone(),
+            timer: self.timer,
+            votes: self.votes.len(),
             last_index: self.last_log_index(),
             last_term: self.last_log_term(),
-        };
-        if new != self.status {
-            cx.log(&format!(
-                "{rule:<20} term={} {:?} vote={} leader={} last={}@{}",
-                new.term,
-                new.role,
-                new.vote.as_deref().unwrap_or("-"),
-                new.leader.as_deref().unwrap_or("-"),
-                new.last_index,
-                new.last_term,
-            ));
-            cx.show(|| self.picture());
         }
-        let old = std::mem::replace(&mut self.status, new);
-        self.check_election(&old, cx);
-        self.check_log(&old);
     }
 
-    /// Checks the term of a message that is about to take effect.
-    #[track_caller]
-    fn check_current(&self, term: Term) {
-        assert!(term == self.current_term, "acted on another term's message");
+    /// Logs what `rule` has changed, and checks the invariants.
+    fn checkpoint(&mut self, rule: &str, cx: &Context) {
+        let new = self.status();
+        let vote = new.vote.as_deref().unwrap_or("-");
+        let leader = new.leader.as_deref().unwrap_or("-");
+        let line = format!(
+            "term={} {:?} vote={vote} leader={leader} last={}@{}",
+            new.term, new.role, new.last_index, new.last_term,
+        );
+        if line != self.monitor.last_line {
+            cx.log(&format!("{rule:<20} {line}"));
+            self.monitor.last_line = line;
+        }
+        if !self.monitor.is_lenient {
+            self.check_election(&self.monitor.last_status, &new, cx);
+            self.check_log(&self.monitor.last_status, &new);
+        }
+        self.monitor.last_status = new;
     }
 
-    #[track_caller]
-    fn check_election(&self, old: &Status, cx: &Context) {
-        let new = &self.status;
+    fn check_election(&self, old: &Status, new: &Status, cx: &Context) {
         if new.term == old.term {
             let same_vote = old.vote.is_none() || new.vote == old.vote;
             assert!(same_vote, "the vote changed within a term");
@@ -490,21 +507,17 @@ impl Server {
                 Role::Leader => panic!("a new term kept the old role"),
             }
         }
-        if new.role != Role::Follower {
-            let has_own_vote = new.vote.as_deref() == Some(cx.id());
-            assert!(has_own_vote, "a candidate did not vote for itself");
-        }
-        let has_majority = 2 * self.votes.len() > cx.nodes().len();
+        let has_own_vote = new.vote.as_deref() == Some(cx.id());
+        let has_majority = 2 * new.votes > cx.nodes().len();
         match new.role {
-            Role::Follower => {}
+            Role::Follower => return,
             Role::Candidate => assert!(new.leader.is_none(), "a candidate ignored the leader"),
             Role::Leader => assert!(has_majority, "a minority elected the leader"),
         }
+        assert!(has_own_vote, "a candidate did not vote for itself");
     }
 
-    #[track_caller]
-    fn check_log(&self, old: &Status) {
-        let new = &self.status;
+    fn check_log(&self, old: &Status, new: &Status) {
         assert!(new.last_term <= new.term, "an entry is from a future term");
         if new.last_term < new.term {
             let is_sorted = self.log.is_sorted_by_key(|entry| entry.term);
@@ -517,45 +530,35 @@ impl Server {
         }
     }
 
-    /// Returns the state that Eddy draws, and compares with that of the other nodes.
-    pub fn picture(&self) -> Value {
-        let omitted = self.last_log_index().saturating_sub(SHOWN_ENTRIES);
-        let describe =
-            |entry: &Entry| json!({"entry": label(&entry.operation), "term": entry.term});
-        json!({
-            "role": format!("{:?}", self.role).to_lowercase(),
-            "term": self.current_term,
-            "log": self.log[omitted + 1..].iter().map(describe).collect::<Value>(),
-            "before": omitted,
-        })
-    }
-}
-
-fn label(operation: &Operation) -> String {
-    match operation {
-        Operation::Add { element } => format!("+{element}"),
-        Operation::Read => "?".to_owned(),
-    }
-}
-
-/// Passes a panic on to the node's other tasks, like a poisoned mutex. The runtime survives a panic
-/// in a handler, but one in `background` stops the node, which fails the test.
-struct PanicGuard<'a>(&'a Cell<bool>);
-
-impl<'a> PanicGuard<'a> {
-    fn new(has_panicked: &'a Cell<bool>) -> Self {
-        if has_panicked.get() {
-            // Unlike `panic!`, this prints no second trace to distract from the first.
-            std::panic::resume_unwind(Box::new("stopping after an earlier panic"));
+    /// Checks what a message of `term` has done to the state and the timer.
+    fn check_effect(&self, old: &Status, term: Term, delays_election: bool) {
+        assert!(term <= self.current_term, "a later term was ignored");
+        let may_act = term == self.current_term;
+        assert!(may_act || self.status() == *old, "acted on an old message");
+        let is_reset = self.timer >= ELECTION_TIMEOUT.start;
+        if self.role == Role::Leader {
+            assert!(!is_reset, "the next heartbeat comes too late");
+        } else if delays_election || old.role == Role::Leader {
+            assert!(is_reset, "the election timer was not reset");
+        } else {
+            assert!(self.timer == old.timer, "an election was put off");
         }
-        Self(has_panicked)
     }
-}
 
-impl Drop for PanicGuard<'_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            self.0.set(true);
+    fn check_vote(&self, rpc: &RequestVote, reply: &RequestVoteReply, cx: &Context) {
+        if reply.vote_granted {
+            let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
+            assert!(is_recorded, "a vote was not recorded");
+        } else if rpc.term == self.current_term {
+            let has_voted = self.voted_for.is_some();
+            assert!(has_voted, "a vote was refused without a reason");
         }
+    }
+
+    fn check_request(&self, rpc: &AppendEntries) {
+        let fits = self.role == Role::Leader
+            && self.term_at(rpc.prev_log_index) == Some(rpc.prev_log_term)
+            && rpc.prev_log_index + rpc.entries.len() == self.last_log_index();
+        assert!(fits, "append_entries does not match the leader's log");
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, TryLockError};
 
 use glomers::prelude::*;
 use glomers::sync::oneshot;
@@ -15,9 +16,6 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The timer resolution. A longer tick would make simultaneous election timeouts more likely.
 const TICK: Duration = Duration::from_millis(10);
-
-/// How many entries at the end of the log Eddy gets to see.
-const SHOWN_ENTRIES: usize = 12;
 
 type Term = u64;
 type Index = usize;
@@ -53,10 +51,8 @@ pub struct Server {
     /// The clients that await a result, keyed by log index. A new term does not clear this map.
     clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
 
-    /// The state at the last checkpoint.
-    status: Status,
-    /// Turns the invariants off, to show what a broken one does to clients.
-    pub skips_checks: bool,
+    /// For the checks at the end of the file. Raft does not need it.
+    pub monitor: Monitor,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -144,7 +140,7 @@ pub struct AppendEntriesReply {
 impl Server {
     /// Grants at most one vote per term (§5.2). The candidate's log must be at least as up to date
     /// as this server's log, so a candidate that lacks a committed entry cannot win (§5.4.1).
-    fn on_request_vote(&mut self, rpc: RequestVote, cx: &Context) {
+    fn on_request_vote(&mut self, rpc: &RequestVote, cx: &Context) -> RequestVoteReply {
         self.observe_term(rpc.term, cx);
         let candidate = NodeId::from(cx.sender());
         let can_vote = self.voted_for.is_none() || self.voted_for.as_ref() == Some(&candidate);
@@ -153,68 +149,58 @@ impl Server {
 
         let vote_granted = rpc.term == self.current_term && can_vote && theirs >= ours;
         if vote_granted {
-            self.check_current(rpc.term);
             self.voted_for = Some(candidate);
             self.timer = election_timeout(cx);
         }
         self.checkpoint("on_request_vote", cx);
-        let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
-        assert!(!vote_granted || is_recorded, "a vote was not recorded");
         let term = self.current_term;
-        let reply = RequestVoteReply { term, vote_granted };
-        cx.send(cx.sender(), &Request::RequestVoteReply(reply));
+        RequestVoteReply { term, vote_granted }
     }
 
     /// Accepts the sender as leader if `rpc.term` is current. Stores the new entries if the local
     /// log has the entry that precedes them. The logs then agree through the last new entry (§5.3).
-    fn on_append_entries(&mut self, rpc: AppendEntries, cx: &Context) {
+    fn on_append_entries(&mut self, rpc: &AppendEntries, cx: &Context) -> AppendEntriesReply {
         self.observe_term(rpc.term, cx);
         let is_from_leader = rpc.term == self.current_term;
         if is_from_leader {
-            self.check_current(rpc.term);
             self.role = Role::Follower;
             self.leader_id = Some(cx.sender().into());
             self.timer = election_timeout(cx);
         }
-        self.checkpoint("on_append_entries", cx);
 
         let prev_log_term = self.term_at(rpc.prev_log_index);
         let success = is_from_leader && prev_log_term == Some(rpc.prev_log_term);
-        let last_new_term = rpc.entries.last().map_or(rpc.prev_log_term, |it| it.term);
         let match_index = if success {
             let last_new_index = rpc.prev_log_index + rpc.entries.len();
-            self.append_after(rpc.prev_log_index, rpc.entries);
+            self.append_after(rpc.prev_log_index, &rpc.entries);
             self.checkpoint("append_after", cx);
             // Do not commit beyond the new entries. The rest of the log may be from an old leader.
             self.commit(rpc.leader_commit.min(last_new_index));
-            self.checkpoint("commit", cx);
             last_new_index
         } else {
             // In the paper, the leader goes back one entry per retry. Here, it goes back to this
             // server's commit index. All leaders have the committed entries, so one retry suffices.
             self.commit_index.min(rpc.prev_log_index.saturating_sub(1))
         };
-        let is_stored = self.term_at(match_index) == Some(last_new_term);
-        assert!(!success || is_stored, "acknowledged the wrong entry");
-        let reply = AppendEntriesReply {
+        self.checkpoint("on_append_entries", cx);
+        AppendEntriesReply {
             term: self.current_term,
             success,
             match_index,
             retries: rpc.retries,
-        };
-        cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
+        }
     }
 
     /// Stores a leader's entries. The log is truncated only at a conflict, because a delayed
     /// request must not remove the entries that a later request has added.
-    fn append_after(&mut self, prev_log_index: Index, entries: Vec<Entry>) {
+    fn append_after(&mut self, prev_log_index: Index, entries: &[Entry]) {
         for (index, entry) in (prev_log_index + 1..).zip(entries) {
-            if self.log.get(index).map(|own| own.term) != Some(entry.term) {
+            if self.term_at(index) != Some(entry.term) {
                 self.log.truncate(index);
                 // Other entries will take these indexes, and their results must not reach the old
                 // clients. Dropping a client's channel tells it that the outcome is unknown.
                 drop(self.clients.split_off(&index));
-                self.log.push(entry);
+                self.log.push(entry.clone());
             }
         }
     }
@@ -224,19 +210,15 @@ impl Server {
     /// Becomes a follower if a message shows that a later term has begun (§5.1).
     fn observe_term(&mut self, term: Term, cx: &Context) {
         if term > self.current_term {
-            self.enter_term(term, cx);
-            self.checkpoint("enter_term", cx);
+            if self.role == Role::Leader {
+                self.timer = election_timeout(cx);
+            }
+            self.current_term = term;
+            self.voted_for = None;
+            self.leader_id = None;
+            self.role = Role::Follower;
+            self.checkpoint("observe_term", cx);
         }
-    }
-
-    fn enter_term(&mut self, term: Term, cx: &Context) {
-        if self.role == Role::Leader {
-            self.timer = election_timeout(cx);
-        }
-        self.current_term = term;
-        self.voted_for = None;
-        self.leader_id = None;
-        self.role = Role::Follower;
     }
 
     /// Commits the entries up to `index`, applies them in order, and answers their clients (§5.3).
@@ -283,10 +265,9 @@ impl Server {
         self.count_vote(cx.id(), cx);
     }
 
-    fn on_request_vote_reply(&mut self, reply: RequestVoteReply, cx: &Context) {
+    fn on_request_vote_reply(&mut self, reply: &RequestVoteReply, cx: &Context) {
         self.observe_term(reply.term, cx);
         if self.role == Role::Candidate && reply.term == self.current_term && reply.vote_granted {
-            self.check_current(reply.term);
             self.count_vote(cx.sender(), cx);
         }
     }
@@ -315,7 +296,6 @@ impl Server {
 
     /// Appends a client's operation. Returns a channel that yields the result after the commit.
     fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Reply>> {
-        assert!(self.role == Role::Leader, "a non-leader proposed an entry");
         let term = self.current_term;
         self.log.push(Entry { term, operation });
         let (client, result) = oneshot::channel();
@@ -339,31 +319,26 @@ impl Server {
     /// they are lost, the follower rejects the next request, and `next_index` moves back.
     fn send_append_entries(&mut self, follower: &str, cx: &Context) {
         let next_index = self.next_index[follower];
-        let request = Request::AppendEntries(AppendEntries {
+        let rpc = AppendEntries {
             term: self.current_term,
             prev_log_index: next_index - 1,
             prev_log_term: self.log[next_index - 1].term,
             entries: self.log[next_index..].to_vec(),
             leader_commit: self.commit_index,
             retries: self.retries[follower],
-        });
-        if let Request::AppendEntries(rpc) = &request {
-            let fits = self.term_at(rpc.prev_log_index) == Some(rpc.prev_log_term)
-                && rpc.prev_log_index + rpc.entries.len() == self.last_log_index();
-            assert!(fits, "append_entries does not match the leader's log");
-        }
-        cx.send(follower, &request);
+        };
+        self.check_request(&rpc);
+        cx.send(follower, &Request::AppendEntries(rpc));
         self.next_index.insert(follower.into(), self.log.len());
     }
 
     /// Records a follower's progress, or retries from an earlier entry (§5.3).
-    fn on_append_entries_reply(&mut self, reply: AppendEntriesReply, cx: &Context) {
+    fn on_append_entries_reply(&mut self, reply: &AppendEntriesReply, cx: &Context) {
         self.observe_term(reply.term, cx);
         // A reply from an earlier term describes a log that may have changed since.
         if self.role != Role::Leader || reply.term != self.current_term {
             return;
         }
-        self.check_current(reply.term);
         let follower = cx.sender();
         if reply.success {
             let match_index = self.match_index[follower].max(reply.match_index);
@@ -444,8 +419,7 @@ pub enum Request {
 }
 
 pub struct MyNode {
-    pub server: RefCell<Server>,
-    has_panicked: Cell<bool>,
+    server: Mutex<Server>,
 }
 
 impl Node for MyNode {
@@ -453,16 +427,11 @@ impl Node for MyNode {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        let _guard = PanicGuard::new(&self.has_panicked);
-        let server = || self.server.borrow_mut();
         match request {
             Request::Add { element } => return self.submit(Operation::Add { element }, cx).await,
-            Request::Read => return apply(&Operation::Read, &mut server().store).map(Some),
+            Request::Read => return apply(&Operation::Read, &mut self.server().store).map(Some),
             Request::Forward { operation } => return self.execute(operation, cx).await,
-            Request::RequestVote(rpc) => server().on_request_vote(rpc, cx),
-            Request::RequestVoteReply(reply) => server().on_request_vote_reply(reply, cx),
-            Request::AppendEntries(rpc) => server().on_append_entries(rpc, cx),
-            Request::AppendEntriesReply(reply) => server().on_append_entries_reply(reply, cx),
+            message => self.server().receive(&message, cx),
         }
         Ok(None)
     }
@@ -471,8 +440,8 @@ impl Node for MyNode {
         cx.wait_for_cluster().await;
         loop {
             cx.sleep(TICK).await;
-            let _guard = PanicGuard::new(&self.has_panicked);
-            self.server.borrow_mut().on_tick(cx);
+            self.server().on_tick(cx);
+            assert!(!self.server().timer.is_zero(), "the timer has stopped");
         }
     }
 }
@@ -480,15 +449,23 @@ impl Node for MyNode {
 impl MyNode {
     pub fn new(cx: &Context) -> Self {
         Self {
-            server: RefCell::new(Server::new(cx)),
-            has_panicked: Cell::new(false),
+            server: Mutex::new(Server::new(cx)),
         }
+    }
+
+    /// Locks the server. A rule that panics poisons the mutex, which stops the node's next tick.
+    pub fn server(&self) -> MutexGuard<'_, Server> {
+        self.server.try_lock().unwrap_or_else(|error| match error {
+            TryLockError::WouldBlock => panic!("the server is borrowed across an await"),
+            // Unlike `panic!`, this prints no second trace to distract from the first.
+            TryLockError::Poisoned(_) => std::panic::resume_unwind(Box::new("a rule has panicked")),
+        })
     }
 
     /// Forwards a client's operation to the leader, or executes it here. Never retries: after a
     /// timeout the outcome is unknown, because the leader may have appended the operation.
     async fn submit(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
-        let leader_id = self.server.borrow().leader_id.clone();
+        let leader_id = self.server().leader_id.clone();
         match leader_id {
             Some(leader) if *leader != *cx.id() => {
                 let request = Request::Forward { operation };
@@ -500,75 +477,109 @@ impl MyNode {
 
     /// Appends an operation to the log and waits for its result. Only the leader can do this.
     async fn execute(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
-        if self.server.borrow().role != Role::Leader {
+        if self.server().role != Role::Leader {
             return Err(Error::temporarily_unavailable("no leader is available"));
         }
-        let result = self.server.borrow_mut().propose(operation, cx);
+        let result = self.server().propose(operation, cx);
         // The channel closes if the entry is truncated. Another server may still commit the entry.
         let truncated = |_| Error::crash("the leader changed, and the outcome is unknown");
         result.await.map_err(truncated)?.map(Some)
     }
 }
 
-// Watching and checking. Nothing here affects what a correct server sends.
+// Logging and checking
 
-/// The part of a server's state that `checkpoint` compares.
+#[derive(Default)]
+pub struct Monitor {
+    last_status: Status,
+    last_line: String,
+    /// Lets a server run on with a broken invariant, to show what that does to clients.
+    pub is_lenient: bool,
+}
+
+/// The part of a server's state that the checks compare.
 #[derive(Default, PartialEq)]
 struct Status {
     term: Term,
     role: Role,
     vote: Option<NodeId>,
     leader: Option<NodeId>,
+    timer: Duration,
+    votes: usize,
     last_index: Index,
     last_term: Term,
     commit_index: Index,
     commit_term: Option<Term>,
+    acknowledged: Index,
 }
 
 impl Server {
-    /// Logs what `rule` has changed, and checks the invariants. A panic names the caller's line.
-    #[track_caller]
-    fn checkpoint(&mut self, rule: &str, cx: &Context) {
-        let new = Status {
+    /// Passes another server's message to its rule, checks the outcome, and sends any reply.
+    fn receive(&mut self, message: &Request, cx: &Context) {
+        let old = self.status();
+        match message {
+            Request::RequestVote(rpc) => {
+                let reply = self.on_request_vote(rpc, cx);
+                self.check_effect(&old, rpc.term, reply.vote_granted);
+                self.check_vote(rpc, &reply, cx);
+                cx.send(cx.sender(), &Request::RequestVoteReply(reply));
+            }
+            Request::AppendEntries(rpc) => {
+                let reply = self.on_append_entries(rpc, cx);
+                self.check_effect(&old, rpc.term, rpc.term == self.current_term);
+                self.check_acknowledgement(rpc, &reply);
+                cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
+            }
+            Request::RequestVoteReply(reply) => {
+                self.on_request_vote_reply(reply, cx);
+                self.check_effect(&old, reply.term, false);
+            }
+            Request::AppendEntriesReply(reply) => {
+                self.on_append_entries_reply(reply, cx);
+                self.check_effect(&old, reply.term, false);
+            }
+            _ => unreachable!("`handle` serves the clients' operations"),
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status {
             term: self.current_term,
             role: self.role,
             vote: self.voted_for.clone(),
             leader: self.leader_id.clone(),
+            timer: self.timer,
+            votes: self.votes.len(),
             last_index: self.last_log_index(),
             last_term: self.last_log_term(),
             commit_index: self.commit_index,
             commit_term: self.term_at(self.commit_index),
-        };
-        if new != self.status {
-            cx.log(&format!(
-                "{rule:<20} term={} {:?} vote={} leader={} last={}@{} commit={}",
-                new.term,
-                new.role,
-                new.vote.as_deref().unwrap_or("-"),
-                new.leader.as_deref().unwrap_or("-"),
-                new.last_index,
-                new.last_term,
-                new.commit_index,
-            ));
-            cx.show(|| self.picture());
-        }
-        let old = std::mem::replace(&mut self.status, new);
-        if !self.skips_checks {
-            self.check_election(&old, cx);
-            self.check_log(&old);
-            self.check_commitment(&old, cx);
+            acknowledged: self.match_index.values().sum(),
         }
     }
 
-    /// Checks the term of a message that is about to take effect.
-    #[track_caller]
-    fn check_current(&self, term: Term) {
-        assert!(term == self.current_term, "acted on another term's message");
+    /// Logs what `rule` has changed, and checks the invariants.
+    fn checkpoint(&mut self, rule: &str, cx: &Context) {
+        let new = self.status();
+        let vote = new.vote.as_deref().unwrap_or("-");
+        let leader = new.leader.as_deref().unwrap_or("-");
+        let line = format!(
+            "term={} {:?} vote={vote} leader={leader} last={}@{} commit={}",
+            new.term, new.role, new.last_index, new.last_term, new.commit_index,
+        );
+        if line != self.monitor.last_line {
+            cx.log(&format!("{rule:<20} {line}"));
+            self.monitor.last_line = line;
+        }
+        if !self.monitor.is_lenient {
+            self.check_election(&self.monitor.last_status, &new, cx);
+            self.check_log(&self.monitor.last_status, &new);
+            self.check_commitment(&self.monitor.last_status, &new, cx);
+        }
+        self.monitor.last_status = new;
     }
 
-    #[track_caller]
-    fn check_election(&self, old: &Status, cx: &Context) {
-        let new = &self.status;
+    fn check_election(&self, old: &Status, new: &Status, cx: &Context) {
         if new.term == old.term {
             let same_vote = old.vote.is_none() || new.vote == old.vote;
             assert!(same_vote, "the vote changed within a term");
@@ -583,21 +594,17 @@ impl Server {
                 Role::Leader => panic!("a new term kept the old role"),
             }
         }
-        if new.role != Role::Follower {
-            let has_own_vote = new.vote.as_deref() == Some(cx.id());
-            assert!(has_own_vote, "a candidate did not vote for itself");
-        }
-        let has_majority = 2 * self.votes.len() > cx.nodes().len();
+        let has_own_vote = new.vote.as_deref() == Some(cx.id());
+        let has_majority = 2 * new.votes > cx.nodes().len();
         match new.role {
-            Role::Follower => {}
+            Role::Follower => return,
             Role::Candidate => assert!(new.leader.is_none(), "a candidate ignored the leader"),
             Role::Leader => assert!(has_majority, "a minority elected the leader"),
         }
+        assert!(has_own_vote, "a candidate did not vote for itself");
     }
 
-    #[track_caller]
-    fn check_log(&self, old: &Status) {
-        let new = &self.status;
+    fn check_log(&self, old: &Status, new: &Status) {
         assert!(new.last_term <= new.term, "an entry is from a future term");
         if new.last_term < new.term {
             let is_sorted = self.log.is_sorted_by_key(|entry| entry.term);
@@ -610,8 +617,7 @@ impl Server {
         }
     }
 
-    #[track_caller]
-    fn check_commitment(&self, old: &Status, cx: &Context) {
+    fn check_commitment(&self, old: &Status, new: &Status, cx: &Context) {
         let index = self.commit_index;
         assert!(index >= old.commit_index, "the commit index went back");
         assert!(index == self.last_applied, "a commit was not applied");
@@ -619,8 +625,7 @@ impl Server {
         assert!(is_kept, "a committed entry was removed");
 
         if self.role == Role::Leader && old.role != Role::Leader {
-            let is_reset = self.match_index.values().all(|i| *i == 0);
-            assert!(is_reset, "a new leader already has acknowledgements");
+            assert!(new.acknowledged == 0, "a new leader has acknowledgements");
         }
         if self.role == Role::Leader && index > old.commit_index {
             let is_current = self.term_at(index) == Some(self.current_term);
@@ -637,46 +642,42 @@ impl Server {
         }
     }
 
-    /// Returns the state that Eddy draws, and compares with that of the other nodes.
-    pub fn picture(&self) -> Value {
-        let omitted = self.last_log_index().saturating_sub(SHOWN_ENTRIES);
-        let describe =
-            |entry: &Entry| json!({"entry": label(&entry.operation), "term": entry.term});
-        json!({
-            "role": format!("{:?}", self.role).to_lowercase(),
-            "term": self.current_term,
-            "log": self.log[omitted + 1..].iter().map(describe).collect::<Value>(),
-            "before": omitted,
-            "committed": self.commit_index,
-        })
-    }
-}
-
-fn label(operation: &Operation) -> String {
-    match operation {
-        Operation::Add { element } => format!("+{element}"),
-        Operation::Read => "?".to_owned(),
-    }
-}
-
-/// Passes a panic on to the node's other tasks, like a poisoned mutex. The runtime survives a panic
-/// in a handler, but one in `background` stops the node, which fails the test.
-struct PanicGuard<'a>(&'a Cell<bool>);
-
-impl<'a> PanicGuard<'a> {
-    fn new(has_panicked: &'a Cell<bool>) -> Self {
-        if has_panicked.get() {
-            // Unlike `panic!`, this prints no second trace to distract from the first.
-            std::panic::resume_unwind(Box::new("stopping after an earlier panic"));
+    /// Checks what a message of `term` has done to the state and the timer.
+    fn check_effect(&self, old: &Status, term: Term, delays_election: bool) {
+        assert!(term <= self.current_term, "a later term was ignored");
+        let may_act = term == self.current_term;
+        assert!(may_act || self.status() == *old, "acted on an old message");
+        let is_reset = self.timer >= ELECTION_TIMEOUT.start;
+        if self.role == Role::Leader {
+            assert!(!is_reset, "the next heartbeat comes too late");
+        } else if delays_election || old.role == Role::Leader {
+            assert!(is_reset, "the election timer was not reset");
+        } else {
+            assert!(self.timer == old.timer, "an election was put off");
         }
-        Self(has_panicked)
     }
-}
 
-impl Drop for PanicGuard<'_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            self.0.set(true);
+    fn check_vote(&self, rpc: &RequestVote, reply: &RequestVoteReply, cx: &Context) {
+        if reply.vote_granted {
+            let is_recorded = self.voted_for.as_deref() == Some(cx.sender());
+            assert!(is_recorded, "a vote was not recorded");
+        } else if rpc.term == self.current_term && self.voted_for.is_none() {
+            let ours = (self.last_log_term(), self.last_log_index());
+            let is_behind = (rpc.last_log_term, rpc.last_log_index) < ours;
+            assert!(is_behind, "a vote was refused without a reason");
         }
+    }
+
+    fn check_request(&self, rpc: &AppendEntries) {
+        let fits = self.role == Role::Leader
+            && self.term_at(rpc.prev_log_index) == Some(rpc.prev_log_term)
+            && rpc.prev_log_index + rpc.entries.len() == self.last_log_index();
+        assert!(fits, "append_entries does not match the leader's log");
+    }
+
+    fn check_acknowledgement(&self, rpc: &AppendEntries, reply: &AppendEntriesReply) {
+        let last_new_term = rpc.entries.last().map_or(rpc.prev_log_term, |it| it.term);
+        let is_stored = self.term_at(reply.match_index) == Some(last_new_term);
+        assert!(!reply.success || is_stored, "acknowledged the wrong entry");
     }
 }
