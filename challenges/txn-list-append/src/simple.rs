@@ -9,7 +9,10 @@
 //! A node talks only to lin-kv and keeps only a cache, so it tolerates partitions, pauses and crashes.
 //! It does not tolerate a lin-kv outage or duplicated messages. If a compare-and-set is duplicated, the
 //! second copy fails. A node that gets this error before the success reply commits the batch twice.
-//! Also, all writers contend for the root, and old leaves are never deleted.
+//!
+//! All writers contend for the root, so some transactions time out once the number of nodes times the
+//! latency exceeds about 200 ms. From a latency of 500 ms, every call times out, and nothing commits.
+//! Old leaves are never deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -7,7 +7,7 @@ use anyhow::Result;
 use eddy_harness::host::{Event, Host, NodeFactory, SimulatedHost};
 use eddy_harness::net::Latency;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{Simulation, secs};
+use eddy_harness::simulation::{Load, Simulation, ms, secs};
 use eddy_harness::steering::Command;
 
 use super::table::{Row, rows};
@@ -15,66 +15,89 @@ use super::{MAX_LATENCY, cut, node_names, schedule};
 
 const NODES: usize = 3;
 
-/// Clients send requests only until this time.
-const BURST_ENDS_AT: Duration = secs(3);
+/// When the partition begins.
+const CUT_AT: Duration = ms(1500);
 
-/// A partition holds the backlog up until this time.
-const HEALS_AT: Duration = secs(10);
+/// When tasks are counted: twice while the partition lasts, and once when all work is done.
+const COUNT_AT: [Duration; 3] = [secs(5), secs(14), secs(45)];
 
-/// When tasks are counted: soon after the burst, several retries later, and when all work is done.
-const COUNT_AT: [Duration; 3] = [secs(5), secs(9), secs(40)];
+/// When the partition ends, and no client sends any more.
+const HEALS_AT: Duration = secs(15);
 
 /// An idle node has its background task, and may have a call to each peer in progress.
 const MAX_IDLE_TASKS: usize = NODES * NODES;
 
+/// The solutions whose tasks grow for as long as a partition lasts and clients keep sending. `challenges/README.md`
+/// names them.
+const GROWS_IN_A_PARTITION: [&str; 2] = ["txn-rw-register", "lin-kv"];
+
 #[test]
 fn tasks_do_not_pile_up_after_a_burst() {
     for row in rows() {
-        let [early, late, idle] = count_tasks(&row, Seed(0));
-        let counts = format!(
-            "{} has {early}, {late} and {idle} tasks at {COUNT_AT:?}",
-            row.challenge
-        );
-        eprintln!("{counts}");
+        let mut load = row.load().rate(100.0).concurrency(100 * NODES);
+        if row.has_queues() {
+            load = load
+                .option("capacities", 1)
+                .option("ms-per-unit", 50)
+                .option("load", 5);
+        }
+        let [early, late] = count_tasks(&row, load, 0, 2 * CUT_AT);
+        let counts = format!("{} has {early} and then {late} tasks", row.challenge);
         assert!(late <= early + MAX_IDLE_TASKS, "tasks pile up: {counts}");
-        assert!(idle <= MAX_IDLE_TASKS, "tasks are left over: {counts}");
         if row.has_queues() {
             assert!(late > MAX_IDLE_TASKS, "there was no backlog: {counts}");
         }
     }
 }
 
-/// Sends a burst of requests, and cuts off one node in the middle of it.
-fn count_tasks(row: &Row, seed: Seed) -> [usize; 3] {
-    let nodes = node_names(NODES);
-    let mut load = row
-        .load()
-        .rate(100.0)
-        .concurrency(100 * NODES)
-        .time_limit(COUNT_AT[2] + secs(1));
-    if row.has_queues() {
-        load = load
-            .option("capacities", 1)
-            .option("ms-per-unit", 50)
-            .option("load", 5);
+#[test]
+fn tasks_pile_up_only_where_stated_while_clients_keep_sending() {
+    for row in rows() {
+        // Each node is cut off in turn, so that one of the runs hits the leader, if there is one.
+        let counts: Vec<[usize; 2]> = (0..NODES)
+            .map(|node| count_tasks(&row, row.load().concurrency(10 * NODES), node, HEALS_AT))
+            .collect();
+        eprintln!("{} {counts:?}", row.challenge);
+        assert_eq!(
+            counts
+                .iter()
+                .any(|[early, late]| *late > early + 2 * MAX_IDLE_TASKS),
+            GROWS_IN_A_PARTITION.contains(&&*row.challenge),
+            "{} has these tasks early and late in each partition: {counts:?}",
+            row.challenge
+        );
     }
+}
+
+/// Cuts off one node, and returns the cluster's tasks early and late in the partition. Clients send requests until
+/// `load_ends_at`. Panics if tasks are left over in the end.
+fn count_tasks(row: &Row, load: Load, isolated: usize, load_ends_at: Duration) -> [usize; 2] {
+    let seed = Seed(0);
+    let mut nodes = node_names(NODES);
     let factory = NodeFactory::new(row.node_factory());
     let mut host = CountingHost {
         host: SimulatedHost::new(factory, &nodes, seed).expect("the host starts"),
         counts: Vec::new(),
     };
+    nodes.swap(0, isolated);
     Simulation::new(seed)
         .node_count(NODES)
         .latency(Latency::constant(MAX_LATENCY))
         .commands(schedule(vec![
-            (BURST_ENDS_AT / 2, cut(&nodes[..1], &nodes[1..], false)),
-            (BURST_ENDS_AT, Command::Traffic { rate: 0.0 }),
+            (CUT_AT, cut(&nodes[..1], &nodes[1..], false)),
+            (load_ends_at, Command::Traffic { rate: 0.0 }),
             (HEALS_AT, Command::Heal),
         ]))
         .note(&row.challenge)
-        .run_on(&mut host, load)
+        .run_on(&mut host, load.time_limit(COUNT_AT[2] + secs(1)))
         .assert_safe();
-    host.counts.try_into().expect("the run outlasts the counts")
+    let [early, late, idle] = host.counts.try_into().expect("the run outlasts the counts");
+    assert!(
+        idle <= MAX_IDLE_TASKS,
+        "{} has {idle} tasks left over",
+        row.challenge
+    );
+    [early, late]
 }
 
 /// A host that asks its nodes for their pending tasks. Tokio's own metrics leave out the tasks of a `LocalSet`.

@@ -10,9 +10,14 @@ fn solutions_stay_safe_and_recover() {
     // `Swarm::for_each` would reject the solutions whose nodes send each other nothing that a fault could hit.
     for_seeds(4, |seed| {
         for row in rows() {
+            let is_claimed = |kind: FaultKind| {
+                row.faults.iter().any(|(fault, &service)| {
+                    fault.kind() == kind && service != Service::AllButLossy
+                })
+            };
             let unclaimed: Vec<FaultKind> = FaultKind::ALL
                 .into_iter()
-                .filter(|fault| matches!(row.faults.get(fault), None | Some(Service::AllButLossy)))
+                .filter(|&kind| !is_claimed(kind))
                 .collect();
             let swarm = Swarm::of_any(row.catalog_entry().workload)
                 .nodes(2..=5)

@@ -11,7 +11,7 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 
 use super::super::limits::is_unserved;
-use super::table::{Row, Service, rows};
+use super::table::{Fault, Row, Service, rows};
 use super::{MAX_LATENCY, RATE, cut, node_names, schedule};
 
 /// How long a cluster may take to adapt after a fault begins or ends. Maelstrom waits as long before its final reads.
@@ -43,7 +43,7 @@ fn solutions_serve_during_and_after_each_fault() {
     }
 }
 
-fn assert_tolerates(row: &Row, fault: FaultKind, service: Service, seed: Seed) {
+fn assert_tolerates(row: &Row, fault: Fault, service: Service, seed: Seed) {
     let case = format!("{} under {fault:?}", row.challenge);
     let mut rng = seed.stream(&case);
     let mut nodes = node_names(if seed.0.is_multiple_of(2) { 3 } else { 5 });
@@ -70,7 +70,7 @@ fn assert_tolerates(row: &Row, fault: FaultKind, service: Service, seed: Seed) {
         .run(load);
     run.assert_passed();
 
-    let hits_links = FaultKind::OF_LINKS.contains(&fault);
+    let hits_links = FaultKind::OF_LINKS.contains(&fault.kind());
     let is_immune = hits_links && WITHOUT_PEER_MESSAGES.contains(&&*row.challenge);
     assert_eq!(
         had_effect(fault, &run),
@@ -94,7 +94,7 @@ fn assert_tolerates(row: &Row, fault: FaultKind, service: Service, seed: Seed) {
 
 /// Returns the commands that begin and end a fault.
 fn timeline(
-    fault: FaultKind,
+    fault: Fault,
     minority: &[String],
     majority: &[String],
     rng: &mut impl RngExt,
@@ -112,37 +112,55 @@ fn timeline(
             .collect()
     };
     match fault {
-        FaultKind::Partition => on_network(cut(minority, majority, false)),
-        FaultKind::OneWay if rng.random() => on_network(cut(minority, majority, true)),
-        FaultKind::OneWay => on_network(cut(majority, minority, true)),
-        FaultKind::Loss => on_network(Command::Lose { share: 0.1 }),
-        FaultKind::Duplication => on_network(Command::Duplicate { share: 0.3 }),
+        Fault::Split => on_network(cut(minority, majority, false)),
+        Fault::Ring => {
+            let cuts = ring(&[minority, majority].concat()).into_iter();
+            cuts.map(|cut| (BEGINS_AT, cut))
+                .chain([(ENDS_AT, Command::Heal)])
+                .collect()
+        }
+        Fault::OneWay if rng.random() => on_network(cut(minority, majority, true)),
+        Fault::OneWay => on_network(cut(majority, minority, true)),
+        Fault::Loss => on_network(Command::Lose { share: 0.1 }),
+        Fault::Duplication => on_network(Command::Duplicate { share: 0.3 }),
         // A round trip stays below the runtime's call timeout of 1 s.
-        FaultKind::Delays => on_network(Command::Delay {
+        Fault::Reordering => on_network(Command::Delay {
             share: 0.3,
             up_to_ms: 400,
         }),
-        FaultKind::Pause => on_minority(
+        Fault::Pause => on_minority(
             |node| Command::Pause { node },
             |node| Command::Resume { node },
         ),
-        FaultKind::Kill => on_minority(
+        Fault::Crash => on_minority(
             |node| Command::Kill { node },
             |node| Command::Restart { node },
         ),
-        _ => unreachable!("the table has no column for {fault:?}"),
     }
 }
 
-fn had_effect(fault: FaultKind, run: &Run) -> bool {
+/// Returns the cuts of Maelstrom's majorities ring, in which each node hears only the majority around it. Of five nodes,
+/// each reaches its two neighbors. Of three, each can send only to the next.
+fn ring(nodes: &[String]) -> Vec<Command> {
+    let majority = nodes.len() / 2 + 1;
+    let mut nodes = nodes.to_vec();
+    let mut cuts = Vec::new();
+    for _ in 0..nodes.len() {
+        let (heard, unheard) = nodes.split_at(majority);
+        cuts.push(cut(unheard, &[heard[majority / 2].clone()], true));
+        nodes.rotate_left(1);
+    }
+    cuts
+}
+
+fn had_effect(fault: Fault, run: &Run) -> bool {
     match fault {
-        FaultKind::Partition | FaultKind::OneWay => run.net().dropped > 0,
-        FaultKind::Loss => run.net().lost > 0,
-        FaultKind::Duplication => run.net().duplicated > 0,
-        FaultKind::Delays => run.net().delayed > 0,
-        FaultKind::Pause => run.pauses() > 0,
-        FaultKind::Kill => run.kills() > 0,
-        _ => unreachable!("the table has no column for {fault:?}"),
+        Fault::Split | Fault::Ring | Fault::OneWay => run.net().dropped > 0,
+        Fault::Loss => run.net().lost > 0,
+        Fault::Duplication => run.net().duplicated > 0,
+        Fault::Reordering => run.net().delayed > 0,
+        Fault::Pause => run.pauses() > 0,
+        Fault::Crash => run.kills() > 0,
     }
 }
 

@@ -15,6 +15,8 @@ use glomers::{AnyNode, Context, Result};
 
 use self::table::Row;
 
+// `challenges/README.md` states the conditions of these tests. Keep it up to date with them.
+
 /// The highest mean latency. The tests of Maelstrom's options cover slow networks.
 const MAX_LATENCY: Duration = ms(20);
 

@@ -6,15 +6,42 @@ use std::path::{Path, PathBuf};
 
 use eddy_harness::simulation::FaultKind;
 
+/// A fault that has a column in the table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fault {
+    Split,
+    Ring,
+    OneWay,
+    Loss,
+    Duplication,
+    Reordering,
+    Pause,
+    Crash,
+}
+
+impl Fault {
+    pub fn kind(self) -> FaultKind {
+        match self {
+            Fault::Split | Fault::Ring => FaultKind::Partition,
+            Fault::OneWay => FaultKind::OneWay,
+            Fault::Loss => FaultKind::Loss,
+            Fault::Duplication => FaultKind::Duplication,
+            Fault::Reordering => FaultKind::Delays,
+            Fault::Pause => FaultKind::Pause,
+            Fault::Crash => FaultKind::Kill,
+        }
+    }
+}
+
 /// A column of the table.
 struct Column {
     heading: &'static str,
-    fault: FaultKind,
+    fault: Fault,
     /// The word with which a header claims the fault.
     word: &'static str,
 }
 
-const fn column(heading: &'static str, fault: FaultKind, word: &'static str) -> Column {
+const fn column(heading: &'static str, fault: Fault, word: &'static str) -> Column {
     Column {
         heading,
         fault,
@@ -22,15 +49,16 @@ const fn column(heading: &'static str, fault: FaultKind, word: &'static str) -> 
     }
 }
 
-const COLUMNS: [Column; 7] = [
-    column("partition", FaultKind::Partition, "partitions"),
+const COLUMNS: [Column; 8] = [
+    column("split", Fault::Split, "partitions"),
+    column("ring", Fault::Ring, "partitions"),
     // Maelstrom's own partitions can cut a link in one direction.
-    column("one-way partition", FaultKind::OneWay, "partitions"),
-    column("loss", FaultKind::Loss, "lost"),
-    column("duplication", FaultKind::Duplication, "duplicated"),
-    column("reordering", FaultKind::Delays, "reordered"),
-    column("pause", FaultKind::Pause, "pauses"),
-    column("crash", FaultKind::Kill, "crashes"),
+    column("one-way", Fault::OneWay, "partitions"),
+    column("loss", Fault::Loss, "lost"),
+    column("duplication", Fault::Duplication, "duplicated"),
+    column("reordering", Fault::Reordering, "reordered"),
+    column("pause", Fault::Pause, "pauses"),
+    column("crash", Fault::Crash, "crashes"),
 ];
 
 /// The requests that must succeed while a fault lasts. The text below the table defines the values.
@@ -46,7 +74,7 @@ pub enum Service {
 /// What one solution claims.
 pub struct Row {
     pub challenge: String,
-    pub faults: BTreeMap<FaultKind, Service>,
+    pub faults: BTreeMap<Fault, Service>,
 }
 
 pub fn rows() -> Vec<Row> {
@@ -93,7 +121,7 @@ fn challenges() -> PathBuf {
 }
 
 /// Returns the faults that follow "tolerates" or "survives" in a sentence of a source file's header.
-fn claimed_faults(source: &str) -> BTreeSet<FaultKind> {
+fn claimed_faults(source: &str) -> BTreeSet<Fault> {
     let header: String = source
         .lines()
         .map_while(|line| line.strip_prefix("//!"))
