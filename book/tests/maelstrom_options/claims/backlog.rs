@@ -57,7 +57,6 @@ fn tasks_pile_up_only_where_stated_while_clients_keep_sending() {
         let counts: Vec<[usize; 2]> = (0..NODES)
             .map(|node| count_tasks(&row, row.load().concurrency(10 * NODES), node, HEALS_AT))
             .collect();
-        eprintln!("{} {counts:?}", row.challenge);
         assert_eq!(
             counts
                 .iter()
