@@ -29,7 +29,7 @@ pub struct Challenge {
     /// The name and value of each workload option that differs from its default.
     #[serde(skip)]
     pub options: &'static [(&'static str, &'static str)],
-    /// The steps, in lesson order. The last step is the final solution.
+    /// The steps, in lesson order. The last step is the hardened solution.
     pub steps: Vec<Step>,
 }
 

@@ -1,7 +1,7 @@
 //! Tests the request handling of the book's simulator. The tests run natively, without a browser.
 //!
 //! A request selects a challenge and a *step*. The challenge's lesson presents a series of node implementations, and
-//! each implementation is one step. The last step is the final solution.
+//! each implementation is one step. The last step is the hardened solution.
 
 use book::{Conversation, RunRequest, RunResponse, catalog, respond};
 use eddy_harness::net::Latency;
@@ -38,7 +38,7 @@ fn correct_steps_are_valid_and_final_solutions_report_their_state() {
                 "{} {}: {explanation}",
                 challenge.name, step.name
             );
-            // The nodes of a final solution must report their internal state. The exception is echo, which is
+            // The nodes of a hardened solution must report their internal state. The exception is echo, which is
             // stateless.
             let is_solution = Some(&step.name) == challenge.steps.last().map(|last| &last.name);
             if is_solution && challenge.name != "echo" {

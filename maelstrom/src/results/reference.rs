@@ -3,7 +3,7 @@
 //!
 //! `make reference` generates `reference.json`, and a test checks that the file matches the programs' actual results.
 //!
-//! Each challenge has a lesson, which builds up a solution in *steps*. Every step is a program. The final solution
+//! Each challenge has a lesson, which builds up a solution in *steps*. Every step is a program. The solution
 //! comes in two versions: a short *one-file* solution, and a more robust *hardened* solution.
 //!
 //! A *suite* is a named test with fixed options, such as the official test of challenge 3d. A *ranking* compares

@@ -66,7 +66,7 @@ pub struct Suite {
     /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_policy: GoalPolicy,
-    /// True if the program is one of two solutions that this project provides for the challenge: the final solution or
+    /// True if the program is one of two solutions that this project provides for the challenge: the hardened solution or
     /// the simple one-file solution.
     #[serde(skip)]
     pub is_final_or_simple_solution: bool,
@@ -221,10 +221,10 @@ impl Suite {
         Some(challenge.trim_end_matches(char::is_alphabetic))
     }
 
-    /// Filters built-in suites for use with a program other than this project's final solution.
+    /// Filters built-in suites for use with a program other than this project's hardened solution.
     ///
     /// If any of the suites are official challenges, keeps only those. Otherwise, drops the suites that pass arguments
-    /// to the node, because only the final solution understands those arguments. If that would drop every suite, keeps
+    /// to the node, because only the hardened solution understands those arguments. If that would drop every suite, keeps
     /// them all.
     pub fn filter_for_user_program(mut suites: Vec<Suite>) -> Vec<Suite> {
         if suites.iter().any(|suite| suite.challenge.is_some()) {

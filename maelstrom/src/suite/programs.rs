@@ -47,7 +47,7 @@ fn without_default_step(node_args: &[String]) -> Vec<String> {
 
 impl Suite {
     /// Adapts built-in suites to the user's `--bin`, `--bin-dir` and node arguments. A built-in suite can have node
-    /// arguments and performance goals of its own. Both are meant only for the final solution. They do not apply to any
+    /// arguments and performance goals of its own. Both are meant only for the hardened solution. They do not apply to any
     /// *other program*, meaning the user's own program or a different step.
     pub fn adapt(
         mut suites: Vec<Suite>,

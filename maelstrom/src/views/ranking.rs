@@ -3,7 +3,7 @@
 //!
 //! The programs are the user's own programs and this project's reference programs. The reference programs come from the
 //! challenge's *lesson*, a tutorial that builds a solution in *steps*. Each step is a complete program. The lesson ends
-//! with two *final solutions*: a short *one-file* solution and a more robust *hardened* solution.
+//! with two *solutions*: a short *one-file* solution and a more robust *hardened* solution.
 
 use std::path::{Path, PathBuf};
 
@@ -39,13 +39,13 @@ struct Entry {
     name: String,
     /// The program's name in the chart.
     label: String,
-    /// Whether this is the user's program (`Kind::Own`), a final solution or an earlier step of the lesson.
+    /// Whether this is the user's program (`Kind::Own`), one of our two solutions or an earlier step of the lesson.
     kind: Kind,
     result: SuiteResult,
 }
 
 impl Entry {
-    /// Creates the entry for a step of the lesson. If the step is a final solution, its label includes the command-line
+    /// Creates the entry for a step of the lesson. If the step is one of our two solutions, its label includes the command-line
     /// flags that select that solution.
     fn for_step(step: &Reference, result: SuiteResult) -> Entry {
         let flags = step.args.join(" ");

@@ -126,7 +126,7 @@ impl Report<'_> {
             .find(|suite| suite.challenge.is_some() && suite.bin == self.record.workload)?;
         let strictest_limit = self.suites().filter_map(latency_limit_ms).reduce(f64::min);
         advise(self.traffic, &self.record.workload, strictest_limit)
-            // Overload looks like needless waits and retries, even in our final solution. Only a step that saves
+            // Overload looks like needless waits and retries, even in our hardened solution. Only a step that saves
             // messages is then sure to be an improvement, unless the run is invalid.
             .filter(|advice| {
                 self.overload.is_none() || self.is_invalid || self.saves_messages(advice.step)

@@ -53,7 +53,7 @@ impl Program {
 }
 
 /// Returns one program for each step of a lesson. A lesson builds up a challenge's solution in steps, and `--strategy`
-/// selects a step. The last step is the final solution, which is the default and so needs no arguments.
+/// selects a step. The last step is the hardened solution, which is the default and so needs no arguments.
 fn lesson_steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
     challenges: &'static [&'static str],
     make_node: fn(S, &Context) -> M,
@@ -152,7 +152,7 @@ fn reference_programs() -> Vec<Program> {
 }
 
 /// The challenges with many operations or large messages. Simulating all of their steps would make `make ci` too slow.
-/// For these challenges, `make ci` simulates only two steps: the final solution and the one-file solution
+/// For these challenges, `make ci` simulates only two steps: the hardened solution and the one-file solution
 /// (`--strategy simple`).
 const LARGE_CHALLENGES: [&str; 6] = ["2", "5b", "6b", "6c", "lin-kv-partition", "txn-list-append"];
 

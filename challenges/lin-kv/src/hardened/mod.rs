@@ -1,4 +1,4 @@
-//! The final solution, which is step 6 of the lesson in the README. It uses the [`raft`] crate, which persists its log
+//! The hardened solution, which is step 6 of the lesson in the README. It uses the [`raft`] crate, which persists its log
 //! and serves reads without appending them to the log.
 //!
 //! The `raft` crate applies each log entry exactly once on every node, in log order. This file only dispatches

@@ -1,4 +1,4 @@
-//! Tests the final solution and the lesson's earlier solutions (its *steps*) against the adversary. The adversary is a
+//! Tests the hardened solution and the lesson's earlier solutions (its *steps*) against the adversary. The adversary is a
 //! nemesis that watches the traffic and attacks the node that looks most like a leader, even in a leaderless protocol
 //! like this one.
 

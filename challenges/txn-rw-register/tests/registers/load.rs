@@ -26,7 +26,7 @@ pub fn txn_load(model: &str) -> Load {
         .final_operation(reads.with("final?", true))
 }
 
-/// Returns a node that runs this crate's final solution with default options.
+/// Returns a node that runs this crate's hardened solution with default options.
 pub fn node(cx: &Context) -> Registers {
     Registers::new(cx, ROUND_INTERVAL)
 }
