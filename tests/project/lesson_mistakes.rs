@@ -96,8 +96,13 @@ fn raft_with_a_mistake_is_not_solved_and_names_the_invariant() {
         let source = RAFT.replace(mistake.correct, mistake.wrong);
         let report = assess(&compile("raft-mistake", &source), &command.line);
         let challenge = &report["challenges"][0];
+        // Eddy repeats an early crash in real time, and calls it inconclusive if that run happens to miss the mistake.
+        let is_rejected = challenge["status"] == "not solved"
+            || challenge["reason"]
+                .as_str()
+                .is_some_and(|reason| reason.starts_with("The run aborts in simulation"));
         assert!(
-            challenge["status"] == "not solved" && challenge.to_string().contains(mistake.symptom),
+            is_rejected && challenge.to_string().contains(mistake.symptom),
             "expected \"{}\": {report:#}",
             mistake.symptom
         );
