@@ -178,7 +178,7 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
         _ => "acknowledged to",
     };
     let present = match cite_completion(element.last_present) {
-        Some(read) => format!("last read by {read}"),
+        Some(read) => format!("read by {read}"),
         None => "never read".to_owned(),
     };
     let absent = cite_completion(element.last_absent).unwrap_or_default();
@@ -224,6 +224,20 @@ impl Analysis for SetAnalysis {
 
     fn contradictions(&self) -> Vec<Contradiction> {
         self.contradictions.clone()
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        let Some((value, copies)) = self.repeated.first() else {
+            return Vec::new();
+        };
+        let others = match self.repeated.len() - 1 {
+            0 => String::new(),
+            1 => ", and 1 other value was repeated too".to_owned(),
+            count => format!(", and {count} other values were repeated too"),
+        };
+        vec![format!(
+            "a read had {copies} copies of the value {value}{others}. Maelstrom accepts duplicates, but a set should have none"
+        )]
     }
 
     fn verdict(&self) -> Verdict {

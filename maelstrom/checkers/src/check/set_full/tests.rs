@@ -97,7 +97,7 @@ fn disappearing_element_is_lost() {
     assert_eq!(
         explanation,
         "process 1 did not read 1 value: 5\nlost elements: 1\n  value 5: acknowledged to process 0 at 0.010 s (operation 1), \
-         last read by process 1 at 0.030 s (operation 3), missing for process 1 at 0.050 s (operation 5)"
+         read by process 1 at 0.030 s (operation 3), missing for process 1 at 0.050 s (operation 5)"
     );
 }
 
@@ -266,8 +266,9 @@ fn duplicates_in_a_read_are_reported_but_verdict_is_valid() {
     let analysis = analyze(&text);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.repeated, [(5.into(), 3)]);
+    assert!(analysis.remarks()[0].starts_with("a read had 3 copies of the value 5."));
     let without_duplicates = analyze(&format!("{ACKED_ADD}1 invoke read nil\n1 ok read [5]"));
-    assert!(without_duplicates.repeated.is_empty());
+    assert!(without_duplicates.remarks().is_empty());
 }
 
 #[test]
