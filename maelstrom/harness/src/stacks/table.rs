@@ -30,7 +30,14 @@ impl Stacks {
 
 impl NodeStacks {
     fn lines(&self) -> Vec<String> {
-        let rows: Vec<[String; 4]> = self.groups.iter().map(|group| self.row(group)).collect();
+        let groups = self.distinct_groups();
+        let digits = |group: &Group| group.count.to_string().len();
+        let most_digits = groups.iter().map(|(group, _)| digits(group)).max();
+        let rows = Vec::from_iter(groups.iter().map(|(group, callers)| {
+            let mut row = self.row(group, callers);
+            row[0].insert_str(0, &" ".repeat(most_digits.unwrap_or(0) - digits(group)));
+            row
+        }));
         let widths = [0, 1, 2].map(|column| {
             let cells = rows.iter().map(|row| row[column].chars().count());
             cells.max().unwrap_or(0)
@@ -73,23 +80,46 @@ impl NodeStacks {
         }
     }
 
+    /// Returns each group with the callers to show. Groups whose rows would read the same get the first caller in which they
+    /// differ. If they differ in nothing that a row shows, they are merged.
+    fn distinct_groups(&self) -> Vec<(Group, Vec<String>)> {
+        let nearest_callers = |group: &Group| {
+            let callers = group.stack.frames.iter().skip(1);
+            let callers = callers.filter(|frame| !self.is_dispatcher(frame));
+            Vec::from_iter(callers.take(CALLERS_MAX).map(Frame::location))
+        };
+        // The first cell has the count.
+        let text = |group: &Group, callers: &[String]| self.row(group, callers)[1..].to_vec();
+        let locations =
+            |group: &Group| Vec::from_iter(group.stack.frames.iter().map(Frame::location));
+        let mut distinct: Vec<(Group, Vec<String>)> = Vec::new();
+        for group in &self.groups {
+            let (mut callers, own) = (nearest_callers(group), locations(group));
+            let differences: BTreeSet<usize> = (self.groups.iter())
+                .filter(|other| text(other, &nearest_callers(other)) == text(group, &callers))
+                .filter_map(|twin| {
+                    let other = locations(twin);
+                    (0..own.len()).find(|&index| other.get(index) != Some(&own[index]))
+                })
+                .collect();
+            callers.extend(differences.into_iter().map(|index| own[index].clone()));
+            let is_same = |(other, its_callers): &&mut (Group, Vec<String>)| {
+                text(other, its_callers) == text(group, &callers)
+            };
+            match distinct.iter_mut().find(is_same) {
+                Some((twin, _)) => twin.count += group.count,
+                None => distinct.push((group.clone(), callers)),
+            }
+        }
+        distinct
+    }
+
     /// Returns the count, the call, the location, and the source line with further remarks.
-    fn row(&self, group: &Group) -> [String; 4] {
+    fn row(&self, group: &Group, callers: &[String]) -> [String; 4] {
         let stack = &group.stack;
-        let digits = |count: usize| count.to_string().len();
-        let largest_count = self.groups.iter().map(|group| group.count).max();
-        let indent = " ".repeat(digits(largest_count.unwrap_or(0)) - digits(group.count));
         let frame = stack.frames.first();
         let source = frame.and_then(|frame| frame.source.as_ref());
         let mut details = Vec::from_iter(source.map(|source| shortened(source, SOURCE_CHARS_MAX)));
-        let callers: Vec<String> = stack
-            .frames
-            .iter()
-            .skip(1)
-            .filter(|frame| !self.is_dispatcher(frame))
-            .take(CALLERS_MAX)
-            .map(Frame::location)
-            .collect();
         if !callers.is_empty() {
             details.push(format!("called from {}", callers.join(", ")));
         }
@@ -98,7 +128,7 @@ impl NodeStacks {
             details.push("(most other nodes have one)".to_owned());
         }
         [
-            indent + &counted(group.count, stack.unit.as_ref().unwrap_or(&self.unit)),
+            counted(group.count, stack.unit.as_ref().unwrap_or(&self.unit)),
             stack.call.clone(),
             frame.map(Frame::location).unwrap_or_default(),
             details.join("   "),
