@@ -1,5 +1,7 @@
 //! Helpers for formatting text (lists, plurals, rounding and truncation) and for filtering log lines.
 
+use serde_json::Value as Json;
+
 /// Joins items into a list such as `1, 2 and 3`.
 pub fn list(items: impl IntoIterator<Item = String>) -> String {
     let mut items: Vec<String> = items.into_iter().collect();
@@ -47,6 +49,33 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
             prefix + "…"
         }
     }
+}
+
+/// Like [`shortened`], for text that may be the body of a message. A long body keeps its `type`, which comes first, and as
+/// many of its other fields as fit. The longest values are the ones that are cut.
+pub(crate) fn shortened_body(text: &str, max_chars: usize) -> String {
+    const VALUE_CHARS_MIN: usize = 12;
+    let is_long = text.chars().nth(max_chars).is_some();
+    let Some(Ok(Json::Object(fields))) = is_long.then(|| text.parse()) else {
+        return shortened(text, max_chars);
+    };
+    let mut fields = Vec::from_iter(fields.into_iter().map(|(name, it)| (name, it.to_string())));
+    fields.sort_by_key(|(name, _)| name != "type");
+    let outline = |value_chars: usize| {
+        let parts = fields.iter().map(|(name, value)| {
+            let limit = if name == "type" {
+                max_chars
+            } else {
+                value_chars
+            };
+            format!("{name:?}:{}", shortened(value, limit))
+        });
+        format!("{{{}}}", Vec::from_iter(parts).join(","))
+    };
+    let mut outlines = (VALUE_CHARS_MIN..max_chars).rev().map(outline);
+    outlines
+        .find(|text| text.chars().count() <= max_chars)
+        .unwrap_or_else(|| shortened(&outline(VALUE_CHARS_MIN), max_chars))
 }
 
 /// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's client libraries log
@@ -145,6 +174,21 @@ pub fn floor_char_boundary(text: &str, max: usize) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_body_keeps_its_type_and_its_short_fields() {
+        let body = format!(
+            r#"{{"entries":"{}","term":7,"type":"catch_up"}}"#,
+            "x".repeat(200)
+        );
+        let text = shortened_body(&body, 60);
+        assert!(
+            text.starts_with(r#"{"type":"catch_up","entries":"xxx"#),
+            "{text}"
+        );
+        assert!(text.ends_with(r#"…,"term":7}"#), "{text}");
+        assert_eq!(text.chars().count(), 60);
+    }
 
     #[test]
     fn long_text_ends_in_an_ellipsis() {

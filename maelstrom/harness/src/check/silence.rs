@@ -26,6 +26,8 @@ pub(crate) struct Silence {
     pub(crate) node: usize,
     /// The time of the node's last reply, or `None` if it never replied.
     last_reply_at: Option<Duration>,
+    /// The time at which the first unanswered request since that reply was sent.
+    since: Option<Duration>,
     /// The number of unanswered requests since the last reply.
     pub(crate) unanswered_count: u64,
     /// Whether any unanswered request was sent in the final phase. That phase starts only after the cluster has had
@@ -33,7 +35,7 @@ pub(crate) struct Silence {
     includes_final_phase: bool,
 }
 
-/// Returns the nodes that had stopped answering by the end of a history.
+/// Returns the nodes that had stopped answering by the end of a history, the earliest first.
 ///
 /// In a run with a final phase, a node counts as silent if it failed to answer a request in that phase. In any other
 /// run, the silence must last for at least half of the run, because shorter silences are expected under faults. Periods
@@ -42,6 +44,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
     let new_silence = |node, last_reply_at| Silence {
         node,
         last_reply_at,
+        since: None,
         unanswered_count: 0,
         includes_final_phase: false,
     };
@@ -70,6 +73,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
             None if outages(silence.node)
                 .any(|outage| outage.overlaps(invocation.time, ended_at)) => {}
             None if silence.last_reply_at <= Some(invocation.time) => {
+                silence.since.get_or_insert(invocation.time);
                 silence.unanswered_count += 1;
                 silence.includes_final_phase |= invocation.is_final();
             }
@@ -90,6 +94,7 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
             is_long && silence.unanswered_count >= MIN_UNANSWERED
         }
     });
+    silences.sort_by_key(|silence| silence.since);
     silences
 }
 
@@ -122,7 +127,7 @@ impl Silence {
     /// Returns the warning text for this silence. `name` is the name of the node.
     pub(crate) fn describe(&self, name: &str) -> String {
         let requests = counted(self.unanswered_count as usize, "request");
-        let since = self.last_reply_at.unwrap_or_default().as_secs_f64();
+        let since = self.since.unwrap_or_default().as_secs_f64();
         format!(
             "{name} did not answer in time from {since:.3} s to the end of the history ({requests})"
         )
@@ -155,7 +160,7 @@ mod tests {
             "2 info read nil :error :net-timeout :final? true\n1 ok read [1 2] :final? true";
         assert_eq!(
             silence_reports(&[ANSWERED_ADDS, timeouts, read, completions].concat()),
-            ["n0 did not answer in time from 0.020 s to the end of the history (2 requests)"]
+            ["n0 did not answer in time from 0.040 s to the end of the history (2 requests)"]
         );
         let answers = "2 ok read [1 2] :final? true\n1 ok read [1 2] :final? true";
         assert!(silence_reports(&[ANSWERED_ADDS, timeouts, read, answers].concat()).is_empty());

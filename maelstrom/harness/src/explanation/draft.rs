@@ -4,16 +4,21 @@
 
 use std::time::Duration;
 
+use super::cause::execution_on_last_node;
 use super::phrases::{self, Subject};
-use super::records::{Records, format_duration, to_history_time};
+use super::records::{Records, Row, format_duration, to_history_time};
 use super::{EVENTS_MAX, Event, Explanation, Mark, Picture, Record, Shape, Timeline, Tone};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, FaultInterval, MessageRow, role};
+use crate::warning::format_seconds;
 
 /// A message is *late* for an operation if it was sent at least this long before the operation began.
 const LATE_MESSAGE_AGE: Duration = Duration::from_millis(100);
 
 const LATE_MESSAGES_MAX: usize = 4;
+
+/// The event of a reply that took this long also has the time of the request, because other events may lie in between.
+const SLOW_REPLY: Duration = Duration::from_millis(100);
 
 /// An explanation under construction. Events may be added in any order.
 #[derive(Clone)]
@@ -156,42 +161,66 @@ impl<'a> Draft<'a> {
         self.add_message(message, tone, label, text)
     }
 
-    /// Adds a client's request with its reply, unless the operation that consists of them is already shown.
-    pub fn add_client_request(&mut self, request: &MessageRow, tone: Tone) {
-        let records = self.records;
-        if self
-            .events
-            .iter()
-            .filter_map(|event| records.message_row(event.record))
-            .any(|row| records.table.rows[row].id == request.id)
-        {
-            return;
+    /// Adds a client's request with its reply, and returns the index of its event. If the request or its operation already
+    /// has an event, returns that one.
+    pub fn add_client_request(&mut self, request: &MessageRow, tone: Tone) -> usize {
+        let (records, table) = (self.records, self.records.table);
+        let rows = [Some(records.row_of(request)), request.answer];
+        let is_about_request = |event: &Event| {
+            (records.message_row(event.record)).is_some_and(|row| rows.contains(&Some(row)))
+        };
+        if let Some(event) = self.events.iter().position(is_about_request) {
+            return event;
         }
-        let (node, quote) = (records.table.ends(request)[1], self.quote(request));
-        let (row, text) = match records.answer(request) {
+        let [client, node] = table.ends(request);
+        let quote = self.subject.quote_request(table, request);
+        // The recovery check sends each request from another client, whose `msg_id`s start again.
+        let sender = match request.operation {
+            Some(_) => client.to_owned(),
+            None => format!("the new client {client}"),
+        };
+        let (row, text) = match records.timely_answer(request) {
             Some(reply) => {
-                let replier = match records.table.ends(reply)[0] {
+                let replier = match table.ends(reply)[0] {
                     writer if writer == node => node.to_owned(),
                     writer => format!("on behalf of {node}, {writer}"),
                 };
                 let result = self.quote(reply);
-                (
-                    reply,
-                    format!("{replier} answered a client's {quote} with {result}."),
-                )
+                let text = format!("{replier} answered {quote} from {sender} with {result}.");
+                (reply, text)
             }
-            None => (
-                request,
-                format!("a client sent {node} {quote}, and got no usable reply."),
-            ),
+            None => {
+                let text = format!("{sender} sent {node} {quote}, and got no usable reply.");
+                (request, text)
+            }
         };
-        let event = self.add_event(
-            to_history_time(row.sent_us),
-            node,
-            text,
-            Record::Message(row.id),
-        );
+        let at = to_history_time(row.sent_us);
+        let event = self.add_event(at, node, text, Record::Message(row.id));
         self.add_mark_at_event(event, Shape::Operation, tone, records.kind(request), node);
+        let sent_at = to_history_time(request.sent_us);
+        if at >= sent_at + SLOW_REPLY {
+            self.add_time(event, "The request was sent", sent_at);
+        }
+        event
+    }
+
+    /// Adds a sentence to an event.
+    pub fn add_sentence(&mut self, event: usize, sentence: &str) {
+        self.events[event].text += &format!(" {sentence}.");
+    }
+
+    /// States another time of an event, as in `The reply came at 1.204 s`, unless it reads the same as the event's own.
+    pub fn add_time(&mut self, event: usize, what_happened: &str, at: Duration) {
+        let time = format_seconds(at);
+        if time != format_seconds(self.events[event].at) {
+            self.add_sentence(event, &format!("{what_happened} at {time}"));
+        }
+    }
+
+    /// Returns the rows of the messages that the events cite. An operation stands for its request.
+    pub fn cited_rows(&self) -> impl Iterator<Item = Row> {
+        let records = self.records;
+        (self.events.iter()).filter_map(|event| records.message_row(event.record))
     }
 
     /// Adds a message between servers with its body, and the fault that dropped it, if any.
@@ -400,9 +429,32 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// Names the node that served each operation, if another node was asked and no event shows the forwarded request.
+    fn name_serving_nodes(&mut self) {
+        let records = self.records;
+        for event in 0..self.events.len() {
+            let Some(index) = self.events[event].operation() else {
+                continue;
+            };
+            let operation = records.operation(index);
+            let server = records.serving_node(operation);
+            let last_hop = execution_on_last_node(records, operation).map(|it| it.request);
+            if server == records.node(operation) || self.cited_rows().any(|it| Some(it) == last_hop)
+            {
+                continue;
+            }
+            let subject = match self.picture {
+                Some(Picture::Cycle(_)) => format!("T{}", event + 1),
+                _ => "The request".to_owned(),
+            };
+            self.add_sentence(event, &format!("{subject} was passed on to {server}"));
+        }
+    }
+
     /// Builds the explanation. `anomaly` is the anomaly's name. The headline consists of `claim` (what went wrong) and
     /// `cause` (why).
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
+        self.name_serving_nodes();
         if self.picture.is_none() {
             let wrong_operation = (self.timeline.marks.iter())
                 .filter(|mark| mark.shape == Shape::Operation && mark.tone == Tone::Wrong)

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::draft::Draft;
-use super::{Evidence, Explanation};
+use super::stall::STALL_ANOMALIES;
+use super::{Evidence, Explanation, MISSING_VALUE_ANOMALIES};
 use crate::net::{Fate, Intervention};
 use crate::trace::{FaultInterval, MessageRow};
 
@@ -64,6 +65,18 @@ causes! {
     SilentLink = "silent-link",
 }
 
+impl Cause {
+    /// These causes say that values did not spread, but not why.
+    pub const OF_UNSENT_VALUES: [Cause; 3] = [
+        Cause::NotForwarded,
+        Cause::NeverSent,
+        Cause::OwnAdditionsOnly,
+    ];
+
+    /// These causes say that a node stopped working.
+    pub const OF_STOPPED_NODE: [Cause; 2] = [Cause::UnansweredRequest, Cause::SilentNode];
+}
+
 /// A selection of events, and the cause that they show, if any.
 pub(super) struct Finding<'a> {
     pub draft: Draft<'a>,
@@ -75,6 +88,8 @@ pub(super) struct Finding<'a> {
     /// The change with which a replay avoids the fault or the dropped message that the cause blames.
     pub intervention: Option<Intervention>,
     pub evidence: Option<Evidence>,
+    /// Whether the cause leaves a part of the anomaly unexplained, which `clause` then says.
+    pub is_partial: bool,
 }
 
 impl<'a> Draft<'a> {
@@ -96,6 +111,7 @@ impl<'a> Draft<'a> {
             claim: None,
             intervention: None,
             evidence: None,
+            is_partial: false,
         }
     }
 }
@@ -103,6 +119,13 @@ impl<'a> Draft<'a> {
 impl Finding<'_> {
     pub fn with_claim(mut self, claim: String) -> Self {
         self.claim = Some(claim);
+        self
+    }
+
+    /// Adds a remark on how much of the anomaly the cause accounts for.
+    pub fn with_extent(mut self, remark: &str, is_whole: bool) -> Self {
+        self.clause = self.clause.map(|clause| format!("{clause}; {remark}"));
+        self.is_partial = !is_whole;
         self
     }
 
@@ -128,7 +151,10 @@ impl Finding<'_> {
     }
 
     /// Builds the explanation of the failure that is called `anomaly`, and that `claim` states.
-    pub fn explain(self, anomaly: &str, claim: &str) -> Explanation {
+    pub fn explain(mut self, anomaly: &str, claim: &str) -> Explanation {
+        if MISSING_VALUE_ANOMALIES.contains(&anomaly) || STALL_ANOMALIES.contains(&anomaly) {
+            self.draft.start_at_first_failure();
+        }
         let claim = self.claim.as_deref().unwrap_or(claim);
         Explanation {
             cause_name: self.cause.map(Cause::name),

@@ -43,8 +43,9 @@ impl Records<'_> {
         )
     }
 
-    /// Counts the occurrences of a client's `value` for `key`. A number that a service stores beside a list, or in place
-    /// of one, does not count, because it may be an offset or a length. An entry such as `log/7/12` does.
+    /// Counts the occurrences of a client's `value` for `key`. If the client's key holds a list, only the items of a
+    /// stored list count, because any other stored number may be an offset or a length. The exception is a service's key
+    /// such as `log/7/12`, which holds a single item.
     pub fn copies(&self, payload: &Payload, [key, value]: [&Value; 2]) -> usize {
         let is_one_value = self.has_registers()
             || (payload.name.as_ref()).is_none_or(|name| self.numbers_in(name).count() > 1);

@@ -11,7 +11,15 @@
 //!
 //! An explanation is a selection of recorded events. Every count, and every "never" or "every", is computed from the
 //! records, and module `link` decides which events belong together. If the events show no cause, they appear alone.
-//! `tests/audit/` checks those counts and links against stored runs, with code of its own.
+//!
+//! One rule selects the events:
+//!
+//! - A story starts from the first thing that went wrong, in whichever phase (module `onset`).
+//! - It shows every event that its headline names, and what tells those events apart: the client and the `msg_id` of a
+//!   request, the node that served it, and the times that the headline compares (module `draft`).
+//! - It states a cause alone only if that cause accounts for the whole anomaly (module `finding`).
+//!
+//! `tests/audit/` checks the counts, the links and that rule against stored runs, with code of its own.
 //!
 //! The same [`Explanation`] appears on the console, in the HTML pages, in `results.json` and in the report of a shrunk
 //! (minimized) run. Its [`Picture`] describes how to draw it.
@@ -28,6 +36,7 @@ mod layout;
 mod link;
 mod logs;
 mod loss;
+mod onset;
 mod phrases;
 mod quote;
 mod records;
@@ -154,13 +163,10 @@ impl Explanation {
                 ..finding
             },
             None => stoppage().unwrap_or(finding),
-            // These say that values did not spread, and the events may show why.
-            Some(Cause::NotForwarded | Cause::NeverSent | Cause::OwnAdditionsOnly) => {
-                match stoppage() {
-                    Some(Finding { draft, .. }) => Finding { draft, ..finding },
-                    None => finding,
-                }
-            }
+            Some(cause) if Cause::OF_UNSENT_VALUES.contains(&cause) => match stoppage() {
+                Some(Finding { draft, .. }) => Finding { draft, ..finding },
+                None => finding,
+            },
             Some(_) => finding,
         };
         Some(example.explain(finding))

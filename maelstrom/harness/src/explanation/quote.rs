@@ -20,13 +20,24 @@ const STRING_CHARS_MAX: usize = 120;
 impl Subject {
     /// Returns a message's body with its type first, and without its IDs.
     pub fn quote_message(&self, table: &MessageTable, row: &MessageRow) -> String {
+        self.quote_without(table, row, &["msg_id", "in_reply_to"])
+    }
+
+    /// Like `quote_message`, but ends with the `msg_id`, which may be all that tells a client's request from another.
+    pub fn quote_request(&self, table: &MessageTable, row: &MessageRow) -> String {
+        self.quote_without(table, row, &[])
+    }
+
+    fn quote_without(&self, table: &MessageTable, row: &MessageRow, omitted: &[&str]) -> String {
         let body = table.body(row);
         let Ok(Json::Object(fields)) = body.parse() else {
-            return format!("a message of {} KiB or more", body.len() / 1024);
+            // The table has only the start of a large body.
+            let (kind, size) = (&table.kinds[row.kind], body.len() / 1024);
+            return format!("a message of type {kind:?} with {size} KiB or more");
         };
         let mut fields = Vec::from_iter(fields);
-        fields.retain(|(name, _)| name != "msg_id" && name != "in_reply_to");
-        fields.sort_by_key(|(name, _)| name != "type");
+        fields.retain(|(name, _)| !omitted.contains(&&**name));
+        fields.sort_by_key(|(name, _)| (name != "type", name == "msg_id"));
         let fields = fields
             .iter()
             .map(|(name, value)| format!("{name:?}:{}", self.quote(value)));

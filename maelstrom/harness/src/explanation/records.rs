@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::Record;
 use super::access::{self, Access};
+use super::cause::execution_on_last_node;
 use super::phrases::{Subject, list};
 use crate::check::{Contradiction, Results};
 use crate::edn::Value;
@@ -209,6 +210,18 @@ impl<'a> Records<'a> {
             .map(str::to_owned)
     }
 
+    /// Returns the node whose reply an operation got. That is the node which was asked, unless it passed the request on.
+    pub fn serving_node(&self, operation: &Operation) -> String {
+        let replier = || {
+            let request = &self.table.rows[self.request_row(operation)?];
+            Some(self.table.ends(self.answer(request)?)[0].to_owned())
+        };
+        execution_on_last_node(self, operation)
+            .map(|execution| execution.node)
+            .or_else(replier)
+            .unwrap_or_else(|| self.node(operation))
+    }
+
     /// Returns the sender and the receiver of an operation's request, or `None` if the request was not recorded.
     fn client_and_node(&self, operation: &Operation) -> Option<[&'a str; 2]> {
         let request = self.request_row(operation)?;
@@ -246,8 +259,8 @@ impl<'a> Records<'a> {
         node.map_or_else(String::new, |node| format!("{preposition}{node}"))
     }
 
-    /// Returns the subject and verb of a sentence about `operations`. The result normally consists of the operations'
-    /// nodes and `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, it consists of the clients and
+    /// Returns the subject and verb of a sentence about `operations`. The result normally consists of the nodes that
+    /// served them and `node_verb`, as in `n1 and n2 had`. If the nodes are unknown, it consists of the clients and
     /// `client_verb`, as in `client 3 found`.
     pub fn subject_and_verb(
         &self,
@@ -255,7 +268,7 @@ impl<'a> Records<'a> {
         [node_verb, client_verb]: [&str; 2],
     ) -> String {
         let mut names: Vec<String> = Vec::new();
-        for name in operations.iter().map(|operation| self.node(operation)) {
+        for name in operations.iter().map(|it| self.serving_node(it)) {
             if !names.contains(&name) {
                 names.push(name);
             }
@@ -292,6 +305,11 @@ impl<'a> Records<'a> {
         });
         let invocation = self.history.invocation(operation).unwrap_or(operation);
         request_rows.get(&invocation.index).copied()
+    }
+
+    /// Returns the row of a message of this run.
+    pub fn row_of(&self, message: &MessageRow) -> Row {
+        self.table.rows.partition_point(|row| row.id < message.id)
     }
 
     /// Returns the row of the message that `record` refers to. If `record` is an operation, returns the row of the

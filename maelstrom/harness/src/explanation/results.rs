@@ -111,22 +111,34 @@ impl Results {
     }
 
     /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a lost commit or a
-    /// request that hung. It replaces the explanation of missing values only if it alone has a cause.
+    /// request that hung. It replaces the explanation of missing values if it alone has a cause, or if that one only says
+    /// that values did not spread, and one of its nodes had stopped.
     pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
         let records = Records::new(run.workload, self, whole.history, whole.messages);
-        let has_cause = |explanation: &Explanation| explanation.cause_name.is_some();
         let is_refuted = self
             .diagnosis
             .as_ref()
             .is_some_and(|it| it.evidence == Some(Evidence::NoCause));
         let has_anomaly = self.has_workload_anomaly();
         let has_warning = |kind| run.warnings.iter().any(|it| it.kind == kind);
+        let is_among = |story: &Explanation, causes: &[Cause]| {
+            causes.iter().any(|it| story.cause_name == Some(it.name()))
+        };
+        let known = self.diagnosis.as_ref().filter(|it| it.cause_name.is_some());
+        let explains_more = |story: &Explanation| match known {
+            None => !has_anomaly || story.cause_name.is_some(),
+            Some(known) => {
+                let has_node = |node: &String| known.events.iter().any(|it| it.place == *node);
+                is_among(story, &Cause::OF_STOPPED_NODE)
+                    && story.events.iter().any(|it| has_node(&it.place))
+            }
+        };
         let explanation = match whole.stall {
-            _ if self.diagnosis.as_ref().is_some_and(has_cause) => None,
+            _ if known.is_some_and(|it| !is_among(it, &Cause::OF_UNSENT_VALUES)) => None,
             Some(stall) if is_refuted && stall.symptom == Symptom::MissingValues => None,
-            Some(stall) => Some(stall::explain_stall(&records, stall, run.warnings))
-                .filter(|it| !has_anomaly || has_cause(it)),
-            None if has_anomaly || !records.has_linked_messages() => None,
+            Some(stall) => Some(stall::explain_stall(&records, stall, run.warnings)),
+            None if !records.has_linked_messages() => None,
+            None if has_anomaly => stall::explain_hang(&records, run.warnings),
             None => {
                 let has_conflict = has_warning(WarningKind::TwoLeaders)
                     || has_warning(WarningKind::CommittedEntryChanged);
@@ -139,7 +151,7 @@ impl Results {
                     .or_else(|| may_hang.then(|| stall::explain_hang(&records, run.warnings))?)
             }
         };
-        if explanation.is_some() {
+        if explanation.as_ref().is_some_and(explains_more) {
             self.diagnosis = explanation;
             self.is_stall_diagnosis = whole.stall.is_some();
         }

@@ -172,14 +172,15 @@ impl<'a> Story<'a> {
     }
 }
 
-/// Adds a service's refusal of the write `attempt` as an event.
+/// Adds the error with which a server answered `attempt` as an event.
 pub(super) fn add_refusal(draft: &mut Draft<'_>, attempt: Row) {
     let (records, attempt) = (draft.records, &draft.records.table.rows[attempt]);
     let [node, service] = records.table.ends(attempt);
     if let Some(refusal) = records.answer(attempt) {
         let [request, reply] = [attempt, refusal].map(|row| draft.quote(row));
         let text = format!("{service} answered {node}'s {request} with {reply}.");
-        draft.add_message(refusal, Tone::Wrong, "cas refused", text);
+        let label = format!("{} refused", records.kind(attempt));
+        draft.add_message(refusal, Tone::Wrong, &label, text);
     }
 }
 

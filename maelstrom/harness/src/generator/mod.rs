@@ -271,7 +271,7 @@ impl Generator for OncePerThread {
     }
 }
 
-/// Like `AnyThread`, but chooses the free thread at random. Despite the name, each operation runs on only one thread.
+/// Runs each operation on one free thread, which it chooses at random.
 pub struct EachThread<S>(pub S);
 
 impl<S: Stream> Generator for EachThread<S> {

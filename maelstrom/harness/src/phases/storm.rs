@@ -16,7 +16,7 @@ use crate::limits::Limit;
 use crate::net::{Body, EndpointId, Role};
 use crate::observer::{Endpoint, Event, Observer};
 use crate::runner::{Alarm, AlarmSlot};
-use crate::text::shortened;
+use crate::text::shortened_body;
 use crate::warning::{WarningKind, format_seconds};
 
 /// The bucket holds this many messages, plus one second's refill. A larger reserve admits larger bursts, but a storm
@@ -287,7 +287,7 @@ impl<'a> Flow<'a> {
     fn describe(&self) -> String {
         let (count, body) = (
             Limit::Count(self.count),
-            shortened(self.latest, BODY_CHARS_MAX),
+            shortened_body(self.latest, BODY_CHARS_MAX),
         );
         match self.copies.len() as u64 {
             1 => format!("this message {count} times: {body}"),

@@ -20,7 +20,9 @@ use crate::workload::{Fields, Malformed, check_type};
 /// A request that is waiting for its reply.
 pub(super) struct Call {
     node: usize,
-    request: Body,
+    pub request: Body,
+    /// The time since the start of the history at which the request was sent.
+    pub sent_at: Duration,
     /// The `msg_id` that the reply must refer to.
     pub msg_id: u64,
     /// The deadline for the reply, in *host time*. The host is the component that runs the nodes, and it has its own
@@ -34,7 +36,7 @@ pub(super) struct Call {
     /// request's reply with a wrong `in_reply_to`.
     stale_reply: Option<String>,
     /// The network's ID of the request. A message with a lower one cannot be its reply.
-    message_id: u64,
+    pub message_id: u64,
 }
 
 impl Call {
@@ -110,6 +112,16 @@ impl Calls {
     /// Returns the earliest deadline, and the client whose call has that deadline.
     fn next_to_expire(&self) -> Option<(Duration, EndpointId)> {
         self.by_deadline.first().copied()
+    }
+
+    /// Returns the pending calls to a node with their clients, the oldest first.
+    pub(super) fn waiting_for(&self, node: usize) -> Vec<(EndpointId, &Call)> {
+        let mut calls: Vec<_> = (self.by_client.iter())
+            .filter(|(_, (call, _))| call.node == node)
+            .map(|(client, (call, _))| (*client, call))
+            .collect();
+        calls.sort_by_key(|(_, call)| call.message_id);
+        calls
     }
 
     /// Returns the client that is waiting for this node's reply to `init`.
@@ -290,6 +302,7 @@ impl Runner<'_> {
         let call = Call {
             node,
             request: body.clone(),
+            sent_at: self.now(),
             msg_id,
             deadline: now + timeout,
             replier: dest,

@@ -1,11 +1,14 @@
 //! Builds the errors that abort a run. Each error explains what a node did and what was expected.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Result, bail};
 
 use super::calls::{Call, CallOutcome};
 use crate::check::Breach;
 use crate::host::{BuildTool, Hang, Host, RecentOutput};
-use crate::net::{Message, Net};
+use crate::net::{EndpointId, Message, Net};
+use crate::text::{counted, shortened_body};
 use crate::warning::WarningKind;
 
 /// If a node does not reply to `init`, the error message lists up to this many of the node's warnings.
@@ -22,7 +25,9 @@ pub(super) struct Symptoms {
     /// A sentence about the first output that may be a build tool's.
     tool_output: Option<String>,
     other_warnings: Vec<String>,
-    pub last_delivered: Option<Message>,
+    last_delivered: Option<Message>,
+    /// The first message that was delivered after the node's latest output, and the number of such messages.
+    since_output: Option<(Message, usize)>,
 }
 
 impl Symptoms {
@@ -36,16 +41,41 @@ impl Symptoms {
         }
     }
 
-    /// Describes the last message that was written to the node, which may not have read it.
-    pub fn describe_last_message(&self, net: &Net) -> String {
-        match &self.last_delivered {
-            None => "It had received no message.".to_owned(),
-            Some(message) => {
-                let src = net.name(message.writer);
-                let body = excerpt(&message.body);
-                format!("The last message that Eddy delivered to it, from {src}:\n  {body}")
-            }
+    pub fn record_delivery(&mut self, message: Message) {
+        self.since_output
+            .get_or_insert_with(|| (message.clone(), 0))
+            .1 += 1;
+        self.last_delivered = Some(message);
+    }
+
+    pub fn record_output(&mut self) {
+        self.since_output = None;
+    }
+
+    /// Describes the messages on which a node may have crashed or hung, from the earliest to the latest. A crash takes a
+    /// moment, so the last message is often a harmless one. `calls` are those that wait for the node, the oldest first.
+    pub fn describe_input(&self, calls: &[(EndpointId, &Call)], net: &Net) -> String {
+        let Some(last) = &self.last_delivered else {
+            return "It had received no message.".to_owned();
+        };
+        // The headings by message ID. If one message has several, the last one applies.
+        let mut quotes = BTreeMap::new();
+        if let Some((first, count)) = &self.since_output {
+            let heading =
+                format!("Eddy delivered {count} messages after its last output. The first");
+            quotes.insert(first.id, (heading, first.writer, &first.body));
         }
+        let heading = "The last message that Eddy delivered to it".to_owned();
+        quotes.insert(last.id, (heading, last.writer, &last.body));
+        if let Some((client, call)) = calls.first().filter(|(_, it)| it.message_id != last.id) {
+            let count = counted(calls.len(), "client request");
+            let heading = format!("It had not answered {count}. The first");
+            quotes.insert(call.message_id, (heading, *client, &call.request));
+        }
+        let lines = quotes.into_values().map(|(heading, sender, body)| {
+            format!("{heading}, from {}:\n  {}", net.name(sender), excerpt(body))
+        });
+        Vec::from_iter(lines).join("\n")
     }
 }
 
@@ -142,11 +172,14 @@ impl Suspect<'_> {
     }
 }
 
-/// Returns `text` unchanged if it is short. Otherwise, returns the start of `text`, followed by the original length in
-/// bytes.
+/// Returns `text` unchanged if it is short. Otherwise, shortens it, and adds its original length in bytes.
 pub(super) fn excerpt(text: &str) -> String {
     match text.char_indices().nth(MAX_EXCERPT_CHARS) {
         None => text.to_owned(),
-        Some((end, _)) => format!("{}… ({} bytes)", &text[..end], text.len()),
+        Some(_) => format!(
+            "{} ({} bytes)",
+            shortened_body(text, MAX_EXCERPT_CHARS),
+            text.len()
+        ),
     }
 }

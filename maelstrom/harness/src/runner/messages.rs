@@ -131,7 +131,7 @@ impl Runner<'_> {
         };
         write().expect("writing to memory cannot fail");
         self.host.deliver(node, line);
-        self.nodes.states[node].symptoms.last_delivered = Some(message);
+        self.nodes.states[node].symptoms.record_delivery(message);
     }
 
     /// Parses a line from a node's stdout. If the line is a valid message, sends the message.
@@ -139,6 +139,7 @@ impl Runner<'_> {
         if line.trim().is_empty() {
             return;
         }
+        self.nodes.states[node].symptoms.record_output();
         let parsed = match parse_line(line) {
             Ok(parsed) => parsed,
             Err(problem) => {

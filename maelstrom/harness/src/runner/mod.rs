@@ -183,7 +183,7 @@ impl<'a> Runner<'a> {
         if self.now().saturating_sub(self.position.time) >= POSITION_INTERVAL {
             self.report_position();
         }
-        match event.map_err(|error| self.with_last_message(error))? {
+        match event.map_err(|error| self.with_input(error))? {
             host::Event::Line { node, line } => {
                 self.handle_line(node, &line);
                 self.handle_alarm()?;

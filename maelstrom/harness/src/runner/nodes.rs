@@ -175,21 +175,24 @@ impl Runner<'_> {
 
     /// Returns the error for a node that exited unexpectedly. `report` describes the exit.
     pub fn exit_error(&self, node: usize, report: &str) -> anyhow::Error {
-        let symptoms = &self.nodes.states[node].symptoms;
-        let error = anyhow!("{report}\n{}", symptoms.describe_last_message(&self.net));
+        let error = anyhow!("{report}\n{}", self.describe_input(node));
         match self.calls.init_client(node) {
             Some(_) => self.suspect(node).start_error(error),
             None => error,
         }
     }
 
-    /// If `error` is a [`Hang`], adds the last message that the node received.
-    pub(super) fn with_last_message(&self, mut error: anyhow::Error) -> anyhow::Error {
+    /// If `error` is a [`Hang`], adds the messages on which the node may have hung.
+    pub(super) fn with_input(&self, mut error: anyhow::Error) -> anyhow::Error {
         if let Some(Hang { node, report }) = error.downcast_mut() {
-            let symptoms = &self.nodes.states[*node].symptoms;
-            *report += &format!("\n{}", symptoms.describe_last_message(&self.net));
+            *report += &format!("\n{}", self.describe_input(*node));
         }
         error
+    }
+
+    fn describe_input(&self, node: usize) -> String {
+        let symptoms = &self.nodes.states[node].symptoms;
+        symptoms.describe_input(&self.calls.waiting_for(node), &self.net)
     }
 
     pub(super) fn suspect(&self, node: usize) -> Suspect<'_> {

@@ -1,19 +1,12 @@
 //! Quotes a node's output so that the part in question stays visible, however long the output is.
 
-use serde_json::Value as Json;
-
-use crate::edn::{json_text, parse_json};
-use crate::text::{floor_char_boundary, shortened};
+use crate::text::{floor_char_boundary, shortened_body};
 
 /// Output up to this length is quoted in full.
 const QUOTE_CHARS_MAX: usize = 160;
 
 /// The limit for the problem beside a quote. A problem names its field first, and may end in a long value.
 pub(super) const PROBLEM_CHARS_MAX: usize = 180;
-
-/// The limits for the quote of a long object.
-const FIELDS_MAX: usize = 6;
-const VALUE_CHARS_MAX: usize = 40;
 
 /// The number of bytes that are quoted on each side of a syntax error.
 const CONTEXT_BYTES: usize = 60;
@@ -27,30 +20,9 @@ pub(super) fn quote(text: &str) -> String {
         return text.to_owned();
     }
     match serde_json::from_str::<serde::de::IgnoredAny>(text) {
-        Ok(_) => parse_json(text).map_or_else(|_| around(text, 0), |json| outline(&json)),
+        Ok(_) => shortened_body(text, QUOTE_CHARS_MAX),
         Err(error) => around(text, error.column()),
     }
-}
-
-/// Formats an object with shortened values.
-fn outline(json: &Json) -> String {
-    let Some(object) = json.as_object() else {
-        return shortened(&json_text(json), QUOTE_CHARS_MAX);
-    };
-    let mut fields = Vec::from_iter(object);
-    fields.sort_by_key(|(name, _)| *name != "type");
-    let mut parts: Vec<String> = fields
-        .iter()
-        .take(FIELDS_MAX)
-        .map(|(name, value)| {
-            let name = shortened(name, VALUE_CHARS_MAX);
-            format!("{name:?}:{}", shortened(&json_text(value), VALUE_CHARS_MAX))
-        })
-        .collect();
-    if fields.len() > FIELDS_MAX {
-        parts.push("…".to_owned());
-    }
-    format!("{{{}}}", parts.join(","))
 }
 
 /// Returns the text around a byte offset, with an ellipsis for each part that is left out.

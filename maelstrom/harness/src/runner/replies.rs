@@ -21,6 +21,8 @@ use crate::workload::{Malformed, RequestSpec};
 #[derive(Default)]
 pub(crate) struct Replies {
     by_request_type: BTreeMap<String, Tally>,
+    /// The time at which the latest request ended that got only a broken reply.
+    last_broken_at: Option<Duration>,
     /// The examples of the workload's protocol. Most runs never need them.
     specs: OnceCell<Vec<RequestSpec>>,
 }
@@ -29,10 +31,9 @@ pub(crate) struct Replies {
 struct Tally {
     requests: usize,
     has_success: bool,
-    /// The time at which each request ended that got only a broken reply.
-    broken_at: Vec<Duration>,
-    /// A sentence about the latest of those replies.
-    example: String,
+    broken_count: usize,
+    /// The earliest request that got only a broken reply: when it was sent, and a sentence about the reply.
+    first_broken: Option<(Duration, String)>,
 }
 
 impl Replies {
@@ -49,8 +50,11 @@ impl Replies {
         tally.requests += 1;
         match &call.broken_reply {
             Some(description) => {
-                tally.broken_at.push(at);
-                tally.example.clone_from(description);
+                tally.broken_count += 1;
+                if (tally.first_broken.as_ref()).is_none_or(|(first, _)| call.sent_at < *first) {
+                    tally.first_broken = Some((call.sent_at, description.clone()));
+                }
+                self.last_broken_at = Some(at);
             }
             None => tally.has_success |= is_reply,
         }
@@ -67,10 +71,11 @@ impl Replies {
         let (types, tallies): (Vec<String>, Vec<&Tally>) = self
             .by_request_type
             .iter()
-            .filter(|(_, tally)| !tally.has_success && !tally.broken_at.is_empty())
+            .filter(|(_, tally)| !tally.has_success && tally.broken_count > 0)
             .map(|(request_type, tally)| (request_type.clone(), tally))
             .unzip();
-        let (example, types) = (&tallies.first()?.example, list(types));
+        let (_, example) = tallies.iter().flat_map(|it| &it.first_broken).min()?;
+        let types = list(types);
         let text = match tallies.iter().map(|tally| tally.requests).sum() {
             1 => format!("{example}. That was the only {types} request"),
             total => format!("{example}. None of the {total} {types} requests succeeded"),
@@ -79,19 +84,17 @@ impl Replies {
     }
 
     /// Returns a proof if requests got only broken replies from `since` on. The caller has seen that the cluster did not
-    /// serve its clients in that period.
+    /// serve its clients in that period. The proof starts at the first such request of the run.
     pub fn unusable_since(&self, since: Duration) -> Option<Warning> {
+        self.last_broken_at.filter(|at| *at >= since)?;
         let tallies = self.by_request_type.values();
-        let times = tallies.clone().flat_map(|tally| &tally.broken_at);
-        let count = times.filter(|at| **at >= since).count();
-        let latest = tallies.max_by_key(|tally| tally.broken_at.last())?;
+        let (onset, example) = tallies.clone().flat_map(|it| &it.first_broken).min()?;
         let text = format!(
-            "{}. From {} on, {} got no usable reply",
-            latest.example,
-            format_seconds(since),
-            counted(count, "request")
+            "{example}. From {} on, {} got no usable reply",
+            format_seconds(*onset),
+            counted(tallies.map(|it| it.broken_count).sum(), "request")
         );
-        (count > 0).then(|| Warning::of_cluster(WarningKind::UnusableReplies, 1, text))
+        Some(Warning::of_cluster(WarningKind::UnusableReplies, 1, text))
     }
 }
 

@@ -58,9 +58,18 @@ impl fmt::Display for Warning {
     }
 }
 
-/// The warnings of a run, as a map from `(kind, node index)` to `(count, text of the first occurrence)`.
+/// The warnings of a run, by kind and node index.
 #[derive(Debug, Default)]
-pub(crate) struct Warnings(BTreeMap<(WarningKind, Option<usize>), (u64, String)>);
+pub(crate) struct Warnings(BTreeMap<(WarningKind, Option<usize>), Occurrences>);
+
+#[derive(Debug)]
+struct Occurrences {
+    count: u64,
+    /// The text of the first occurrence.
+    first: String,
+    /// The number of warnings that were recorded before this one.
+    position: usize,
+}
 
 impl Warnings {
     /// Records a warning about a node, or about the whole run if `node` is `None`. Returns the new total for this kind
@@ -77,10 +86,14 @@ impl Warnings {
         count: u64,
         text: &str,
     ) -> u64 {
-        let entry = self.0.entry((kind, node));
-        let (total, _) = entry.or_insert_with(|| (0, text.to_owned()));
-        *total += count;
-        *total
+        let position = self.0.len();
+        let occurrences = self.0.entry((kind, node)).or_insert_with(|| Occurrences {
+            count: 0,
+            first: text.to_owned(),
+            position,
+        });
+        occurrences.count += count;
+        occurrences.count
     }
 
     /// Adds warnings that name their nodes. `nodes` holds the names of all nodes.
@@ -93,11 +106,13 @@ impl Warnings {
         }
     }
 
-    /// Returns all warnings, sorted by kind and node.
+    /// Returns all warnings, sorted by kind. Within a kind, the node on which it occurred first comes first.
     pub(crate) fn into_list(self, nodes: &[String]) -> Vec<Warning> {
-        let warnings = self.0.into_iter();
+        let mut warnings = Vec::from_iter(self.0);
+        warnings.sort_by_key(|((kind, _), occurrences)| (*kind, occurrences.position));
         warnings
-            .map(|((kind, node), (count, first))| Warning {
+            .into_iter()
+            .map(|((kind, node), Occurrences { count, first, .. })| Warning {
                 kind,
                 node: node.map(|node| nodes[node].clone()),
                 count,
@@ -114,7 +129,7 @@ pub(crate) fn format_seconds(at: Duration) -> String {
 
 /// Truncates text, such as a message body, so that it fits in a one-line warning.
 pub(crate) fn short_excerpt(text: &str) -> String {
-    crate::text::shortened(text, 70)
+    crate::text::shortened_body(text, 70)
 }
 
 /// Formats a value as JSON, and truncates the text if it is long. JSON shows the difference between `"7"` and `7`.
@@ -129,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_are_grouped_by_kind_and_node() {
+    fn warnings_are_sorted_by_kind_and_first_occurrence() {
         let mut warnings = Warnings::default();
         warnings.add(WarningKind::LateReply, Some(1), "a");
         warnings.add(WarningKind::LateReply, Some(0), "b");
@@ -146,8 +161,8 @@ mod tests {
             lines,
             [
                 "n1: 1 line that is not a message: d",
-                "n0: 1 late reply: b",
                 "n1: 2 late replies, the first: a",
+                "n0: 1 late reply: b",
             ]
         );
     }

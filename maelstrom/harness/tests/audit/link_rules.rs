@@ -148,7 +148,7 @@ impl<'a> Sentence<'a> {
     }
 
     /// Returns the wrong final value minus the sum of the acknowledged additions.
-    fn sum_error(&self) -> Option<i64> {
+    pub fn sum_error(&self) -> Option<i64> {
         let words = search("a final value of %", self.story()["headline"].as_str()?)?;
         Some(words[0].parse::<i64>().ok()? - self.acknowledged_sum().parse::<i64>().ok()?)
     }

@@ -9,6 +9,7 @@ mod link_rules;
 mod record;
 mod rules;
 mod stall_rules;
+mod story_rule;
 
 use eddy_harness::simulation::Run;
 use serde_json::Value as Json;
@@ -92,9 +93,10 @@ pub fn statements(record: &Record) -> Vec<Statement<'_>> {
     statements
 }
 
-/// Returns a line for each sentence that the record does not support.
+/// Returns a line for each sentence that the record does not support, and for each event that the story must not omit.
 pub fn objections_to(record: &Record) -> Vec<String> {
     let mut objections = stall_rules::objections(record);
+    objections.extend(story_rule::objections(record));
     for Statement {
         text,
         sentence,

@@ -68,6 +68,15 @@ impl Record {
         }
     }
 
+    /// Returns the time at which the last phase ended.
+    pub fn end(&self) -> i64 {
+        let last_entry = || Some(self.history.last()?["time"].as_i64()? / 1000);
+        self.recovery["ended-us"]
+            .as_i64()
+            .max(last_entry())
+            .unwrap_or(0)
+    }
+
     pub fn reply(&self, request: &Message) -> Option<&Message> {
         self.messages.get(&request.reply?)
     }

@@ -26,14 +26,15 @@ pub const RULES: &[(&str, Rule)] = &[
     }),
     ("% sent * to %: a partition dropped", was_dropped),
     ("% sent * to %: the network lost", was_dropped),
-    ("% answered a client's {*} with {*}.", |s, w| {
+    ("% answered {*} from * with {*}.", |s, w| {
         s.request_of_cited()
             .zip(s.cited())
             .is_some_and(|(request, reply)| {
                 request.is_from_client()
                     && reply.src == w[0]
                     && quotes(&format!("{{{}}}", w[1]), request)
-                    && quotes(&format!("{{{}}}", w[2]), reply)
+                    && s.is_sent_by(request, w[2])
+                    && quotes(&format!("{{{}}}", w[3]), reply)
             })
     }),
     ("% wrote * to key * of %.", |s, w| {
@@ -122,8 +123,8 @@ pub const RULES: &[(&str, Rule)] = &[
     }),
     // Sums.
     ("% returned a final value of %", |s, w| {
-        s.answers(w[0], "read")
-            .any(|it| is(&it.body["value"], w[1]))
+        s.messages()
+            .any(|it| it.src == w[0] && is(&it.body["value"], w[1]))
     }),
     ("final value of % instead of %", |s, w| {
         s.acknowledged_sum() == w[1]
@@ -210,9 +211,14 @@ pub const RULES: &[(&str, Rule)] = &[
             .any(|it| is(&it.body["offsets"][w[2]], w[1]) && s.is_served(it))
     }),
     // Requests that failed.
-    ("client sent % *, and got no usable reply", |s, w| {
+    ("% sent % *, and got no usable reply", |s, w| {
         s.cited()
-            .is_some_and(|it| it.dest == w[0] && s.has_failed(it))
+            .is_some_and(|it| it.goes(w[0], w[1]) && s.has_failed(it))
+    }),
+    ("% sent its last message, to %", |s, w| {
+        let last = s.messages().rfind(|it| it.src == w[0]);
+        last.zip(s.cited())
+            .is_some_and(|(last, cited)| last.id == cited.id && last.dest == w[1])
     }),
     ("unanswered-request:", |s, _| {
         // A fault excuses a request, so the warning may count fewer.
@@ -299,7 +305,11 @@ fn reads<'a>(txn: &'a Json, key: &str) -> impl Iterator<Item = &'a Json> {
 
 /// The last copies must all have got one kind of answer, and clients must not have asked for each of them.
 fn was_retried_in_vain(s: &Sentence<'_>, w: &[&str]) -> bool {
-    let Some(example) = s.all_cited().find(|it| it.goes(w[0], w[2]) && it.is(w[1])) else {
+    // The story may also cite the write that the copies conflict with, which comes earlier.
+    let copies = s
+        .all_cited()
+        .filter(|it| it.goes(w[0], w[2]) && it.is(w[1]));
+    let Some(example) = copies.max_by_key(|it| it.id) else {
         return false;
     };
     let count: usize = w[3].replace(',', "").parse().unwrap();
@@ -353,7 +363,7 @@ impl<'a> Sentence<'a> {
             })
     }
 
-    fn request_of_cited(&self) -> Option<&'a Message> {
+    pub fn request_of_cited(&self) -> Option<&'a Message> {
         let id = self.cited()?.id;
         self.messages()
             .find(|it| self.record.reply(it).is_some_and(|reply| reply.id == id))
@@ -447,10 +457,32 @@ impl<'a> Sentence<'a> {
             .filter(|it| it.sent > self.stalled_since())
     }
 
-    fn has_failed(&self, request: &Message) -> bool {
+    /// Returns whether `sender`, which may say that the client is new, is true of a request.
+    fn is_sent_by(&self, request: &Message, sender: &str) -> bool {
+        match sender.strip_prefix("the new client ") {
+            Some(name) => {
+                (self.messages().find(|it| it.src == name)).is_some_and(|it| it.id == request.id)
+            }
+            None => request.src == sender,
+        }
+    }
+
+    /// Returns whether the operation of a request had ended when `reply` was sent.
+    fn is_late(&self, request: &Message, reply: &Message) -> bool {
+        let history = &self.record.history;
+        request.operation.is_some_and(|index| {
+            let mut later = history[index as usize + 1..].iter();
+            let end = later.find(|it| it["process"] == history[index as usize]["process"]);
+            end.is_some_and(|it| {
+                it["type"] != "ok" && it["time"].as_i64() <= Some(reply.sent * 1000)
+            })
+        })
+    }
+
+    pub fn has_failed(&self, request: &Message) -> bool {
         self.record.reply(request).is_none_or(|it| {
             let is_missing_key = request.is("read") && it.body["code"] == 20;
-            it.is("error") && !is_missing_key || it.received.is_none()
+            it.is("error") && !is_missing_key || it.received.is_none() || self.is_late(request, it)
         })
     }
 

@@ -54,10 +54,14 @@ fn were_never_answered(record: &Record, words: &[&str]) -> bool {
     let &[nodes, count, kind, _, receiver, sender, time] = words else {
         return false;
     };
+    let is_overdue = |at: i64| at + 2_000_000 <= record.end();
     let mut requests: BTreeMap<_, &Message> = BTreeMap::new();
     for it in between_servers(record).filter(|it| it.is(kind) && it.is_request() && !it.is_relayed)
     {
-        if let Some(msg_id) = it.body["msg_id"].as_u64().filter(|_| it.received.is_some()) {
+        if let Some(msg_id) = it.body["msg_id"]
+            .as_u64()
+            .filter(|_| it.received.is_some_and(is_overdue))
+        {
             requests.entry((&it.src, &it.dest, msg_id)).or_insert(it);
         }
     }

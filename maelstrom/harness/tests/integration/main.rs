@@ -7,6 +7,7 @@ mod endings;
 mod evidence;
 mod explore;
 mod layers;
+mod onset;
 mod panics;
 mod real_time;
 mod recovery;

@@ -33,6 +33,10 @@ enum Flaw {
     SkipsOne,
     /// n2 ignores `init`.
     NeverStarts,
+    /// n1 ignores its fifth message, passes on two more, and exits, all during the load.
+    Crashes,
+    /// From its tenth message on, n0 replies with a wrong `in_reply_to`.
+    Garbles,
     /// Sends get offsets from -1 on, throughout the run.
     NegativeOffsets,
 }
@@ -160,6 +164,13 @@ impl Host for Cluster {
             _ if client == "seq-kv" => return,
             2 if self.flaws.contains(&Flaw::NeverStarts) => return,
             2 if self.flaws.contains(&Flaw::SkipsOne) && count == 3 => return,
+            1 if self.flaws.contains(&Flaw::Crashes) && count == 5 => return,
+            1 if self.flaws.contains(&Flaw::Crashes) && count == 8 => {
+                let report = "Node n1 exited.".to_owned();
+                return self
+                    .lines
+                    .push_back((self.now, Event::Exited { node, report }));
+            }
             _ if request["type"] == "init" => json!({ "type": "init_ok" }),
             1.. => return self.send(node, [client, "n0"], request.clone()),
             _ if self.has_begun(Flaw::Drops) && count % 5 < 2 => return,
@@ -173,6 +184,9 @@ impl Host for Cluster {
             _ => self.serve(request.clone()),
         };
         reply["in_reply_to"] = request["msg_id"].clone();
+        if self.flaws.contains(&Flaw::Garbles) && count >= 10 {
+            reply["in_reply_to"] = 1000.into();
+        }
         self.send(node, [name, client], reply);
     }
 
@@ -335,4 +349,24 @@ fn node_that_owes_a_reply_is_asked_for_its_stacks_first() {
     let asked = |flaw| run_on_cluster(Simulation::new(1), &[flaw], || Load::of(GSet)).1;
     assert_eq!(asked(Flaw::SkipsOne)[0], 2);
     assert_eq!(asked(Flaw::NeverStarts), [2]);
+}
+
+#[test]
+fn crash_quotes_the_unanswered_request_before_the_last_message() {
+    let run = simulate(&[Flaw::Crashes], || Load::of(GSet).concurrency(12));
+    let failure = format!("{:#}", run.failure().expect("the run aborts"));
+    let lines = Vec::from_iter(failure.lines());
+    assert!(
+        lines[1].starts_with("It had not answered 2 client requests"),
+        "{failure}"
+    );
+    assert!(lines[3].starts_with("The last message"), "{failure}");
+    assert_ne!(lines[2], lines[4]);
+}
+
+#[test]
+fn broken_replies_are_counted_from_the_first_in_the_history() {
+    let run = simulate(&[Flaw::Garbles], || Load::of(GSet));
+    let proof = warning(&run, WarningKind::UnusableReplies);
+    assert!(proof.contains(". From 0."), "{proof}");
 }

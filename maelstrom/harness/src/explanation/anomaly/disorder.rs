@@ -170,7 +170,11 @@ fn describe_order_conflict<'a>(
 }
 
 /// Returns the transaction that appended or wrote `element` to `key`.
-fn find_append<'a>(records: &Records<'a>, key: &Value, element: &Value) -> Option<&'a Operation> {
+pub(super) fn find_append<'a>(
+    records: &Records<'a>,
+    key: &Value,
+    element: &Value,
+) -> Option<&'a Operation> {
     let mut invocations = records
         .history
         .clients()

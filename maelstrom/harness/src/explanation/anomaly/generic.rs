@@ -2,6 +2,8 @@
 //! operations that cannot all be correct. An explanation consists of a headline and a chronological list of *events*.
 //! In this module, most events are the contradiction's operations.
 
+use std::time::Duration;
+
 use super::{Anomaly, Symptom};
 use crate::check::findings::first_example;
 use crate::check::references::without_citations;
@@ -91,6 +93,7 @@ fn failed_write_symptom<'a>(
         operation,
         key,
         value,
+        since: Duration::ZERO,
     })
 }
 
@@ -111,7 +114,7 @@ pub(in crate::explanation) fn draft_from_first_operations<'a>(
 }
 
 /// Returns a draft explanation that lists the last few operations and faults of a run. Operations that were still
-/// pending take precedence, however old they are.
+/// pending take precedence, the oldest first.
 pub(in crate::explanation) fn draft_from_last_operations<'a>(
     records: &'a Records<'a>,
 ) -> Draft<'a> {
@@ -119,10 +122,11 @@ pub(in crate::explanation) fn draft_from_last_operations<'a>(
     for fault in records.faults.iter().rev().take(EVENTS_MAX / 2) {
         draft.add_fault(fault, None);
     }
-    let mut operations: Vec<_> = records.history.pairs().collect();
-    operations.sort_by_key(|(_, completion)| completion.is_none());
+    let (pending, completed): (Vec<_>, Vec<_>) =
+        (records.history.pairs()).partition(|(_, completion)| completion.is_none());
+    let operations = pending.into_iter().chain(completed.into_iter().rev());
     let remaining_event_count = EVENTS_MAX - draft.events.len();
-    for (invocation, _) in operations.into_iter().rev().take(remaining_event_count) {
+    for (invocation, _) in operations.take(remaining_event_count) {
         draft.add_operation(invocation, Tone::Plain);
     }
     draft
@@ -146,7 +150,8 @@ fn describe_duplicate_id<'a>(
     let id = shortened(&id.to_prose(), VALUE_CHARS_MAX);
     // Prefer an example in which two different nodes generated the ID, because that is more informative.
     let mut candidates = operations.iter();
-    let op_on_other_node = candidates.find(|op| records.node(op) != records.node(first));
+    let op_on_other_node =
+        candidates.find(|op| records.serving_node(op) != records.serving_node(first));
     let pair = [first, *op_on_other_node.or(operations.get(1))?];
     // `verbs` holds two alternatives. Normally the claim names the nodes and uses the first verb. If the nodes are
     // unknown, the claim names the clients and uses the second verb.

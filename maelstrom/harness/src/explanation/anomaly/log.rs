@@ -7,6 +7,7 @@
 pub(super) mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use self::view::{LogView, are_last_messages_unpolled, sent_keys};
 use super::{Anomaly, MissedWrite, Symptom};
@@ -188,6 +189,7 @@ fn describe_in_grid<'a>(
                 operation,
                 key,
                 value,
+                since: Duration::ZERO,
             }),
         );
     if POLL_ANOMALIES.contains(&&*contradiction.anomaly) {

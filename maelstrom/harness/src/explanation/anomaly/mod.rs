@@ -7,8 +7,11 @@ mod generic;
 mod log;
 mod lost;
 mod register;
+mod repeated;
 mod stock;
 mod sum;
+
+use std::time::Duration;
 
 pub(super) use generic::{draft_from_first_operations, draft_from_last_operations};
 pub(super) use log::view::{LogView, sent_keys};
@@ -63,6 +66,8 @@ pub(super) enum Symptom<'a> {
         operation: &'a Operation,
         key: &'a Value,
         value: &'a Value,
+        /// The write explains the read only if it took effect after this time.
+        since: Duration,
     },
     /// Two operations returned the same ID.
     DuplicateId([&'a Operation; 2]),
@@ -134,7 +139,13 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let finders: [&dyn Fn() -> Vec<Anomaly<'a>>; 8] = [
         &|| lost::find(records),
         &|| register::find(records),
-        &|| disorder::find(records),
+        &|| {
+            Vec::from_iter(
+                repeated::find(records)
+                    .into_iter()
+                    .chain(disorder::find(records)),
+            )
+        },
         &|| cycle::find(records),
         &|| log::find(records),
         &|| sum::find(records),

@@ -1,5 +1,7 @@
 //! Explains why the history of a register is not linearizable. The usual reason is a stale read.
 
+use std::time::Duration;
+
 use super::{Anomaly, MissedWrite, Symptom};
 use crate::check::{Contradiction, Flaw};
 use crate::edn::Value;
@@ -77,6 +79,8 @@ struct Pattern<'r, 'a> {
     missed_call: Option<&'r Call<'a>>,
     /// Details of the contradiction.
     detail: Option<&'static str>,
+    /// Whether the claim has the time from the witness's reply to the request of the invalid call.
+    states_delay: bool,
 }
 
 impl<'a> Register<'a> {
@@ -116,6 +120,24 @@ impl<'a> Register<'a> {
         other_calls.filter(move |call| call.access.written == Some(value) && !call.has_failed)
     }
 
+    /// Returns the latest failed writes of the value that `invalid_call` observed. One of them may have taken effect.
+    fn failed_writes(&self) -> impl Iterator<Item = &Call<'a>> {
+        let value = self.invalid_call.access.observed;
+        (self.other_calls.iter().rev())
+            .filter(move |call| call.has_failed && value.is_some() && call.access.written == value)
+            .take(MAX_WRITES)
+    }
+
+    /// Returns the time at which the last write began that had succeeded before `invalid_call` began. Whatever took effect
+    /// earlier was overwritten.
+    fn last_overwrite(&self) -> Duration {
+        let start = self.invalid_call.invocation.index;
+        let write = self.other_calls.iter().rfind(|call| {
+            call.access.written.is_some() && call.completion_index().is_some_and(|it| it < start)
+        });
+        write.map_or(Duration::ZERO, |call| call.invocation.time)
+    }
+
     fn describe(&self) -> Anomaly<'a> {
         let (records, invalid_call) = (self.records, &self.invalid_call);
         let matchers = [
@@ -141,16 +163,19 @@ impl<'a> Register<'a> {
                 expected_value: missed_call.value_after()?,
             }))
         });
-        let failed_write = pattern
-            .witness
-            .filter(|call| call.has_failed)
-            .and_then(|call| {
-                Some(Symptom::FailedWriteWasRead {
-                    operation: call.invocation,
-                    key: self.key,
-                    value: call.access.written?,
-                })
-            });
+        // If only failed operations wrote the value, one of them took effect, whenever that was.
+        let since = match pattern.witness {
+            Some(witness) if witness.has_failed => Duration::ZERO,
+            _ => self.last_overwrite(),
+        };
+        let failed_writes = self.failed_writes().filter_map(|call| {
+            Some(Symptom::FailedWriteWasRead {
+                operation: call.invocation,
+                key: self.key,
+                value: call.access.written?,
+                since,
+            })
+        });
         let witness_event = pattern.witness.map(|witness| {
             let event = draft.add_operation(witness.invocation, Tone::Established);
             let value = witness.value_after().unwrap_or(&Value::Nil).to_prose();
@@ -163,10 +188,16 @@ impl<'a> Register<'a> {
         let wrong_event = draft.add_operation(invalid_call.invocation, Tone::Wrong);
         if let Some(witness_event) = witness_event {
             draft.set_contradiction(witness_event, wrong_event);
+            let reply = pattern.witness.and_then(|witness| witness.ok_completion);
+            if let Some(reply) = reply.filter(|_| pattern.states_delay) {
+                draft.add_time(witness_event, "The reply came", reply.time);
+                let sent_at = invalid_call.invocation.time;
+                draft.add_time(wrong_event, "The request was sent", sent_at);
+            }
         }
         Anomaly {
             detail: pattern.detail.map(str::to_owned),
-            symptoms: missed_write.into_iter().chain(failed_write).collect(),
+            symptoms: missed_write.into_iter().chain(failed_writes).collect(),
             ..Anomaly::new("not-linearizable", pattern.claim, draft)
         }
     }
@@ -178,8 +209,7 @@ impl<'a> Register<'a> {
             .access
             .observed
             .filter(|value| !value.is_nil())?;
-        let mut other_calls = self.other_calls.iter();
-        let failed_write = other_calls.rfind(|call| call.access.written == Some(value));
+        let failed_write = self.failed_writes().next();
         self.writers(value).next().is_none().then(|| Pattern {
             claim: self.describe_observation(""),
             witness: failed_write,
@@ -215,6 +245,7 @@ impl<'a> Register<'a> {
             witness: first_overwrite,
             missed_call: first_overwrite,
             detail: Some("that value had been written only once"),
+            states_delay: false,
         })
     }
 
@@ -267,6 +298,7 @@ impl<'a> Register<'a> {
             witness: Some(missed_call),
             missed_call: Some(missed_call),
             detail: None,
+            states_delay: true,
         })
     }
 
@@ -295,6 +327,7 @@ impl<'a> Register<'a> {
             witness: Some(other_read),
             missed_call: Some(other_read),
             detail: Some("no operation at that time explains both"),
+            states_delay: false,
         })
     }
 

@@ -57,10 +57,10 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
         draft.set_contradiction(previous_event, last_event);
     }
     let sale_operations: Vec<&Operation> = sales.iter().map(|(_, operation)| *operation).collect();
-    let seller = records.node(last_sale);
+    let seller = records.serving_node(last_sale);
     let has_several_sellers = sale_operations
         .iter()
-        .any(|sale| records.node(sale) != seller);
+        .any(|sale| records.serving_node(sale) != seller);
     // Build a phrase such as "n1 and n2 took orders for it". If the nodes are unknown, the phrase names the clients
     // instead. `subject_and_verb` takes a verb for each of these two cases.
     let sellers_phrase = has_several_sellers

@@ -2,7 +2,8 @@
 //!
 //! The *error* is the value of the wrong read minus the sum of the acknowledged additions. A cause must explain the
 //! sign of the error. For example, losing a positive addition cannot explain a read that is too high. A cause that
-//! involves messages between nodes must also explain the exact value of the wrong read.
+//! involves messages between nodes must also explain the exact value of the wrong read. One that involves a service may
+//! explain a part of the error, and then says how much.
 //!
 //! A *service* is one of Maelstrom's key-value stores, and an *access* is a read or write of a key in a service. The
 //! *reading node* is the node that served the wrong read.
@@ -52,31 +53,25 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Find
         error: amount(read) - analysis.certain,
         adds: adds.map(|(add, _)| add).collect(),
     };
-    let loss_matches_error_sign =
-        |add: &&&Operation| wrong_read.loss_matches_error_sign(amount(add));
-    let any_loss_matches_error_sign = wrong_read
-        .adds
-        .iter()
-        .any(|add| loss_matches_error_sign(&add));
-    vec![
-        service::detect_lost_update(draft, |story, write| wrong_read.undoes_add(story, write)),
-        wrong_read
-            .adds
-            .iter()
-            .filter(loss_matches_error_sign)
-            .find_map(|add| service::detect_ignored_refusal(draft, add)),
-        any_loss_matches_error_sign
-            .then(|| service::detect_stale_read(draft, read, &analysis.final_reads))
-            .flatten(),
+    let mut findings = vec![
+        wrong_read.detect_lost_updates(),
+        wrong_read.detect_ignored_refusals(),
+        wrong_read.detect_stale_reads(&analysis.final_reads),
         wrong_read.detect_lowered_count(),
+    ];
+    // If a service lost the other nodes' additions, that says more than the sum that is left.
+    if findings.iter().all(Option::is_none) {
+        findings.push(wrong_read.detect_own_additions_only());
+    }
+    findings.extend([
         wrong_read.deltas_by_field().values().find_map(|deltas| {
             wrong_read
                 .detect_double_count(deltas)
                 .or_else(|| wrong_read.detect_dropped_additions(deltas))
         }),
-        wrong_read.detect_own_additions_only(),
         Some(wrong_read.last_events()),
-    ]
+    ]);
+    findings
 }
 
 /// Returns the number that was read or written. A key that does not exist yet counts as 0.
@@ -86,6 +81,11 @@ fn numeric_value(access: &Access) -> Option<i128> {
         .as_i64()
         .or(access.value.is_null().then_some(0))
         .map(i128::from)
+}
+
+/// Returns by how much the number in `stored` exceeds the one in `other`.
+fn difference(stored: &Access, other: &Access) -> Option<i128> {
+    Some(numeric_value(stored)? - numeric_value(other)?)
 }
 
 /// An amount that may represent one or more additions. Another node sent it to the reading node in the message `row`.
@@ -103,6 +103,86 @@ impl<'a> WrongRead<'a> {
         amount.signum() == -self.error.signum()
     }
 
+    /// Makes a finding say how much of the error it explains. `losses` has the amount by which each occurrence of the cause
+    /// lowered the sum, if that is known. The first is the one in the events, and `noun` is what they are called.
+    fn with_extent(
+        &self,
+        finding: Finding<'a>,
+        losses: &[Option<i128>],
+        noun: &str,
+    ) -> Finding<'a> {
+        let (gap, count) = (self.error.abs(), losses.len());
+        let share = |loss: i128| -loss * self.error.signum();
+        // An addition with an unknown outcome may be among the losses.
+        let is_whole = |loss| share(loss) == gap || self.has_unknown_adds() && share(loss) > gap;
+        match (losses[0], losses.iter().copied().sum::<Option<i128>>()) {
+            (Some(loss), _) if is_whole(loss) => finding,
+            (_, Some(total)) if is_whole(total) => {
+                let remark = format!("{count} such {noun} account for the whole difference");
+                finding.with_extent(&remark, true)
+            }
+            (Some(loss), _) if (1..gap).contains(&share(loss)) => {
+                let mut remark = format!(
+                    "that accounts for {} of the difference of {gap}",
+                    share(loss)
+                );
+                if count > 1 {
+                    remark += &format!(", and there were more such {noun}");
+                }
+                finding.with_extent(&remark, false)
+            }
+            _ => finding.with_extent("that may not account for the whole difference", false),
+        }
+    }
+
+    fn has_unknown_adds(&self) -> bool {
+        (self.adds.iter()).any(|add| self.records.ok_completion(add).is_none())
+    }
+
+    /// Detects writes to a service that were based on an old value.
+    fn detect_lost_updates(&self) -> Option<Finding<'a>> {
+        let records = self.records;
+        let example =
+            *service::lost_updates(records, |story, it| self.undoes_add(story, it)).first()?;
+        let loss = |story: &Story<'_>| difference(story.stored, story.race(records)?.0);
+        // In a counter with negative additions, other overwrites move the sum the other way.
+        let others = service::lost_updates(records, |story, write| {
+            story.stored.request != example.stored.request
+                && self.may_hold_count(story.stored)
+                && self.may_hold_count(write)
+        });
+        let losses = Vec::from_iter([example].iter().chain(&others).map(loss));
+        Some(self.with_extent(example.tell(&self.draft), &losses, "overwrites"))
+    }
+
+    /// Detects additions that were acknowledged although a service had refused them.
+    fn detect_ignored_refusals(&self) -> Option<Finding<'a>> {
+        let mut refused: Vec<(i128, Finding<'a>)> = (self.adds.iter())
+            .filter_map(|add| {
+                Some((
+                    amount(add),
+                    service::detect_ignored_refusal(&self.draft, add)?,
+                ))
+            })
+            .collect();
+        refused.sort_by_key(|(amount, _)| !self.loss_matches_error_sign(*amount));
+        let losses = Vec::from_iter(refused.iter().map(|(amount, _)| Some(*amount)));
+        let (amount, example) = refused.into_iter().next()?;
+        self.loss_matches_error_sign(amount)
+            .then(|| self.with_extent(example, &losses, "refusals"))
+    }
+
+    /// Detects that a service answered the reading node with old counts.
+    fn detect_stale_reads(&self, final_reads: &[Operation]) -> Option<Finding<'a>> {
+        let mut stories = service::stale_reads(self.records, self.read, final_reads);
+        stories.retain(|story| self.may_hold_count(story.stored));
+        let example = stories.first()?;
+        let losses = Vec::from_iter(stories.iter().map(|it| difference(it.stored, it.read?)));
+        (self.adds.iter())
+            .any(|add| self.loss_matches_error_sign(amount(add)))
+            .then(|| self.with_extent(example.tell(&self.draft), &losses, "stale reads"))
+    }
+
     /// Returns the sum of the additions that clients sent to the reading node.
     fn own_sum(&self) -> i128 {
         let own_adds = self
@@ -118,9 +198,7 @@ impl<'a> WrongRead<'a> {
     /// requires more evidence: each written value must equal the node's preceding read plus a single addition.
     fn undoes_add(&self, story: &Story<'_>, write: &Access) -> bool {
         let base = |write| story.read_before(self.records, write);
-        let change = |read: Option<&Access>, write: &Access| {
-            Some(numeric_value(write)? - numeric_value(read?)?)
-        };
+        let change = |read: Option<&Access>, write: &Access| difference(write, read?);
         let is_single_add = |read: Option<&Access>, write: &Access| {
             self.adds.iter().any(|add| {
                 change(read, write) == Some(amount(add))
@@ -194,7 +272,8 @@ impl<'a> WrongRead<'a> {
                 let may_be_repaired = write.node == story.stored.node
                     && total(read) >= total(story.stored)
                     && finding.cause != Some(Cause::OverwroteAfterRestart);
-                (!may_be_repaired).then_some(finding)
+                let loss = difference(story.stored, write);
+                (!may_be_repaired).then(|| self.with_extent(finding, &[loss], "overwrites"))
             })
     }
 

@@ -17,11 +17,12 @@ use crate::trace::{EndpointRole, MessageTable, role};
 
 /// Detects a premature error: a node forwarded a write of `value` for `key` to another server, but then told the client
 /// that the write had definitely failed. The error counts as premature only if that server received the write and did
-/// not reject it.
+/// not reject it, and had not finished with it by the time `since`.
 pub(super) fn detect_premature_error<'a>(
     draft: &Draft<'a>,
     operation: &Operation,
     [key, value]: [&Value; 2],
+    since: Duration,
 ) -> Option<Finding<'a>> {
     let records = draft.records;
     let table = records.table;
@@ -29,7 +30,11 @@ pub(super) fn detect_premature_error<'a>(
     let error = own_reply(table, request)?;
     let message = rows_sent_while_handling(table, request, error)
         .filter(|&row| {
-            table.rows[row].received_us.is_some() && !records.is_refused(&table.rows[row])
+            let message = &table.rows[row];
+            let replied_us = records.answer(message).map(|reply| reply.sent_us);
+            let finished_us = message.received_us.map(|at_us| replied_us.unwrap_or(at_us));
+            finished_us.is_some_and(|at_us| to_history_time(at_us) >= since)
+                && !records.is_refused(message)
         })
         .filter(|&row| records.copies(&records.payload(&table.rows[row]), [key, value]) > 0)
         .find(|&row| records.is_linked(row, request, [key, value]))?;
@@ -49,7 +54,16 @@ pub(super) fn detect_premature_error<'a>(
         key: Some(key.clone()),
         member: Some(value.clone()),
     };
-    draft.add_quoted_message(message, Tone::Established);
+    draft.add_operation(operation, Tone::Past);
+    let (label, quote) = (records.kind(message), draft.quote(message));
+    let event = draft.add_message_with_default_text(message, Tone::Established, label, &quote);
+    if let Some(reply) = records.answer(message) {
+        draft.add_time(
+            event,
+            &format!("{to} answered it"),
+            to_history_time(reply.sent_us),
+        );
+    }
     let clause = format!(
         "{from} had already passed the {f} on to {to} when it returned the definite error {code}"
     );
@@ -76,7 +90,7 @@ pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> O
 
 /// Returns where and when an operation was executed. If its request was forwarded, the last node to receive the request
 /// counts as the executing node.
-pub(super) fn execution_on_last_node(
+pub(in crate::explanation) fn execution_on_last_node(
     records: &Records<'_>,
     operation: &Operation,
 ) -> Option<Execution> {
@@ -179,7 +193,7 @@ fn scalars(table: &MessageTable, row: Row) -> Vec<Json> {
 
 /// Where and when an operation was executed. If the request was forwarded from node to node, `node` is the last of
 /// those nodes.
-pub(super) struct Execution {
+pub(in crate::explanation) struct Execution {
     pub operation: usize,
     pub node: String,
     /// The request that `node` received.

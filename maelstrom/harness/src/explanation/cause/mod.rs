@@ -7,7 +7,8 @@
 //! Eddy states a cause only if the recorded messages show it and it can produce the anomaly:
 //!
 //! - A message belongs to a request only if module `link` says so.
-//! - A cause of a wrong sum must move the sum in the right direction. A dropped addition cannot raise it.
+//! - A cause of a wrong sum must move the sum in the right direction. A dropped addition cannot raise it. If it does not
+//!   move the sum far enough, the headline says so.
 //! - A stale read is traced through forwarded requests to the node that served it. If that node consulted others first,
 //!   Eddy does not blame its state.
 //! - Eddy infers which fields of your messages carry values. If a node shows a value that no such field brought to it,
@@ -21,6 +22,8 @@ mod replication;
 mod service;
 mod set;
 
+pub(super) use handling::execution_on_last_node;
+
 use super::Record;
 use super::anomaly::{Anomaly, Symptom};
 use super::draft::Draft;
@@ -30,8 +33,8 @@ use super::phrases::Subject;
 use super::records::{Records, Row};
 use crate::values::{ValueFields, ValueKind, element};
 
-/// Returns the findings about the examples of an anomaly, each with its example. The most specific cause comes first,
-/// and the findings without a cause come last.
+/// Returns the findings about the examples of an anomaly, each with its example. The most specific cause that
+/// accounts for the whole anomaly comes first, and the findings without a cause come last.
 pub(super) fn find<'a, 'e>(
     records: &Records<'_>,
     examples: &'e [Anomaly<'a>],
@@ -58,6 +61,7 @@ pub(super) fn find<'a, 'e>(
             .collect();
         (
             finding.cause.is_none(),
+            finding.is_partial,
             finding.cause,
             messages.len(),
             messages,
@@ -119,7 +123,9 @@ fn run_detectors<'a>(
                 member: Some(miss.expected_value.clone()),
             };
             findings.extend([
-                service::detect_stale_read(&draft, miss.missed_by, &[]),
+                service::stale_reads(draft.records, miss.missed_by, &[])
+                    .first()
+                    .map(|story| story.tell(&draft)),
                 service::detect_conflict(&draft, [miss.write, miss.missed_by]),
             ]);
             findings
@@ -141,11 +147,13 @@ fn run_detectors<'a>(
             operation,
             key,
             value,
+            since,
         } => {
             vec![handling::detect_premature_error(
                 draft,
                 operation,
                 [key, value],
+                since,
             )]
         }
         Symptom::DuplicateId(operations) => vec![

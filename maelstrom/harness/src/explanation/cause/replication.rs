@@ -16,7 +16,7 @@ use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::anomaly::MissedWrite;
 use crate::explanation::draft::Draft;
-use crate::explanation::records::{format_duration, to_history_time};
+use crate::explanation::records::to_history_time;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, role};
 use crate::values::{ValueKind, entry};
@@ -226,11 +226,8 @@ fn detect_update_in_transit<'a>(
         render_local_reply(&mut draft, execution),
         table.ends(message),
     );
-    let clause = match message.received_us.map(to_history_time) {
-        Some(at) => {
-            let delay = format_duration(at.saturating_sub(execution.replied_at));
-            format!("{reply}, and the message with value {new} from {from} arrived {delay} later")
-        }
+    let clause = match message.received_us {
+        Some(_) => format!("{reply}, before the message with value {new} from {from} arrived"),
         None => format!(
             "{reply}; {from} had sent it value {new}, but {}",
             table.fate(message)

@@ -3,6 +3,7 @@
 use super::{Draft, Finding, Row};
 use crate::explanation::Tone;
 use crate::explanation::access::Access;
+use crate::explanation::records::Records;
 use crate::explanation::story::{Story, add_refusal, blame_refusal};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
@@ -14,7 +15,7 @@ pub(super) fn detect_conflict<'a>(
 ) -> Option<Finding<'a>> {
     let records = draft.records;
     let requests = [records.request_row(a)?, records.request_row(b)?];
-    detect_lost_update(draft, |story, overwrite| {
+    let updates = lost_updates(records, |story, overwrite| {
         let writes = [story.stored.request, overwrite.request];
         let is_one_each =
             |[a, b]: [Row; 2]| records.is_open(a, writes[0]) && records.is_open(b, writes[1]);
@@ -22,19 +23,20 @@ pub(super) fn detect_conflict<'a>(
             && writes
                 .iter()
                 .all(|&write| records.is_sent_for(write, &requests))
-    })
-    .or_else(|| detect_ignored_refusal(draft, a))
-    .or_else(|| detect_ignored_refusal(draft, b))
+    });
+    (updates.first().map(|story| story.tell(draft)))
+        .or_else(|| detect_ignored_refusal(draft, a))
+        .or_else(|| detect_ignored_refusal(draft, b))
 }
 
-/// Detects the clearest lost update among the overwrites that satisfy `is_relevant`.
-pub(super) fn detect_lost_update<'a>(
-    draft: &Draft<'a>,
+/// Returns the lost updates among the overwrites that satisfy `is_relevant`, the clearest first.
+pub(super) fn lost_updates<'a>(
+    records: &'a Records<'a>,
     is_relevant: impl Fn(&Story<'_>, &Access) -> bool,
-) -> Option<Finding<'a>> {
-    let (_, story) = Story::of_overwrites(draft.records)
+) -> Vec<Story<'a>> {
+    let mut ranked: Vec<_> = Story::of_overwrites(records)
         .filter_map(|(story, write)| {
-            let (read, twin) = story.race(draft.records)?;
+            let (read, twin) = story.race(records)?;
             // In the clearest example, two nodes read the same value in quick succession and then wrote different values.
             let has_confusing_values =
                 read.value.is_null() || [&read.value, &story.stored.value].contains(&&write.value);
@@ -46,8 +48,9 @@ pub(super) fn detect_lost_update<'a>(
             let distance = write.request.abs_diff(twin.unwrap_or(read).request);
             is_relevant(&story, write).then_some(((flaws, distance), story))
         })
-        .min_by_key(|(rank, _)| *rank)?;
-    Some(story.tell(draft))
+        .collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, story)| story).collect()
 }
 
 /// Detects that a node acknowledged a write that a service had refused. Returns `None` if the node did anything else
@@ -82,31 +85,33 @@ pub(super) fn detect_ignored_refusal<'a>(
     Some(blame_refusal(draft, start, attempt))
 }
 
-/// Detects that a node's last access to some key for `operation` was a stale read. `equivalents` ask for the same
+/// Returns a story for each key whose last access for `operation` was a stale read. `equivalents` ask for the same
 /// result, so they may be open at the same time.
-pub(super) fn detect_stale_read<'a>(
-    draft: &Draft<'a>,
+pub(super) fn stale_reads<'a>(
+    records: &'a Records<'a>,
     operation: &Operation,
     equivalents: &[Operation],
-) -> Option<Finding<'a>> {
-    let records = draft.records;
-    let result = records.ok_completion(operation)?.value.to_plain_json();
-    let request = records.request_row(operation)?;
+) -> Vec<Story<'a>> {
+    let (Some(completion), Some(request)) = (
+        records.ok_completion(operation),
+        records.request_row(operation),
+    ) else {
+        return Vec::new();
+    };
+    let result = completion.value.to_plain_json();
     let mut requests = Vec::from_iter(equivalents.iter().filter_map(|it| records.request_row(it)));
     requests.push(request);
-    records.accesses().iter().find_map(|accesses| {
+    let story = |accesses: &'a Vec<Access>| {
         let last = (0..accesses.len())
             .filter(|&it| records.is_open(request, accesses[it].request))
             .max_by_key(|&it| !accesses[it].is_read || accesses[it].value == result)?;
         let stored = accesses[..last].iter().rfind(|access| !access.is_read)?;
         let read = &accesses[last];
         (read.is_read && read.value != stored.value && records.is_sent_for(read.request, &requests))
-            .then(|| {
-                Story {
-                    read: Some(read),
-                    ..Story::new(accesses, stored)
-                }
-                .tell(draft)
+            .then(|| Story {
+                read: Some(read),
+                ..Story::new(accesses, stored)
             })
-    })
+    };
+    records.accesses().iter().filter_map(story).collect()
 }

@@ -67,10 +67,7 @@ pub(super) fn find_cause<'a>(
     let spread = fields.spread(&element(missing.element)?)?;
     let node = records.endpoint_index(&records.node(missing.read))?;
     // A node that relays its reads does not need the element.
-    let reply = records
-        .request_row(missing.read)
-        .and_then(|row| records.answer(&records.table.rows[row]));
-    if reply.is_some_and(|reply| reply.src != node) {
+    if records.serving_node(missing.read) != records.node(missing.read) {
         return None;
     }
     let absence = Absence {
@@ -194,13 +191,14 @@ impl<'a> Absence<'a, '_> {
                 .with_claim(self.claim("lost"));
         }
         draft.close_spans(node, read_at);
-        let sender = path
-            .last()
-            .map_or("a client", |&row| table.ends(&table.rows[row])[0]);
-        let clause = format!(
-            "it had received the value from {sender} at {:.3} s",
-            received_at.as_secs_f64()
-        );
+        let clause = match path.last() {
+            Some(&row) => format!(
+                "it had received the value from {} at {:.3} s",
+                table.ends(&table.rows[row])[0],
+                received_at.as_secs_f64()
+            ),
+            None => "it had received the value from a client".to_owned(),
+        };
         let verb = last_sighting.map_or("did not return", |_| "lost");
         draft
             .blame(Cause::Discarded, clause)

@@ -2,7 +2,6 @@
 //! is stated only if a healthy cluster would not show it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use super::{Wait, repetition};
 use crate::check::Results;
@@ -15,12 +14,6 @@ use crate::workload::Decoder;
 
 /// The maximum number of lines for each kind of fact.
 const LINES_MAX: usize = 2;
-
-/// A healthy node may take this long to answer a request, or to pass on a write.
-const DELAY_MAX: Duration = Duration::from_secs(2);
-
-/// A healthy node may ignore requests for this long after a fault, for example until an election has ended.
-const FAULT_AFTERMATH: Duration = Duration::from_secs(5);
 
 /// A few refusals in a row are normal if nodes compete for a key.
 const REFUSALS_MIN: usize = 10;
@@ -48,10 +41,16 @@ impl Results {
     }
 }
 
-/// Returns whether a request was delivered long enough before the end of the record.
-fn is_overdue(wait: &Wait<'_>, row: &MessageRow) -> bool {
-    row.received_us
-        .is_some_and(|at| to_history_time(at) + DELAY_MAX <= wait.records.history.end())
+/// Returns the nodes that answered a client's request to another node. They owe their peers no reply.
+fn nodes_serving_for_others(wait: &Wait<'_>) -> BTreeSet<usize> {
+    wait.client_requests()
+        .filter_map(|row| {
+            wait.records
+                .answer(row)
+                .filter(|reply| reply.src != row.dest)
+        })
+        .map(|reply| reply.src)
+        .collect()
 }
 
 /// Describes the unanswered requests between nodes, if their type does get replies and no fault excuses them all.
@@ -62,23 +61,20 @@ fn unanswered(wait: &Wait<'_>) -> Vec<String> {
     let answered = table.rows.iter().filter(|row| row.answer.is_some());
     let mut seen = BTreeSet::from_iter(answered.filter_map(id));
     let mut by_kind: BTreeMap<usize, Vec<&MessageRow>> = BTreeMap::new();
-    for row in table.rows.iter().filter(|row| row.received_us.is_some()) {
+    let serving = nodes_serving_for_others(wait);
+    for row in table.rows.iter().filter(|row| records.is_overdue(row)) {
         if wait.answerable.contains(&row.kind)
             && table.is_between_servers(row)
             && !row.is_relayed()
+            && !serving.contains(&row.dest)
             && id(row).is_some_and(|id| seen.insert(id))
             && !is_reply(table.body(row))
         {
             by_kind.entry(row.kind).or_default().push(row);
         }
     }
-    let is_unexcused = |row: &&MessageRow| {
-        let at = to_history_time(row.received_us.unwrap_or_default());
-        let (from, to) = (at.saturating_sub(FAULT_AFTERMATH), at + DELAY_MAX);
-        is_overdue(wait, row) && !records.faults.iter().any(|it| it.overlaps(from, to))
-    };
     let describe = |rows: Vec<&MessageRow>| {
-        let unexcused = rows.iter().copied().filter(is_unexcused);
+        let unexcused = rows.iter().filter(|row| !records.is_near_fault(row));
         let nodes = BTreeSet::from_iter(unexcused.map(|row| row.dest));
         let rows = Vec::from_iter(rows.into_iter().filter(|row| nodes.contains(&row.dest)));
         let first = rows.first()?;
@@ -100,7 +96,7 @@ fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
     let (records, table) = (wait.records, wait.table);
     let ignored = wait
         .client_requests()
-        .filter(|row| row.answer.is_none() && is_overdue(wait, row));
+        .filter(|row| row.answer.is_none() && records.is_overdue(row));
     let hanging_nodes = BTreeSet::from_iter(ignored.map(|row| row.dest));
     let accepted: BTreeSet<_> = wait
         .server_requests()
@@ -113,7 +109,7 @@ fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
         // A service answers the read of a missing key with an error.
         let is_stuck = || {
             records.kind(first) != "read"
-                && is_overdue(wait, first)
+                && records.is_overdue(first)
                 && (is_in_stall
                     || hanging_nodes.contains(&first.src)
                     || repetition::are_retries(wait, series))
@@ -159,14 +155,13 @@ fn silent_nodes(wait: &Wait<'_>) -> Vec<String> {
         .rows
         .iter()
         .filter(|row| table.is_between_servers(row));
-    // A node that serves relayed requests answers their clients instead of its peers.
-    let relayed = sent.clone().filter(|row| row.is_relayed());
-    let serving = BTreeSet::from_iter(relayed.filter_map(|row| Some(records.answer(row)?.src)));
+    let serving = nodes_serving_for_others(wait);
     let last_sent = BTreeMap::from_iter(sent.map(|row| (row.src, row.sent_us)));
     let mut nodes_by_time: BTreeMap<Option<i64>, BTreeSet<usize>> = BTreeMap::new();
-    for row in wait.client_requests().filter(|row| is_overdue(wait, row)) {
+    for row in wait.client_requests().filter(|row| records.is_overdue(row)) {
         let last_us = last_sent.get(&row.dest).copied();
-        if last_us < row.received_us&& !serving.contains(&row.dest)
+        if last_us < row.received_us
+            && !serving.contains(&row.dest)
             && records.results.settings().nodes.len() > 1
             && let Some(operation) = row.operation.and_then(|index| records.history.get(index))
             // Adding 0 to a counter needs no message.

@@ -13,7 +13,8 @@ mod wait;
 
 use super::draft::Draft;
 use super::finding::{Cause, Finding};
-use super::records::{Records, to_history_time};
+use super::onset::Service;
+use super::records::Records;
 use super::{Evidence, Explanation, Tone, commit};
 use crate::history::Kind;
 use crate::trace::{Stall, Symptom};
@@ -26,6 +27,11 @@ use wait::Wait;
 /// `unseen`.
 pub const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
+/// The anomalies of a cluster that makes no progress.
+pub(super) const STALL_ANOMALIES: [&str; 2] = [FAILED_REQUESTS, MISSING_VALUES];
+const FAILED_REQUESTS: &str = "failed-requests";
+const MISSING_VALUES: &str = "missing-values";
+
 /// Explains a wait of the recovery check that failed.
 pub(super) fn explain_stall(
     records: &Records<'_>,
@@ -35,11 +41,11 @@ pub(super) fn explain_stall(
     let wait = Wait::new(records, &stall.nodes, stall.since_us as i64);
     let (anomaly, mut finding) = match stall.symptom {
         Symptom::FailedRequests => (
-            "failed-requests",
+            FAILED_REQUESTS,
             explain_failed_requests(&wait, stall, warnings),
         ),
         Symptom::MissingValues => (
-            "missing-values",
+            MISSING_VALUES,
             explain_missing_values(&wait, stall, warnings),
         ),
     };
@@ -53,19 +59,17 @@ fn explain_failed_requests<'a>(
     warnings: &[Warning],
 ) -> Finding<'a> {
     let (records, mut draft) = (wait.records, Draft::new(wait.records));
-    let has_failed = |row| {
-        records.is_refused(row)
-            || records
-                .answer(row)
-                .is_none_or(|it| it.received_us.is_none())
-    };
-    let last_failure = wait
+    let failure = wait
         .client_requests()
-        .filter(|row| wait.stalled.contains(&row.dest) && has_failed(row))
-        .max_by_key(|row| stall.claim.contains(records.kind(row)));
-
-    if let Some(request) = last_failure {
-        draft.add_client_request(request, Tone::Wrong);
+        .filter(|row| wait.stalled.contains(&row.dest) && row.sent_us >= wait.since_us)
+        .map(|row| (row, records.service(row)))
+        .filter(|(_, service)| *service != Service::Served)
+        .min_by_key(|(row, service)| {
+            let is_named = stall.claim.contains(records.kind(row));
+            (!is_named, *service == Service::Declined)
+        });
+    if let Some((request, _)) = failure {
+        draft.add_client_request(records.start_of_series(request, &wait.stalled), Tone::Wrong);
     }
     let silence = Unanswered::find(records, warnings).detect_silence(wait, &draft);
     best([silence, repetition::detect(wait, &draft)]).unwrap_or_else(|| draft.without_cause())
@@ -96,29 +100,34 @@ fn explain_missing_values<'a>(wait: &Wait<'a>, stall: &Stall, warnings: &[Warnin
     .unwrap_or(finding)
 }
 
-/// Explains the first request that no node answered, if the messages show a cause.
+/// Explains the first request that failed, if the messages show a cause.
 pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Option<Explanation> {
     let unanswered = Unanswered::find(records, warnings);
-    // A fault may excuse a request, so prefer one without.
-    let request = unanswered
-        .requests
-        .values()
+    let ignored = (unanswered.requests.values().copied())
         .filter(|row| row.operation.is_some())
-        .min_by_key(|row| {
-            let at = to_history_time(row.sent_us);
-            records.faults.iter().any(|fault| fault.overlaps(at, at))
-        })?;
-    let node = records.table.ends(request)[1];
-    let wait = Wait::new(records, &[node.to_owned()], request.received_us?);
-    let mut draft = Draft::new(records);
-    draft.add_client_request(request, Tone::Wrong);
-    let finding = best([
-        unanswered.detect_silence(&wait, &draft),
-        repetition::detect(&wait, &draft),
-    ])
-    .filter(|finding| finding.cause.is_some())?;
-    let claim = format!("{node} never answered a client's {}", records.kind(request));
-    Some(finding.explain("failed-requests", &claim))
+        .min_by_key(|row| records.is_near_fault(row));
+    // The first failure may have passed without consequences. The story then starts there, but is about another request.
+    let mut requests = records.first_failure().into_iter().chain(ignored);
+    requests.find_map(|request| {
+        let node = records.table.ends(request)[1];
+        let wait = Wait::new(records, &[node.to_owned()], request.received_us?);
+        let mut draft = Draft::new(records);
+        draft.add_client_request(request, Tone::Wrong);
+        let finding = best([
+            unanswered.detect_silence(&wait, &draft),
+            repetition::detect(&wait, &draft),
+        ])
+        .filter(|finding| finding.cause.is_some())?;
+        let kind = records.kind(request);
+        let claim = match records.timely_answer(request) {
+            Some(_) => format!("a client's {kind} failed on {node}"),
+            None if unanswered.requests.contains_key(&request.id) => {
+                format!("{node} never answered a client's {kind}")
+            }
+            None => format!("{node} gave a client's {kind} no usable reply in time"),
+        };
+        Some(finding.explain(FAILED_REQUESTS, &claim))
+    })
 }
 
 /// Detects why values stopped reaching `node`, which had the time from the last write on to catch up.

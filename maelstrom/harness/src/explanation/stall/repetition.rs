@@ -6,6 +6,9 @@ use serde_json::Value as Json;
 
 use super::{Cause, Draft, Finding, Wait};
 use crate::explanation::Tone;
+use crate::explanation::access::{Access, key_text};
+use crate::explanation::records::to_history_time;
+use crate::explanation::story::add_access;
 use crate::limits::Limit;
 use crate::trace::{EndpointRole, MessageRow, role};
 
@@ -50,7 +53,8 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
     let copies = last_series(wait, data)
         .filter(|copies| {
             copies.len() > RETRIES_MIN
-                && copies[0][0].sent_us < wait.middle_us
+                && (copies.iter())
+                    .any(|[it, _]| (wait.since_us..wait.middle_us).contains(&it.sent_us))
                 && copies[copies.len() - 1][0].sent_us >= wait.middle_us
         })
         .filter(|copies| {
@@ -71,14 +75,26 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
     if !is_refusal(copies[0]) {
         return Some(draft.without_cause());
     }
-    let since = request.sent_us as f64 / 1e6;
+    if let Some(write) = last_write_before(wait, request).filter(|_| draft.has_room_for(1)) {
+        add_access(&mut draft, write, Tone::Established);
+    }
+    let since = to_history_time(request.received_us?).as_secs_f64();
     let clause = format!(
         "{sender} sent the same {kind} to {receiver} {count} times from {since:.3} s on, and {receiver} kept answering {outcome}"
     );
     Some(draft.blame(Cause::RepeatsWithoutProgress, clause))
 }
 
-/// Groups the answered requests of a wait by link, type and `subject`, and omits those without a subject. Returns the
+/// Returns the write that left the key of a service in the state in which `request` found it.
+fn last_write_before<'a>(wait: &Wait<'a>, request: &MessageRow) -> Option<&'a Access> {
+    let (rows, key) = (&wait.table.rows, wait.table.data(request).remove("key")?);
+    let key = key_text(&key);
+    (wait.records.accesses().iter().flatten())
+        .filter(|it| !it.is_read && it.key == key && rows[it.request].dest == request.dest)
+        .rfind(|it| Some(it.reply) < request.answer)
+}
+
+/// Groups the answered requests of the whole run by link, type and `subject`, and omits those without a subject. Returns the
 /// last requests of each group that had one outcome, each with its reply.
 pub(super) fn last_series<'a>(
     wait: &Wait<'a>,
@@ -86,8 +102,7 @@ pub(super) fn last_series<'a>(
 ) -> impl Iterator<Item = Vec<[&'a MessageRow; 2]>> {
     let mut groups: BTreeMap<([usize; 3], String), Vec<[&MessageRow; 2]>> = BTreeMap::new();
     for row in wait.server_requests() {
-        if row.sent_us >= wait.since_us
-            && let Some(reply) = wait.records.answer(row)
+        if let Some(reply) = wait.records.answer(row)
             && let Some(subject) = subject(row)
         {
             let group = ([row.src, row.dest, row.kind], subject.to_string());

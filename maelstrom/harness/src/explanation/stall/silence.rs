@@ -60,14 +60,8 @@ impl<'a> Unanswered<'a> {
                 requests.clear();
             }
         }
-        let last_sent_us = |node| {
-            table
-                .rows
-                .iter()
-                .rfind(|row| row.src == node)
-                .map(|row| row.sent_us)
-        };
-        let has_stopped = |node| last_sent_us(node) < Some(wait.middle_us);
+        let last_sent = |node| table.rows.iter().rfind(|row| row.src == node);
+        let has_stopped = |node| last_sent(node).is_none_or(|row| row.sent_us < wait.middle_us);
         // Prefer a node that has stopped altogether, because the others may only be waiting for it.
         let requests = ignored
             .into_values()
@@ -75,18 +69,13 @@ impl<'a> Unanswered<'a> {
             .min_by_key(|it| (!has_stopped(it[0].dest), it[0].id))?;
 
         let (mut draft, first) = (draft.clone(), requests[0]);
-        let [client, node] = table.ends(first);
-        let text = format!(
-            "{node} received {} from {client}, and answered neither it nor the next {} of that type from clients.",
-            records.quote(first),
+        let node = table.ends(first)[1];
+        let event = draft.add_client_request(first, Tone::Wrong);
+        let sentence = format!(
+            "{node} answered neither it nor the next {} of that type from clients",
             requests.len() - 1
         );
-        let event = draft.add_event(
-            to_history_time(first.received_us?),
-            node,
-            text,
-            Record::Message(first.id),
-        );
+        draft.add_sentence(event, &sentence);
         let label = format!("answered no {}", records.kind(first));
         draft.add_mark_at_event(event, Shape::Note, Tone::Missing, &label, node);
         if let Some(finding) = abandoned::detect_blocked_sender(wait, &draft, first.dest) {
@@ -95,10 +84,15 @@ impl<'a> Unanswered<'a> {
         if !has_stopped(first.dest) {
             return Some(draft.without_cause());
         }
-        let clause = format!(
-            "{node} sent nothing after {:.3} s",
-            to_history_time(last_sent_us(first.dest)?).as_secs_f64()
-        );
+        let last = last_sent(first.dest)?;
+        let at = to_history_time(last.sent_us);
+        if draft.has_room_for(1) && draft.cited_rows().all(|row| table.rows[row].id != last.id) {
+            let (receiver, quote) = (table.ends(last)[1], draft.quote(last));
+            let text = format!("{node} sent its last message, to {receiver}: {quote}.");
+            let event = draft.add_event(at, node, text, Record::Message(last.id));
+            draft.add_mark_at_event(event, Shape::Note, Tone::Plain, "last message", node);
+        }
+        let clause = format!("{node} sent nothing after {:.3} s", at.as_secs_f64());
         Some(draft.blame(Cause::SilentNode, clause))
     }
 }
