@@ -2,7 +2,7 @@
 'use strict';
 // A Maelstrom node that solves echo. Add the other challenges to it.
 
-/** Answers a request: what it returns is the reply. */
+/** Handles a request. The return value is the body of the reply. */
 async function handle(request, cx) {
   switch (request.type) {
     case 'echo':
@@ -12,22 +12,22 @@ async function handle(request, cx) {
   }
 }
 
-/** Runs beside the requests, for gossip and timers: `for (;;) { await cx.sleep(500); … }` */
+/** Runs concurrently with the handlers, for gossip and timers: `for (;;) { await cx.sleep(500); … }` */
 async function background(cx) {}
 
-// The runtime: what `cx` can do. All runs on one thread, and functions interleave only where they await. So state needs
-// no lock.
+// The runtime: everything below implements `cx`. All code runs on one thread, and functions interleave only at an
+// `await`, so state needs no lock.
 const { NodeError } = (() => {
-  const { console, process } = globalThis; // The code above may use these names.
-  const runtime = new Error('The runtime'); // Its stack has the first and the last line of this function.
+  const { console, process } = globalThis; // The code above may shadow these names.
+  const runtime = new Error('The runtime'); // Its stack tells Eddy the first and last line of the runtime.
   const self = { id: '', nodes: [], state: '' };
   const calls = new Map();
   let lastId = 0;
 
-  console.log = console.error; // Standard output belongs to messages.
+  console.log = console.error; // Standard output is reserved for messages.
   process.on('unhandledRejection', (error) => console.error('nothing caught:', error));
 
-  /** An error with a code of Maelstrom's protocol. A handler that throws one answers with it. */
+  /** An error with one of Maelstrom's error codes. If a handler throws one, it becomes the reply. */
   class NodeError extends Error {
     constructor(code, text) {
       super(text);
@@ -46,7 +46,7 @@ const { NodeError } = (() => {
     process.stdout.write(JSON.stringify({ src: self.id, dest, body }) + '\n');
   }
 
-  /** Throws if a body has no type, or holds a value that JSON would silently lose. `name` is what the error calls it. */
+  /** Throws if a body has no type, or holds a value that JSON would silently lose. The error starts with `name`. */
   function checkBody(body, name) {
     const hasType = typeof body?.type === 'string';
     const mistake = lossIn(body) ?? (hasType ? undefined : " has no type; it must be an object such as { type: 'read_ok' }");
@@ -71,7 +71,7 @@ const { NodeError } = (() => {
     }
   }
 
-  /** What a node can do while it handles a request of `sender`. */
+  /** The node's API. `sender` is the source of the request that is being handled. */
   class Context {
     constructor(sender) {
       this.sender = sender;
@@ -87,7 +87,7 @@ const { NodeError } = (() => {
       write(dest, body);
     }
 
-    /** Sends a request and returns the reply. Throws a NodeError if that is an error, or does not come in time. */
+    /** Sends a request and returns the reply. Throws a NodeError on an error reply, or after `within` milliseconds. */
     call(dest, request, { within = 1000 } = {}) {
       return new Promise((resolve, reject) => {
         const id = ++lastId;
@@ -104,7 +104,7 @@ const { NodeError } = (() => {
       });
     }
 
-    /** Repeats an attempt until it succeeds or fails for good. It may take effect more than once. */
+    /** Retries `attempt` with backoff until it succeeds or fails permanently. It may take effect more than once. */
     async retry(attempt) {
       let mayHaveTakenEffect = false;
       for (let pause = 50; ; pause = Math.min(2 * pause, 1000)) {
@@ -122,27 +122,27 @@ const { NodeError } = (() => {
       }
     }
 
-    /** Sends a request in the background, and repeats it until it is answered. It may arrive more than once. */
+    /** Sends a request in the background, and retries it until it is answered. It may arrive more than once. */
     deliver(dest, request) {
-      checkBody(request, 'message'); // Throws to the caller, whose line is the one to fix.
+      checkBody(request, 'message'); // Check here, so that the stack trace points at the caller.
       this.retry(() => this.call(dest, request)).catch((error) => {
         console.error(`a message to ${dest} is not repeated:`, error);
       });
     }
 
-    /** Waits for some milliseconds. */
+    /** Waits for `ms` milliseconds. */
     sleep(ms) {
       return new Promise((resolve) => setTimeout(resolve, ms));
     }
 
-    /** Says what this node knows, where Eddy shows it: `cx.show({ role: 'leader', term: 2 })`. */
+    /** Reports this node's state, for Eddy to display: `cx.show({ role: 'leader', term: 2 })`. */
     show(state) {
       const text = process.env.EDDY_STATE ? JSON.stringify(state) : self.state;
       if (text !== self.state) console.error(`state ${text}`);
       self.state = text;
     }
 
-    /** The key-value stores of the workbench. */
+    /** The key-value services that Maelstrom and Eddy provide. */
     get linKv() {
       return new Store(this, 'lin-kv');
     }
@@ -181,7 +181,7 @@ const { NodeError } = (() => {
       await this.call({ type: 'cas', key, from, to, create_if_not_exists: create });
     }
 
-    /** Replaces a value by a function of it, again if another node was faster, and returns the new one. */
+    /** Replaces a key's value with `change(value)`, and returns the new value. Retries if another write interferes. */
     async update(key, change) {
       for (let pause = 1; ; pause = Math.min(2 * pause, 100)) {
         const old = await this.read(key);

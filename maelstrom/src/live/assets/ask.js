@@ -1,11 +1,12 @@
-// Requests to nodes: a form made from the workload's protocol, and the answers, each beside its request.
+// The form that sends requests to nodes. Its fields come from the workload's protocol, and each reply is listed beside
+// its request.
 
 import { by, element } from '../../report/assets/cluster/dom.js';
 
 /**
- * A request of the protocol.
+ * A request type of the workload's protocol.
  * @typedef {object} Spec
- * @property {Record<string, unknown>} request  an example
+ * @property {Record<string, unknown>} request  an example body
  * @property {{ name: string, about: string, new?: boolean }[]} fields
  * @property {'client' | 'bench'} from
  */
@@ -14,15 +15,15 @@ import { by, element } from '../../report/assets/cluster/dom.js';
  * @typedef {object} Cluster
  * @property {string[]} nodes
  * @property {Spec[]} requests
- * @property {() => string[]} running  the nodes that run now
- * @property {(node: string, body: unknown) => Promise<unknown>} send  returns the body of the reply, or why there is none
+ * @property {() => string[]} running  returns the nodes that are neither killed nor paused
+ * @property {(node: string, body: unknown) => Promise<unknown>} send  returns the reply's body, or an error
  */
 
-/** Ids given by hand begin here: the workload's own traffic does not get that far. */
+/** The first ID for requests from this form. The workload's own IDs stay below it, so the two don't collide. */
 const FIRST_NEW = 1_000_000;
-/** The number of answers that are shown. */
+/** The maximum number of replies in the list. */
 const ANSWERS_MAX = 6;
-/** The number of values that are followed through the cluster. */
+/** The number of recently sent values whose messages the diagram highlights. */
 const SENT_MAX = 3;
 
 export class Ask {
@@ -31,9 +32,9 @@ export class Ask {
     this.cluster = cluster;
     this.next = FIRST_NEW;
     this.turn = 0;
-    /** The new values that were sent last, as JSON. @type {string[]} */
+    /** The unique values that the user sent most recently, as JSON, newest first. @type {string[]} */
     this.sent = [];
-    /** What was typed into each field. @type {Map<string, string>} */
+    /** The user's input, by request type and field name. @type {Map<string, string>} */
     this.typed = new Map();
     const specs = cluster.requests.filter(({ from }) => from === 'client');
     const raw = { request: { type: '…' }, fields: [], from: /** @type {const} */ ('client') };
@@ -57,7 +58,7 @@ export class Ask {
     return this.specs[Number(this.type.value)];
   }
 
-  /** Makes the fields of the chosen request, with values that can be sent as they are. What was typed stays. */
+  /** Builds the inputs for the chosen request type. Each starts with the user's earlier input or a valid example. */
   fill() {
     const { request, fields } = this.spec;
     const shown = request.type === '…' ? [{ name: 'body', about: '', new: false }] : fields;
@@ -71,7 +72,7 @@ export class Ask {
   }
 
   /**
-   * Returns a value of the same kind that nobody has used.
+   * Returns an unused ID of the same type as `example`: a string or a number.
    * @param {unknown} example
    */
   fresh(example) {
@@ -83,7 +84,7 @@ export class Ask {
     if (this.cluster.nodes.includes(node)) this.node.value = node;
   }
 
-  /** Returns the body of the request, as the fields say. */
+  /** Builds the request body from the inputs. Throws if an input that must hold JSON does not. */
   body() {
     const { request, fields } = this.spec;
     const text = (/** @type {string} */ name) => /** @type {HTMLInputElement} */ (this.fields.querySelector(`[name="${name}"]`)).value;
@@ -110,7 +111,7 @@ export class Ask {
     answer.textContent = JSON.stringify(await this.cluster.send(node, body));
   }
 
-  /** Fills in new ids, since each can be used once. */
+  /** Puts an unused ID into each input whose value must be unique. */
   renew() {
     for (const { name } of this.spec.fields.filter((field) => field.new)) {
       const field = /** @type {HTMLInputElement | null} */ (this.fields.querySelector(`[name="${name}"]`));
@@ -120,7 +121,7 @@ export class Ask {
   }
 
   /**
-   * Adds a request with its answer, the latest first. Returns the element of the answer.
+   * Adds a request and its reply to the top of the list. Returns the reply's element, to be filled in later.
    * @param {string} request
    * @param {string} text
    */
@@ -133,7 +134,8 @@ export class Ask {
   }
 
   /**
-   * Keeps ids new also after the page was loaded again: each request that used one is an operation.
+   * Skips any IDs that this form may have used before the page was reloaded. Each ID belonged to an operation, so
+   * skipping one ID per operation is enough.
    * @param {number} operations
    */
   skip(operations) {

@@ -1,4 +1,4 @@
-// The time of the run, its pace, and the next message.
+// The live page's clock: the run's time, the speed controls, and the button that steps to the next message.
 
 import { by, write } from '../../report/assets/cluster/dom.js';
 import { order } from './orders.js';

@@ -1,19 +1,20 @@
-// The events of the run, read once for all tabs: a browser keeps six connections to a server, and one that waits
-// for events is taken. The tab that holds a lock reads them, and tells the others.
+// Receives the run's server-sent events over one connection for all tabs. A browser allows only six connections per
+// server, and each open event stream occupies one. The tab that holds a lock reads the stream and forwards each event
+// to the other tabs.
 
-/** The time after which a tab that should hear events, and does not, reads them itself, in milliseconds. */
+/** How long a visible tab waits for an event before it takes over the stream, in milliseconds. */
 const SILENCE = 3000;
 
 export class Events {
-  /** @param {(part: string) => void} take  receives each part once */
+  /** @param {(part: string) => void} take  called once with the data of each event */
   constructor(take) {
     this.take = take;
-    /** The number of the last part. */
+    /** The ID of the last event received. */
     this.last = -1;
     this.heardAt = performance.now();
     /** @type {EventSource | undefined} */
     this.source = undefined;
-    // The address has the token of the cluster.
+    // The path contains the cluster's token, so each cluster has its own lock and channel.
     this.name = `eddy${location.pathname}`;
     if (!('locks' in navigator) || !('BroadcastChannel' in window)) {
       this.read();
@@ -26,17 +27,17 @@ export class Events {
   }
 
   /**
-   * Reads the events as soon as this tab has the lock.
+   * Requests the lock, and opens the event stream once this tab holds it.
    * @param {LockOptions} options
    */
   queue(options) {
     const held = navigator.locks.request(this.name, options, () => {
       this.read();
-      // The lock is free again when the tab is closed.
+      // This promise never settles, so the tab holds the lock until it closes or another tab steals the lock.
       return new Promise(() => {});
     });
     held.catch(() => {
-      // Another tab took over.
+      // Another tab stole the lock.
       this.source?.close();
       this.source = undefined;
       this.queue({});
@@ -62,7 +63,7 @@ export class Events {
     this.take(part);
   }
 
-  /** Browsers suspend tabs that are hidden, also the one that reads. */
+  /** Steals the lock if events have stopped arriving. The browser may have suspended the hidden tab that holds it. */
   check() {
     if (this.source || document.hidden || performance.now() < this.heardAt + SILENCE) return;
     this.heardAt = performance.now();

@@ -1,4 +1,4 @@
-// The stream of the run, as a recording that grows.
+// Turns the run's event stream into a growing `Recording`.
 
 import { Recording } from '../../report/assets/cluster/recording.js';
 import { Events } from './events.js';
@@ -20,7 +20,7 @@ import { Events } from './events.js';
  */
 
 /**
- * A part of the stream: the state, and what is new.
+ * One event of the stream: the cluster's current state, and everything that happened since the previous event.
  * @typedef {object} News
  * @property {number} time  in seconds
  * @property {number} pace
@@ -39,15 +39,18 @@ import { Events } from './events.js';
  */
 
 const SERVICES = ['lin-kv', 'seq-kv', 'lww-kv', 'lin-tso'];
-/** The picture is this much behind, so that messages have ended when they are drawn, in microseconds. */
+/**
+ * How far the diagram lags behind the run, in microseconds of real time. The lag lets most messages arrive or be lost
+ * before they are drawn.
+ */
 const BEHIND = 150_000;
-/** What is older is forgotten, in microseconds. */
+/** How long the page keeps messages, operations and node states, in microseconds. */
 const KEPT = 120e6;
-/** A client that sent nothing for this time is not drawn, in microseconds. */
+/** How long a client can be idle before it is removed from the diagram, in microseconds. */
 const IDLE = 10e6;
-/** The time for which the end of an operation is noted at its client. */
+/** How long an operation's result stays beside its client, in microseconds. */
 const NOTED = 1.2e6;
-/** The longest value that is noted at a client, in characters. */
+/** The longest result that is shown beside a client, in characters. */
 const NOTE_MAX = 16;
 
 export class Feed {
@@ -57,9 +60,9 @@ export class Feed {
     this.recording.add({ endpoints: nodes.map((name) => ({ name, role: 'node' })) });
     /** @type {Map<string, Knowledge>} */
     this.knowledge = new Map();
-    /** What each node said last. @type {Map<string, string>} */
+    /** Each node's last state report and its time, for detecting duplicates. @type {Map<string, string>} */
     this.said = new Map();
-    /** Everything done by hand. @type {News['commands']} */
+    /** The commands that users have issued. @type {News['commands']} */
     this.commands = [];
     this.pace = 1;
     this.time = 0;
@@ -68,24 +71,24 @@ export class Feed {
     this.listeners = [];
     /** The operations in progress, by the index of their invocation. @type {Map<number, Operation>} */
     this.open = new Map();
-    /** When each client was last heard of. @type {Map<string, number>} */
+    /** The time of each client's last message, sent or received. @type {Map<string, number>} */
     this.clients = new Map();
     this.events = new Events((part) => this.take(JSON.parse(part)));
   }
 
-  /** Returns the time of the run, in microseconds. */
+  /** Returns the run's current time in microseconds, extrapolated from the last event. */
   now() {
     return this.time + (performance.now() - this.heardAt) * 1000 * this.pace;
   }
 
-  /** Returns the time that the picture shows. */
+  /** Returns the time that the diagram shows, in microseconds. */
   shownTime() {
     return this.pace === 0 ? this.time : this.now() - BEHIND * this.pace;
   }
 
   /** @param {News} news */
   take(news) {
-    // The clock never goes back, even if the news took longer than usual.
+    // If this event was delayed, keep the extrapolated time, up to 50 ms ahead, so that the clock doesn't jump back.
     this.time = Math.max(news.time * 1e6, this.pace === news.pace ? Math.min(this.now(), news.time * 1e6 + 50_000) : 0);
     this.heardAt = performance.now();
     this.pace = news['is-over'] ? 0 : news.pace;
@@ -105,7 +108,7 @@ export class Feed {
   }
 
   /**
-   * Takes what a node says, if it is new.
+   * Records a node's state, unless it duplicates the node's previous report.
    * @param {string} node
    * @param {{ at: number, state: unknown }} said
    */
@@ -148,7 +151,7 @@ export class Feed {
   }
 
   /**
-   * Returns the client whose request an operation caused.
+   * Returns the client that sent an operation's request, or '' if the request is not among the recent messages.
    * @param {number} operation
    */
   clientOf(operation) {
@@ -159,7 +162,7 @@ export class Feed {
     return '';
   }
 
-  /** Forgets what is old, so that the page can stay open for hours. */
+  /** Discards old data and idle clients, so that the page can stay open for hours. */
   forget() {
     const { recording } = this;
     recording.forget(this.time - KEPT);
@@ -174,7 +177,7 @@ export class Feed {
   }
 
   /**
-   * Returns what clients do, and what they have just heard.
+   * Returns the note beside each client: its operation in progress, or the result that it has just received.
    * @param {number} now
    * @returns {Map<string, Note>}
    */
@@ -186,7 +189,7 @@ export class Feed {
       const { client, f, value, outcome, invoked, completed } = operations[i];
       if (!client || notes.has(client) || invoked > now || completed < now - NOTED) continue;
       const isOpen = completed > now;
-      // Long answers are in the log.
+      // A long result appears only in the log.
       const answer = value.length > NOTE_MAX ? '' : value;
       notes.set(client, { text: isOpen ? `${f} …` : `${f} ${answer}`, tone: isOpen || outcome === 'open' ? 'open' : outcome });
     }

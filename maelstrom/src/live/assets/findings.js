@@ -1,4 +1,4 @@
-// Figures, the verdict so far, and the table of what the workload is about.
+// Shows the metrics, the verdict so far, and the workload's table.
 
 import { by, element, write } from '../../report/assets/cluster/dom.js';
 
@@ -35,7 +35,7 @@ export class Findings {
   verdict({ verdict, anomalies = [], explanation, until, directory }, isOver) {
     const badge = by('verdict');
     badge.className = `verdict ${verdict.startsWith('nothing') ? 'ok' : verdict}`;
-    // An anomaly that has no name is called as the verdict.
+    // Leave out unnamed anomalies, which have the verdict as their name.
     const names = anomalies.filter((name) => name !== verdict);
     write(badge, names.length ? names.join(', ') : isOver ? verdict : `${verdict} so far`);
     write(by('judged'), isOver ? `The run is over. ${directory ? `Its pages and files are in ${directory}.` : ''}`
@@ -45,13 +45,14 @@ export class Findings {
   }
 
   /**
-   * Says where the finished run is. Its player comes with the last news, since Eddy ends with the run.
+   * Shows where the finished run is stored, and links to its player. The last event carries the player's HTML, because
+   * Eddy exits when the run ends.
    * @param {NonNullable<News['verdict']>} verdict
    */
   end({ directory, player }) {
     const host = by('over');
     host.hidden = false;
-    // Its links to the other pages lead nowhere from here.
+    // Remove the navigation, because its relative links don't work from a blob URL.
     const page = player?.replace(/<nav[^]*?<\/nav>/, '') ?? '';
     const address = page && URL.createObjectURL(new Blob([page], { type: 'text/html' }));
     host.replaceChildren('The run is over. ', address ? element('a', { href: address, target: '_blank' }, 'Open it in the player') : '',

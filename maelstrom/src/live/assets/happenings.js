@@ -1,4 +1,4 @@
-// The log: operations, messages, what was done by hand, and warnings.
+// The live page's log of operations, messages, user commands and warnings.
 
 import { by, element } from '../../report/assets/cluster/dom.js';
 
@@ -6,12 +6,12 @@ import { by, element } from '../../report/assets/cluster/dom.js';
 /** @typedef {import('./feed.js').News} News */
 
 const LINES_MAX = 60;
-/** The log is written this often, in milliseconds: more would not be readable. */
+/** The minimum time between updates of the log, in milliseconds. Faster updates would be unreadable. */
 const INTERVAL = 400;
 /** The longest value that a line shows, in characters. */
 const VALUE_MAX = 44;
 
-/** @typedef {[number | null, string, string, string?]} Line  time in microseconds, where, what, and a class */
+/** @typedef {[number | null, string, string, string?]} Line  time in microseconds, source, text and CSS class */
 
 export class Happenings {
   /** @param {Feed} feed */
@@ -46,7 +46,7 @@ export class Happenings {
   }
 
   /**
-   * Returns the lines, the latest first.
+   * Yields the lines of the chosen log, newest first.
    * @returns {Generator<Line>}
    */
   *lines() {

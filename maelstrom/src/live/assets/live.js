@@ -1,4 +1,4 @@
-// The page of a live cluster: it draws what the stream tells, and sends what people want.
+// The page of a live cluster. It draws the run's event stream, and sends the user's commands to Eddy.
 
 import { by, element, write } from '../../report/assets/cluster/dom.js';
 import { Cluster } from '../../report/assets/cluster/cluster.js';
@@ -17,14 +17,14 @@ import { order, post, toggle } from './orders.js';
 /** @typedef {import('../../report/assets/cluster/recording.js').Message} Message */
 
 /**
- * What the page knows from the beginning.
+ * The configuration that Eddy embeds in the page.
  * @typedef {object} Setting
  * @property {string[]} nodes
  * @property {import('./ask.js').Spec[]} requests
- * @property {boolean} load  whether the traffic is a share of the capacity
+ * @property {boolean} load  whether traffic is set as a fraction of the cluster's capacity, instead of in ops/s
  */
 
-/** The time between two updates of texts, in milliseconds. */
+/** The time between updates of the nodes' labels and the state table, in milliseconds. */
 const TEXTS_MS = 150;
 
 /** @type {Setting} */
@@ -82,20 +82,20 @@ function legend() {
 }
 
 /**
- * Returns the value that was sent by hand and that a message carries, if there is one.
+ * Returns the value from the request form that a message carries, if any.
  * @param {Message} message
  */
 function sentIn({ body }) {
   return ask.sent.find((value) => body.includes(value));
 }
 
-/** When texts were written last, and what nodes knew then. */
+/** The time of the last label update, and what the nodes knew at that time. */
 let textsAt = 0;
 let knowledge = feed.knowledge;
 
 /**
- * Draws the cluster for every frame of the screen.
- * @param {number} at  the time of the browser
+ * Draws the cluster, once per animation frame.
+ * @param {number} at  the frame's timestamp, in milliseconds
  */
 function draw(at) {
   const now = feed.shownTime();
@@ -115,9 +115,9 @@ function draw(at) {
     message: message ?? null,
     knowledge,
     notes: feed.notesAt(now),
-    // While time stands still, what has arrived is no longer on its way.
+    // While the run is paused, show only the messages that are still in flight.
     shows: (/** @type {Message} */ shown) => !isStopped || shown.ended === Infinity,
-    // What was sent by hand stands out among everything that waits.
+    // While the run is paused, dim the messages that carry none of the user's values.
     isAside: (shown) => isStopped && ask.sent.length > 0 && !sentIn(shown),
     label: (shown) => sentIn(shown) ?? (recording.nameOf(shown).word ? '' : valueOf(shown.body)),
   });

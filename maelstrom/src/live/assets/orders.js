@@ -1,11 +1,12 @@
-// Commands: what people want, sent to the run.
+// Sends the user's commands to the running cluster.
 
 import { by, write } from '../../report/assets/cluster/dom.js';
 
 /** @typedef {import('./feed.js').Feed} Feed */
 
 /**
- * Sends JSON to an address below that of the page. Returns the answer; a problem is shown and returned as `null`.
+ * Posts JSON to a URL relative to the page, and returns the parsed response. If the request fails, `ok` is false and
+ * `answer.error` says why.
  * @param {string} address
  * @param {unknown} body
  */
@@ -19,7 +20,7 @@ export async function post(address, body) {
 }
 
 /**
- * Gives a command. What hinders it is shown where the selected thing is.
+ * Sends a command. If it fails, the error appears in the selection panel.
  * @param {{ do: string } & Record<string, unknown>} command
  */
 export async function order(command) {
@@ -29,7 +30,7 @@ export async function order(command) {
 }
 
 /**
- * Makes a button turn a fault of the network on and off.
+ * Makes a button toggle a network fault, which affects 10% of the messages while it is on.
  * @param {HTMLElement} button
  * @param {Feed} feed
  * @param {string} fault  the name of the fault in the recording

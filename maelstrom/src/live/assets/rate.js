@@ -1,15 +1,15 @@
-// The rate of the workload's own traffic.
+// The controls for the rate of the requests that the workload generates.
 
 import { by, element } from '../../report/assets/cluster/dom.js';
 import { order } from './orders.js';
 
-/** The names of loads, as shares of the capacity. @type {[string, number][]} */
+/** The preset loads, as fractions of the cluster's capacity. @type {[string, number][]} */
 const LOADS = [['light', 0.3], ['medium', 0.7], ['heavy', 0.95]];
-/** The names of rates, in operations per second. @type {[string, number][]} */
+/** The preset rates, in operations per second. @type {[string, number][]} */
 const RATES = [['light', 5], ['medium', 50], ['heavy', 200]];
 
 export class Rate {
-  /** @param {boolean} isLoad  whether the traffic is a share of the capacity */
+  /** @param {boolean} isLoad  whether traffic is set as a fraction of the cluster's capacity */
   constructor(isLoad) {
     const give = (/** @type {number} */ value) => order({ do: 'traffic', rate: value });
     this.rate = element('input', { type: 'number', min: '0', step: 'any', ariaLabel: 'Rate' });

@@ -1,4 +1,4 @@
-// The selected node, link or message: what is known about it, and what can be done to it.
+// The selection panel: details of the selected node, link or message, and buttons that act on it.
 
 import { by, element, write } from '../../report/assets/cluster/dom.js';
 import { isCut } from '../../report/assets/cluster/sides.js';
@@ -8,7 +8,7 @@ import { order } from './orders.js';
 /** @typedef {import('../../report/assets/cluster/recording.js').Message} Message */
 
 /**
- * @typedef {object} Chosen  at most one of these
+ * @typedef {object} Chosen  the selection; at most one property is set
  * @property {string} [node]
  * @property {[string, string]} [link]
  * @property {Message} [message]
@@ -16,7 +16,10 @@ import { order } from './orders.js';
 
 const LOG_LINES = 40;
 
-/** What can be done to a node in each state. @type {Record<string, [string, string][]>} */
+/**
+ * The buttons for a node in each state, as pairs of a label and a command.
+ * @type {Record<string, [string, string][]>}
+ */
 const DOES = {
   running: [['Kill', 'kill'], ['Pause', 'pause']],
   paused: [['Resume', 'resume'], ['Kill', 'kill']],
@@ -33,7 +36,7 @@ export class Selected {
     this.nodes = nodes;
     /** @type {Chosen} */
     this.chosen = {};
-    /** What the section says now. @type {string | null} */
+    /** A key that identifies the panel's current content. @type {string | null} */
     this.shown = null;
     this.show();
   }
@@ -44,7 +47,7 @@ export class Selected {
     this.show();
   }
 
-  /** Shows the selected thing. Elements stay as they are while what they say stays true. */
+  /** Shows the selection. The panel is rebuilt only if its content has changed. */
   show() {
     const { node, link, message } = this.chosen;
     const [key, make] = node ? this.node(node) : link ? this.link(link) : message ? this.message(message) : this.nothing();
@@ -79,7 +82,7 @@ export class Selected {
   }
 
   /**
-   * Returns what a node writes to standard error, when it is asked for.
+   * Returns a collapsible view of a node's stderr, which refreshes every second while it is open.
    * @param {string} name
    */
   log(name) {

@@ -1,5 +1,5 @@
-// The page of a simulated cluster: the player, commands, and requests to nodes. The server answers one question, what
-// happens with this seed and these commands.
+// The page of a simulated cluster: the player, with controls for commands and for requests to nodes. The server is
+// stateless. Given a seed and a list of commands, it returns the whole run.
 
 import { by, element } from '../../report/assets/cluster/dom.js';
 import { stopOf } from '../../report/assets/cluster/spots.js';
@@ -18,7 +18,7 @@ const setting = JSON.parse(by('setting').textContent ?? '');
  * @typedef {{ question?: Question, now?: number }} Session
  */
 
-/** The key of the session. The address has a token that is new for each cluster. */
+/** The key in `sessionStorage`. The path contains a token that is unique to the cluster. */
 const SESSION = `eddy.${location.pathname}`;
 
 /** @returns {Session} */
@@ -79,7 +79,7 @@ async function begin(question) {
 }
 
 /**
- * Lets people choose another program of the same challenge.
+ * Adds a menu for switching to another step of the same challenge.
  * @param {Steering} steering
  */
 function chooseSteps(steering) {

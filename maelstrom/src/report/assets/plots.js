@@ -1,14 +1,14 @@
 'use strict';
 
-// Shows the value of the nearest point of a plot under the pointer, and links to its operation.
+// Shows a tooltip for the plot's point that is nearest to the pointer. A click opens its operation in the timeline.
 
 /** @typedef {{ x: number, y: number, path: SVGPathElement, operation: string | undefined }} Point */
 
-/** How close the pointer must be to a point, in units of the plot. */
+/** How close the pointer must be to a point, in the plot's SVG units. */
 const REACH = 18;
 
 /**
- * Reads an axis from its attribute: the function from a share of it to a value.
+ * Parses an axis attribute, `kind,from,to`. Returns a function from a position on the axis (0 to 1) to its value.
  * @param {string} text
  * @returns {(share: number) => number}
  */

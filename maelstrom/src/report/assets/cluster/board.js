@@ -1,5 +1,6 @@
-// What all nodes say, one below the other: their roles, their terms, and the ends of their logs. Entries with the same index
-// stand in one column, so one sees who is behind; an entry is solid once its node knows that it is committed.
+// A table of the nodes' reported states, with one row per node: its role, its term and the tail of its log. Entries
+// with the same index share a column, which shows who is behind. An entry is solid once its node knows that it is
+// committed.
 
 import { element } from './dom.js';
 import { ruleOf } from './election.js';
@@ -10,14 +11,15 @@ import { takeoverOf } from './takeover.js';
 /** @typedef {import('./recording.js').Recording} Recording */
 /** @typedef {import('./states.js').State} State */
 
-/** Above this number of nodes the board would be longer than the picture. */
+/** The table is hidden for more nodes than this, because it would be taller than the diagram. */
 const NODES_MAX = 12;
-/** The width of an entry and of what stands before the entries, in pixels. */
+/** The width of a log entry, in pixels. */
 const ENTRY = 62;
+/** The total width of the columns before the log entries, in pixels. */
 const NAMES = 200;
 /** The maximum number of entries in view. */
 const ENTRIES_MAX = 16;
-/** The longest text of a line, in characters. */
+/** The maximum length of a state's one-line summary, in characters. */
 const LINE_MAX = 100;
 
 export class Board {
@@ -34,12 +36,12 @@ export class Board {
   }
 
   /**
-   * Shows what nodes say at a time. Elements stay as they are while it is the same.
+   * Shows the nodes' states at a time. The table is rebuilt only if its content has changed.
    * @param {number} now
    */
   show(now) {
     const states = this.recording.states.all(now);
-    // How much of a set a node has is in the picture already.
+    // If the nodes report only a set, the diagram already shows how much of it each one has.
     const saysMore = states.some(([, { role, log, lines, tables }]) => role || log || lines.length || tables.length);
     const isOn = saysMore && states.length <= NODES_MAX;
     if (this.host.hidden === isOn) this.host.hidden = !isOn;
@@ -77,7 +79,7 @@ export class Board {
 }
 
 /**
- * Returns what a node says beside logs and tables, in one line.
+ * Summarizes a node's state in one line, without its log and tables.
  * @param {State} state
  */
 function inShort({ has, lines }) {

@@ -1,7 +1,7 @@
-// The cluster as a picture: nodes, clients, services, links, and the messages under way at one moment.
+// The cluster diagram: nodes, clients, services, links, and the messages in flight at one moment.
 //
-// The picture draws a `Recording`, which may still grow, and knows nothing about where it comes from. It has no clock:
-// whoever owns one calls `show` for every moment to be seen.
+// The diagram draws a `Recording`, which may be complete or still growing. It has no clock of its own, so the caller
+// calls `show` for every frame.
 //
 //     const recording = new Recording();
 //     recording.add({ endpoints: [{ name: 'n0', role: 'node' }], messages, operations, faults });
@@ -22,55 +22,55 @@ import { Traffic } from './traffic.js';
 /** @typedef {import('./layout.js').Spot} Spot */
 
 /**
- * What a node knows, as a ring around its disc and a word within.
+ * What a node knows, drawn as a progress ring around its circle and a label inside.
  * @typedef {object} Knowledge
- * @property {number} has  the share that it has, from 0 to 1
- * @property {number} lacks  the share that it should have by now and has not
+ * @property {number} has  the fraction of the values that the node has, from 0 to 1
+ * @property {number} lacks  the fraction of the values that are overdue at this node
  * @property {string} text
  */
 
 /**
- * What a client does or has seen.
+ * The text beside a client: its current operation or its last result.
  * @typedef {object} Note
  * @property {string} text
- * @property {'open' | 'ok' | 'fail' | 'info' | 'wrong'} tone  `wrong`: one side of a contradiction
+ * @property {'open' | 'ok' | 'fail' | 'info' | 'wrong'} tone  `wrong` marks an operation that is part of an anomaly
  */
 
 /**
- * A moment, and what to show of it. All but the time may be left out.
+ * The moment to draw, and how to draw it.
  * @typedef {object} View
  * @property {number} now  in microseconds, as in the recording
- * @property {number} pace  time of the run for each unit of real time: 1 is real time, 0.001 a thousandth of it
- * @property {boolean} [isQueue]  whether messages that wait stand one behind the other
- * @property {boolean} [isStill]  shows each message half-way, for people who want no motion
+ * @property {number} pace  the playback speed: 1 is real time, and 0.001 is a thousand times slower
+ * @property {boolean} [isQueue]  whether to draw the messages on each link as a queue
+ * @property {boolean} [isStill]  whether to draw each message at the middle of its link, for reduced motion
  * @property {string} [node]  the selected node
  * @property {Message | null} [message]  the selected message
  * @property {Map<string, Knowledge>} [knowledge]  by node
  * @property {Map<string, Note>} [notes]  by client
  * @property {(message: Message) => boolean} [shows]  whether a message is drawn
- * @property {(message: Message) => boolean} [isAside]  whether a message is drawn pale
- * @property {(message: Message) => string} [label]  what a message carries; without it the message has its name
+ * @property {(message: Message) => boolean} [isAside]  whether a message is dimmed
+ * @property {(message: Message) => string} [label]  a message's label; if empty, the message's name is used
  */
 
 /**
- * What happens when something is selected. Without `onCut` no line can be drawn.
+ * Callbacks for user input. Without `onCut`, the user cannot draw a partition.
  * @typedef {object} Reactions
- * @property {(name: string) => void} [onNode]  a node or a service
+ * @property {(name: string) => void} [onNode]  a node or a service was selected
  * @property {(a: string, b: string) => void} [onLink]
  * @property {(message: Message) => void} [onMessage]
- * @property {() => void} [onNothing]  the free area
- * @property {(side: string[], rest: string[]) => void} [onCut]  a line was drawn between these nodes
- * @property {() => void} [onResize]  the picture must be drawn again, since its host has another size
+ * @property {() => void} [onNothing]  the background was clicked
+ * @property {(side: string[], rest: string[]) => void} [onCut]  the user drew a line between these two groups of nodes
+ * @property {() => void} [onResize]  the host was resized, so the diagram must be redrawn
  */
 
-/** The time in which places glide to where they belong, in milliseconds. */
+/** The time constant for animating nodes and clients to new positions, in milliseconds. */
 const GLIDE_MS = 160;
-/** Above this number of links they are drawn fine, so that messages stand out. */
+/** With more links than this, links are drawn thinner, so that messages stand out. */
 const DENSE = 60;
 
 export class Cluster {
   /**
-   * @param {HTMLElement} host  filled by the picture
+   * @param {HTMLElement} host  the element that the diagram fills
    * @param {Recording} recording
    * @param {Reactions} [reactions]
    */
@@ -86,10 +86,10 @@ export class Cluster {
     this.walls = new Children(walls);
     this.spots = new Spots(spots, recording);
     this.traffic = new Traffic(dots, recording);
-    /** The bundle whose nodes are shown. */
+    /** The ID of the expanded bundle, or '' if there is none. */
     this.open = '';
     this.layout = EMPTY;
-    /** Where everything stands now, on its way to where it belongs. @type {Map<string, Spot>} */
+    /** The spots at their current positions, which trail the layout during an animation. @type {Map<string, Spot>} */
     this.places = new Map();
     /** @type {Map<string, string>} */
     this.spotIds = new Map();
@@ -97,7 +97,7 @@ export class Cluster {
     this.wasMoving = false;
     this.key = '';
     host.append(this.root);
-    // Asking for the size in every frame would make the browser lay out the page each time.
+    // Cache the size, because reading it in every frame would force the browser to lay out the page.
     this.width = host.clientWidth;
     this.height = host.clientHeight;
     new ResizeObserver(() => {
@@ -107,13 +107,13 @@ export class Cluster {
     new Pointer(this);
   }
 
-  /** The number of messages for which each dot stands. */
+  /** The number of messages that each dot represents. */
   get stride() {
     return this.traffic.stride;
   }
 
   /**
-   * Draws a moment. Returns whether places are still gliding, so that the picture must be drawn again soon.
+   * Draws one frame. Returns whether spots are still moving, in which case the caller must draw another.
    * @param {View} view
    */
   show(view) {
@@ -123,14 +123,14 @@ export class Cluster {
     if (isNew || isMoving || this.wasMoving) this.drawLinks(faults);
     this.wasMoving = isMoving;
     this.spots.draw(this.places.values(), this.layout, view, faults);
-    // In a narrow picture, the labels of messages would cover the roles and logs in the nodes.
+    // In a narrow diagram, message labels would cover the roles and logs inside the nodes.
     const hasRoom = this.layout.isRoomy && !(this.layout.isTall && this.recording.states.hasForms);
     this.traffic.draw(view, this.places, (name) => this.places.get(this.spotIds.get(name) ?? ''), hasRoom);
     return isMoving;
   }
 
   /**
-   * Finds places for everything, if something has changed. Returns whether it has.
+   * Recomputes the layout if its inputs have changed, and returns whether they have.
    * @param {Fault[]} faults
    */
   arrange(faults) {
@@ -200,7 +200,7 @@ export class Cluster {
   }
 
   /**
-   * Selects a place, or opens a bundle.
+   * Selects a node or a service, or expands a bundle.
    * @param {string} id
    */
   choose(id) {

@@ -1,9 +1,9 @@
-// Elements of pages. Text from nodes is only ever set as text, so it never becomes markup.
+// DOM helpers. Text from nodes is only ever inserted as text, so it cannot inject markup.
 
 const SVG = 'http://www.w3.org/2000/svg';
 
 /**
- * Returns the element with an identifier, which the page must have.
+ * Returns the element with an ID. Throws if the page has none.
  * @param {string} id
  * @returns {HTMLElement}
  */
@@ -18,7 +18,7 @@ export function by(id) {
  * @template {keyof HTMLElementTagNameMap} K
  * @param {K} name
  * @param {Partial<HTMLElementTagNameMap[K]>} [properties]
- * @param {...(Node | string | null | undefined)} children  empty ones are left out
+ * @param {...(Node | string | null | undefined)} children  empty children are skipped
  * @returns {HTMLElementTagNameMap[K]}
  */
 export function element(name, properties = {}, ...children) {
@@ -42,7 +42,7 @@ export function svg(name, attributes = {}, ...children) {
 }
 
 /**
- * Sets attributes. Those that already have the value are not touched, which spares the browser work.
+ * Sets attributes. Skips those that already have the right value, which saves the browser work.
  * @param {Element} node
  * @param {Record<string, string | number>} attributes
  */
@@ -54,7 +54,7 @@ export function set(node, attributes) {
 }
 
 /**
- * Sets the text of an element, if it has another one.
+ * Sets an element's text, unless it already has that text.
  * @param {Element} node
  * @param {string} text
  */
@@ -63,8 +63,8 @@ export function write(node, text) {
 }
 
 /**
- * The children of an SVG element by key. A drawing asks for those that it needs; they are made the first time, and
- * removed after a drawing that did not ask for them. So focus and hover stay on what is still there.
+ * The children of an SVG element, cached by key. In each frame, `get` returns or creates the children that are needed,
+ * and `sweep` removes the rest. Reusing elements preserves their focus and hover state.
  */
 export class Children {
   /** @param {SVGElement} parent */
@@ -91,7 +91,7 @@ export class Children {
     return child;
   }
 
-  /** Removes the children that were not asked for since the last call. */
+  /** Removes the children that `get` has not returned since the last sweep. */
   sweep() {
     if (this.asked.size < this.known.size) {
       for (const [key, child] of this.known) {

@@ -1,8 +1,8 @@
-// Who may lead next, and when an entry is safe: what the rules of Raft say about the states of a moment.
+// Applies Raft's rules to the nodes' states, to explain when an entry is committed and who can be elected next.
 //
-// A node votes only for a log that is at least as new as its own, and a leader needs the votes of a majority. So each
-// entry that a majority has is also in the log of the next leader. The rules hold for every algorithm whose nodes say a
-// role and a log with terms.
+// A node votes only for a candidate whose log is at least as up to date as its own, and a leader needs the votes of a
+// majority. The next leader therefore has every committed entry. This module assumes these rules for all nodes that
+// report a role and a log with terms.
 
 import { isCut } from './sides.js';
 import { stopOf, toneOf } from './spots.js';
@@ -11,9 +11,9 @@ import { stopOf, toneOf } from './spots.js';
 /** @typedef {import('./states.js').State} State */
 
 /**
- * Returns the rule that matters at a moment, in a sentence or two; empty if the nodes do not say enough.
- * @param {[string, State][]} states  of all nodes
- * @param {Fault[]} faults  those in force
+ * Explains the rule that currently applies, in a few sentences. Returns '' if the nodes report too little.
+ * @param {[string, State][]} states  the states of all nodes
+ * @param {Fault[]} faults  the active faults
  */
 export function ruleOf(states, faults) {
   if (states.length < 2 || !states.some(([, { role, log }]) => role && log?.some(({ term }) => term))) return '';
@@ -35,7 +35,7 @@ export function ruleOf(states, faults) {
 }
 
 /**
- * Compares the ends of two logs: by term, then by length. Returns more than 0 if the first is newer.
+ * Compares two logs by the term of their last entry, then by length. The result is positive if `a` is more up to date.
  * @param {State} a
  * @param {State} b
  */

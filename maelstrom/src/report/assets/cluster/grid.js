@@ -1,5 +1,5 @@
-// What stands in the columns of the board: the entries of logs by index, or the rows of a table by key. So one sees which node
-// is behind, and which one leads what.
+// The columns of the state table in `board.js`: one per log index, or one per key if the nodes report a table. They
+// show which node is behind, and which node leads each key.
 
 import { element } from './dom.js';
 import { byName } from './order.js';
@@ -17,7 +17,7 @@ import { currentReplicas } from './takeover.js';
  */
 
 /**
- * Returns the columns of these states; `undefined` if they have neither logs nor tables.
+ * Returns the columns for these states, or `undefined` if the nodes report neither logs nor tables.
  * @param {[string, State][]} states
  * @param {number} room  the maximum number of columns; the last ones are shown
  * @param {(term: string) => string} colourOf
@@ -47,7 +47,7 @@ export function gridOf(states, room, colourOf) {
 function entryCell({ log, last, committed }, index, colourOf) {
   const entry = log?.find((found) => found.index === index);
   if (!entry) {
-    // Entries that a node has and does not list are those before the end of its log.
+    // A node lists only the tail of its log, so an unlisted index up to `last` still holds an entry.
     const isLeftOut = index <= last;
     return element('td', { className: isLeftOut ? (index <= committed ? 'safe' : 'open') : 'none' }, isLeftOut ? '…' : '');
   }
@@ -59,12 +59,13 @@ function entryCell({ log, last, committed }, index, colourOf) {
 }
 
 /**
- * Returns the row of a table: its value, or how much of it is committed if it has several. It stands out where the node leads.
+ * Returns the cell for one key of a node's table. It shows the key's `committed` field, or else its first field, and is
+ * highlighted if the node leads that key.
  * @param {string} node
  * @param {State} state
  * @param {string} title
  * @param {string} key
- * @param {import('./takeover.js').Replicas} [replicas]  of the key
+ * @param {import('./takeover.js').Replicas} [replicas]  the key's current replicas
  */
 function rowCell(node, state, title, key, replicas) {
   const table = state.tables.find(({ name }) => name === title);

@@ -1,6 +1,6 @@
-// Where everything stands. Nodes form a ring, with their clients outside and with hubs in the middle; many nodes that talk
-// to their neighbours in a grid form that grid. Very many are drawn in bundles, one of which can be open. The sides of a
-// partition stand apart.
+// Computes the layout of the cluster diagram. Nodes form a ring, with their clients outside and any hubs in the center.
+// A large cluster forms a grid if it has a grid topology or is too large for a ring. In a very large cluster, nodes are
+// grouped into bundles, one of which can be expanded. Each side of a partition gets its own area.
 
 import { sides } from './sides.js';
 
@@ -8,55 +8,56 @@ import { sides } from './sides.js';
 /** @typedef {import('./recording.js').Fault} Fault */
 
 /**
- * A place in the picture: a node, a bundle of nodes, a service, or the clients of a node.
+ * A shape in the diagram: a node, a bundle of nodes, a service, or the clients of one node.
  * @typedef {object} Spot
  * @property {string} id
  * @property {'node' | 'bundle' | 'service' | 'clients'} kind
- * @property {string[]} members  the endpoints that stand here
+ * @property {string[]} members  the endpoints that this spot represents
  * @property {number} x
  * @property {number} y
  * @property {number} r
- * @property {number[]} [out]  of nodes: the direction in which there is room
- * @property {number} [side]  of clients: whether their text stands above (-1) or below (1)
+ * @property {number[]} [out]  for a node, the unit vector toward the free space for its clients
+ * @property {number} [side]  for clients, whether their label is above (-1) or below (1)
  */
 
 /**
  * @typedef {object} Layout
  * @property {Map<string, Spot>} spots
- * @property {{ x1: number, y1: number, x2: number, y2: number }[]} walls  between the sides of a partition
+ * @property {{ x1: number, y1: number, x2: number, y2: number }[]} walls  the lines between the sides of a partition
  * @property {boolean} isRing
- * @property {boolean} isRoomy  whether there is room for words beside the names of nodes
- * @property {boolean} isTall  whether the sides of a partition stand one below the other
+ * @property {boolean} isRoomy  whether there is room for labels besides the nodes' names
+ * @property {boolean} isTall  whether the diagram is narrow, so the sides of a partition are stacked vertically
  */
 
-/** The layout of nothing. @type {Layout} */
+/** @type {Layout} */
 export const EMPTY = { spots: new Map(), walls: [], isRing: true, isRoomy: true, isTall: false };
 
-/** Up to this number of nodes there is room for words. */
+/** The largest number of nodes that leaves room for labels. */
 const ROOMY_MAX = 12;
-/** The greatest radius of the discs in a ring, and the same if nodes say their role or their log. */
+/** The maximum radius of a node in a ring, in pixels. */
 const RADIUS = 46;
+/** The maximum radius if the nodes report a role or a log, which is drawn inside them. */
 const SPOKEN_RADIUS = 60;
-/** The least radius of the discs in a ring; if they had to be smaller, a lattice is better. */
+/** The minimum radius of a node in a ring, in pixels. If nodes would be smaller, they form a grid instead. */
 const RING_RADIUS_MIN = 15;
-/** The least height of a ring with nodes in its middle, which have clients, too. */
+/** The minimum height of a ring with hubs in its center, in pixels. The hubs need room for their clients. */
 const CENTRE_HEIGHT_MIN = 560;
-/** Above this number of nodes their discs are too small to read or select, so they are drawn in bundles. */
+/** In a cluster larger than this, nodes would be too small to read or click, so they are grouped into bundles. */
 const SINGLE_MAX = 64;
 
 /**
- * @typedef {object} Unit  what gets a disc: a node or a bundle
+ * @typedef {object} Unit  a node or a bundle, drawn as one circle
  * @property {string} id
  * @property {string[]} members
  */
 
 /**
- * Arranges a cluster.
+ * Lays out a cluster in an area of `width` by `height` pixels.
  * @param {Recording} recording
- * @param {Fault[]} faults  those in force
+ * @param {Fault[]} faults  the active faults
  * @param {number} width
  * @param {number} height
- * @param {string} open  the bundle of which the nodes are shown
+ * @param {string} open  the ID of the expanded bundle
  * @returns {Layout}
  */
 export function arrange(recording, faults, width, height, open) {
@@ -68,7 +69,7 @@ export function arrange(recording, faults, width, height, open) {
   const isRing = isRoomy || (nodes.length <= SINGLE_MAX && !isGrid(recording, nodes)
     && ringRadius(nodes.length, width, height, RADIUS) >= RING_RADIUS_MIN);
   const hasLinks = [...recording.links.values()].some(({ a, b }) => !services.includes(a) && !services.includes(b));
-  // Services stand in the middle if nodes talk only to them, and beside the nodes otherwise.
+  // Services go in the center of the ring if the nodes talk only to them, and in a margin otherwise.
   const margin = services.length && (hasLinks || !isRing) ? (isTall ? 58 : 130) : 0;
   const [w, h] = isTall ? [width, height - margin] : [width - margin, height];
   /** @type {Layout} */
@@ -117,7 +118,7 @@ function units(nodes, total, open) {
 /** @typedef {{ x: number, y: number, w: number, h: number }} Area */
 
 /**
- * Returns whether most links join neighbours of a grid, row by row, as the bench proposes it.
+ * Returns whether most links join neighbors in a grid that is filled row by row, like Maelstrom's `grid` topology.
  * @param {Recording} recording
  * @param {string[]} nodes
  */
@@ -136,12 +137,12 @@ function isGrid(recording, nodes) {
 }
 
 /**
- * Returns the nodes to which most others are linked, while these have few links.
+ * Returns the hubs: the nodes that are linked to most others. Returns none if over a fifth of the nodes qualify.
  * @param {Recording} recording
  * @param {string[]} nodes
  */
 function hubs(recording, nodes) {
-  // A node that leads has many links, and others lead later.
+  // A leader also has many links, but it is not a hub, because leadership moves.
   if (nodes.length < 5 || recording.states.hasForms) return [];
   const degrees = new Map(nodes.map((name) => [name, 0]));
   for (const { a, b } of recording.links.values()) {
@@ -152,7 +153,7 @@ function hubs(recording, nodes) {
 }
 
 /**
- * Returns the radius of discs that fit on a ring.
+ * Returns the largest radius, up to `most`, at which `count` nodes fit on a ring in an area of `w` by `h` pixels.
  * @param {number} count
  * @param {number} w
  * @param {number} h
@@ -168,20 +169,20 @@ function ringRadius(count, w, h, most) {
  * @param {Layout} layout
  * @param {Unit[]} group
  * @param {Area} area
- * @param {string[]} centre  the nodes in the middle
- * @param {number} most  the greatest radius
+ * @param {string[]} centre  the hubs
+ * @param {number} most  the maximum radius of a node
  */
 function ring(layout, group, { x, y, w, h }, centre, most) {
   const inside = group.length > centre.length + 1 && h > CENTRE_HEIGHT_MIN ? group.filter(({ id }) => centre.includes(id)) : [];
   const outside = group.filter((unit) => !inside.includes(unit));
   const r = ringRadius(outside.length, w, h, most);
-  // Clients stand outside, with a word where there is room.
+  // Leave a margin outside the ring for the clients and, in a small cluster, their labels.
   const word = layout.isRoomy ? { x: layout.isTall ? 30 : 62, y: 47 } : { x: 16, y: 14 };
   const ry = Math.max(0, h / 2 - r - 24 - word.y);
   const rx = Math.min(Math.max(0, w / 2 - r - word.x), layout.isRoomy ? ry * 2 + 60 : Infinity);
   const [cx, cy] = [x + w / 2, y + h / 2];
   if (ry < r * 1.3 && outside.length > 1) {
-    // There is no room for a ring, but for a line.
+    // The area is too flat for a ring, so put the nodes in a row.
     const step = w / outside.length;
     outside.forEach((unit, i) => place(layout, unit, x + (i + 0.5) * step, cy, Math.min(r, step / 2.7), [0, -1]));
     return;
@@ -196,7 +197,7 @@ function ring(layout, group, { x, y, w, h }, centre, most) {
 }
 
 /**
- * Returns the angles of points that divide an ellipse into arcs of the same length, from the top.
+ * Returns the angles that divide an ellipse into `count` arcs of equal length, starting at the top.
  * @param {number} count
  * @param {number} rx
  * @param {number} ry
@@ -242,7 +243,7 @@ function place(layout, { id, members }, x, y, r, out = [-Math.SQRT1_2, -Math.SQR
 }
 
 /**
- * Places the clients of each node: outside of a ring, and at the corner of a disc in a lattice.
+ * Places each node's clients next to it: outside the ring, or at the node's upper left in a grid.
  * @param {Layout} layout
  * @param {Recording} recording
  */

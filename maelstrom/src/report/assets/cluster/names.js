@@ -1,33 +1,33 @@
-// What messages are called, and how they look: *vote?*, *yes*, *append 317*.
+// Gives each message a short label, such as "vote?", "yes" or "append 317", and a color and a shape.
 //
-// Many programs have one type for all messages between nodes, and what a message is about inside. So the name is taken
-// from the form of the body: from the variant that it holds, as `{"type":"raft","rpc":{"request_vote":{…}}}`, or from the
-// field `word`, in which a node can say it itself.
+// Many programs use a single `type` for all messages between nodes, so the label comes from the structure of the body.
+// It is based on the enum variant that the body holds, such as `request_vote` in
+// `{"type":"raft","rpc":{"request_vote":{…}}}`. A node can also set the label itself, in the field `word`.
 
 /** @typedef {import('./recording.js').Message} Message */
 
 /**
  * @typedef {object} Name
- * @property {string} kind  what the message is about, which its reply shares; each kind has a colour and a shape
- * @property {string} word  what this message says, in a few characters; empty if its form does not tell
+ * @property {string} kind  the category, shared by a request and its reply; it determines the color and shape
+ * @property {string} word  a short label; empty if the body reveals no more than the type
  * @property {boolean} isReply
  */
 
 /** @typedef {Record<string, any>} Body */
 
-/** The ends of types that answer others. */
+/** Matches the suffixes that mark a type as a reply. */
 const REPLY = /[_-]?(ok|reply|res|resp|response|result|ack|granted)$/i;
-/** A word that names a variant, and no key or value of the workload. */
+/** Matches a plausible variant name. Digits are excluded, to rule out the workload's keys and values. */
 const VARIANT = /^[a-z]+([_-][a-z]+)*$/i;
-/** The fields that hold the name of a variant without fields of its own. */
+/** The fields that may hold a variant's name as a string. */
 const VARIANT_FIELDS = ['rpc', 'message', 'kind', 'op', 'action'];
-/** Types that prepare a run and say nothing about it. */
+/** The message types that are not part of the workload itself: setup, errors and messages without a type. */
 export const SETUP = ['init', 'topology', 'capacity', 'error', ''];
-/** Kinds that are always there, which would hide the others. */
+/** The kinds that are drawn in a neutral color, so that they don't distract from the others. */
 const QUIET = [...SETUP, 'heartbeat'];
 
 /**
- * The messages of the Raft paper, whose fields tell what they say. Most implementations use its names.
+ * The kind and label of each Raft RPC, by the name that the paper and most implementations use.
  * @type {Record<string, { kind: string, word: (content: Body) => string }>}
  */
 const RAFT = {
@@ -42,7 +42,7 @@ const RAFT = {
 /**
  * Returns the name of a message.
  * @param {Message} message
- * @param {boolean} isBetweenNodes  whether its form may tell more than its type
+ * @param {boolean} isBetweenNodes  if false, only the message's type is used
  * @returns {Name}
  */
 export function nameOf({ type, body }, isBetweenNodes) {
@@ -52,7 +52,7 @@ export function nameOf({ type, body }, isBetweenNodes) {
   try {
     content = JSON.parse(body);
   } catch {
-    // Very long bodies are cut off: their variant is at the beginning.
+    // A very long body is truncated and does not parse, but its variant's name is near the start.
     const [, name] = /^[^[]*?:\s*\{\s*"([a-z_-]+)":\s*\{/i.exec(body) ?? [];
     content = name ? { variant: { [name]: {} } } : {};
   }
@@ -70,7 +70,8 @@ export function nameOf({ type, body }, isBetweenNodes) {
 }
 
 /**
- * Returns the variant that a body holds: its only field with a single key, or a word in a field for such words.
+ * Returns the enum variant in a body. That is the first nested object with a single key, or else a string in one of
+ * `VARIANT_FIELDS` or in the field that is named after the body's type.
  * @param {Body} body
  * @returns {{ name: string, content: Body } | undefined}
  */
@@ -85,7 +86,7 @@ function variantOf(body) {
 }
 
 /**
- * Returns what a reply says: yes or no, or up to which entry a log was copied.
+ * Returns a reply's label: "yes", "no", or the index up to which the log is replicated. Returns '' for other replies.
  * @param {string} name
  * @param {Body} content
  */
@@ -97,7 +98,7 @@ function answerOf(name, content) {
 }
 
 /**
- * Returns the type of the request that a type belongs to: `read` for `read_ok`.
+ * Returns the request type for a reply type, such as `read` for `read_ok`. Other types are returned unchanged.
  * @param {string} type
  */
 export function stem(type) {
@@ -105,7 +106,7 @@ export function stem(type) {
 }
 
 /**
- * Returns the one value that a message is about; empty if it has none or several.
+ * Returns the first integer or short string in a common payload field, such as `value`, or '' if there is none.
  * @param {string} body
  */
 export function valueOf(body) {
@@ -113,16 +114,16 @@ export function valueOf(body) {
   return found ? found[1].replaceAll('"', '') : '';
 }
 
-/** The numbers of colours and of shapes. */
+/** The number of colors and of shapes that messages can have. */
 const COLOURS = 5;
 const SHAPES = 3;
-/** Common kinds, so arranged that those of one protocol look different: fifteen in a row do. */
+/** Common kinds. Any 15 consecutive entries look different, so the kinds of one protocol are listed close together. */
 const KNOWN = ['append', 'vote', 'propose', 'pre-vote', 'read index', 'read', 'write', 'snapshot', 'cas', 'gossip', 'send', 'poll', 'txn', 'broadcast', 'add',
   'leader', 'entries', 'copied', 'commit offsets', 'list committed offsets', 'renew', 'forward', 'requests', 'job', 'run', 'ask', 'probe', 'report', 'answer'];
 
 /**
- * Returns the colour and the shape of a kind of messages: 0 is round, 1 square, 2 on its corner. They follow from its name
- * alone, so they are the same in every run.
+ * Returns the color and shape for a kind of message. Shape 0 is a circle, 1 a square and 2 a diamond. Both depend only
+ * on the kind's name, so they are the same in every run.
  * @param {string} kind
  */
 export function lookOf(kind) {

@@ -1,10 +1,11 @@
-// The order of names and of times.
+// Helpers for sorting and binary search.
 
-/** Names in the order of people: n2 before n10. */
+/** Compares names in natural order, so n2 comes before n10. */
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
 /**
- * Returns the first index from 0 to `count` for which `holds` is true; it is false before and true after.
+ * Returns the first index below `count` for which `holds` is true, or `count` if there is none. This is a binary
+ * search, so `holds` must stay true for all later indices.
  * @param {number} count
  * @param {(index: number) => boolean} holds
  */

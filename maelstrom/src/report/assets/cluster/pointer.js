@@ -1,8 +1,8 @@
-// What the pointer and the keyboard do in the picture: select what is there, or draw a line that cuts the cluster.
+// Pointer and keyboard input for the cluster diagram: selecting an item, and drawing a line to partition the cluster.
 
 import { set } from './dom.js';
 
-/** The shortest line that counts as a cut, in pixels. */
+/** The shortest line that creates a partition, in pixels. A shorter drag counts as a click. */
 const CUT_MIN = 48;
 
 /** @typedef {import('./cluster.js').Cluster} Cluster */
@@ -36,7 +36,7 @@ export class Pointer {
   }
 
   /**
-   * Returns the position of the pointer in the picture.
+   * Returns the pointer's position relative to the diagram.
    * @param {PointerEvent} event
    */
   at(event) {
@@ -73,7 +73,7 @@ export class Pointer {
     set(this.cluster.knife, { class: 'knife', x1, y1, x2, y2 });
   }
 
-  /** Ends the line, and says which nodes it has on each side. */
+  /** Finishes the line, and passes the nodes on each side of it to `onCut`. */
   release() {
     if (!this.line) return;
     const [x1, y1, x2, y2] = this.line;
@@ -92,7 +92,7 @@ export class Pointer {
     if (parts[0].length && parts[1].length) reactions.onCut?.(...parts);
   }
 
-  /** Gives the line up. */
+  /** Discards the line. */
   drop() {
     this.line = null;
     set(this.cluster.knife, { class: 'none' });

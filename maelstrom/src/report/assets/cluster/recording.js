@@ -1,6 +1,6 @@
-// What happened in a cluster: endpoints, messages, operations and faults, finished or still going on.
+// The record of a run: its endpoints, messages, operations and faults.
 //
-// Times are in microseconds since the history began; what has not ended yet ends at Infinity.
+// Times are in microseconds since the start of the history. Anything still in progress has the end time `Infinity`.
 
 import { nameOf } from './names.js';
 import { byName, firstIndex } from './order.js';
@@ -11,31 +11,31 @@ import { States } from './states.js';
  * @typedef {object} Endpoint
  * @property {string} name
  * @property {'node' | 'service' | 'client'} role
- * @property {string} [home]  of a client: the node that it talks to
+ * @property {string} [home]  for a client, the node that it talks to
  */
 
 /**
  * @typedef {object} Message
- * @property {number} id  ascends in the order of sending
+ * @property {number} id  increases in send order
  * @property {number} sent
  * @property {number} ended  when it was received or lost
  * @property {string} from
  * @property {string} to
  * @property {string} type
- * @property {string} fate  `received`, why it was not (`partitioned`, `lost`, `receiver-down`), or empty while under way
+ * @property {string} fate  `received`, `partitioned`, `lost` or `receiver-down`; empty while in flight
  * @property {string} body  as JSON
- * @property {boolean} [copied]  whether the network delivered a second copy
+ * @property {boolean} [copied]  whether the network duplicated the message
  * @property {number} [operation]  the index of the operation that caused it
- * @property {import('./names.js').Name} [name]  once it is known; see `Recording.nameOf`
+ * @property {import('./names.js').Name} [name]  cached by `Recording.nameOf`
  */
 
 /**
  * An operation of a client, from its invocation to its completion.
  * @typedef {object} Operation
- * @property {number} index  of the invocation in the history
+ * @property {number} index  the invocation's index in the history
  * @property {number} invoked
  * @property {number} completed
- * @property {'ok' | 'fail' | 'info' | 'open'} outcome  `open`: not completed
+ * @property {'ok' | 'fail' | 'info' | 'open'} outcome  `open` if it has not completed
  * @property {string} process
  * @property {string} client  the name of its endpoint; empty if unknown
  * @property {string} f
@@ -44,14 +44,14 @@ import { States } from './states.js';
  */
 
 /**
- * An interval in which a fault was in force.
+ * An interval in which a fault was active.
  * @typedef {object} Fault
  * @property {string} name  such as `partition`; `kill` and `pause` stop their nodes
  * @property {number} from
  * @property {number} to
- * @property {string[]} nodes  those that it hits directly
- * @property {string} place  in words
- * @property {Record<string, string[]>} [blocked]  of a partition: for each receiver the senders that it does not hear
+ * @property {string[]} nodes  the nodes that it affects directly
+ * @property {string} place  a description of what it affects, for display
+ * @property {Record<string, string[]>} [blocked]  for a partition, the blocked senders of each receiver
  */
 
 /**
@@ -62,7 +62,7 @@ import { States } from './states.js';
  * @property {number} count
  */
 
-/** The number of messages for which the latest end is kept, to find those under way quickly. */
+/** The number of messages per block. Each block's latest end time is cached, so `underWay` can skip finished blocks. */
 const BLOCK = 256;
 
 /** Everything known about a run. It grows while the run goes on. */
@@ -70,7 +70,7 @@ export class Recording {
   constructor() {
     /** @type {Map<string, Endpoint>} */
     this.endpoints = new Map();
-    /** The messages in the order of sending. @type {Message[]} */
+    /** The messages in send order. @type {Message[]} */
     this.messages = [];
     /** @type {Operation[]} */
     this.operations = [];
@@ -78,9 +78,9 @@ export class Recording {
     this.faults = [];
     /** The links between nodes, and between nodes and services. @type {Map<string, Link>} */
     this.links = new Map();
-    /** The kinds of messages so far. @type {Set<string>} */
+    /** The kinds of message seen so far. @type {Set<string>} */
     this.kinds = new Set();
-    /** What nodes say of themselves. */
+    /** The states that the nodes have reported. */
     this.states = new States();
     /** Whether the nodes replicate a set. */
     this.isSet = false;
@@ -88,14 +88,14 @@ export class Recording {
     this.valueFields = new Set();
     /** The time of the last event. */
     this.end = 0;
-    /** Counts changes of the endpoints and links. */
+    /** Incremented whenever the endpoints or links change, which invalidates the layout. */
     this.version = 0;
-    /** For each block of messages the latest end. @type {number[]} */
+    /** The latest end time in each block of messages. @type {number[]} */
     this.latest = [];
   }
 
   /**
-   * Adds what has happened since. Messages come in the order of sending; an endpoint may be named before it is added.
+   * Appends new records. Messages must be in send order, and may refer to endpoints that have not been added yet.
    * @param {{ endpoints?: Endpoint[], messages?: Message[], operations?: Operation[], faults?: Fault[] }} news
    */
   add({ endpoints = [], messages = [], operations = [], faults = [] }) {
@@ -120,7 +120,7 @@ export class Recording {
   }
 
   /**
-   * Returns what a message is called. Before its body is there, that is its type.
+   * Returns a message's name. Once the body is loaded, the name is cached; until then, only the type is used.
    * @param {Message} message
    */
   nameOf(message) {
@@ -149,7 +149,8 @@ export class Recording {
   }
 
   /**
-   * Returns an endpoint by name. One that was never added is taken for a client if its name begins with `c`.
+   * Returns an endpoint by name. An unknown one is added, as a client if its name starts with `c` and as a node
+   * otherwise.
    * @param {string} name
    */
   endpoint(name) {
@@ -163,7 +164,7 @@ export class Recording {
   }
 
   /**
-   * Says what became of a message that was under way.
+   * Records when and how an in-flight message ended.
    * @param {number} id
    * @param {number} ended
    * @param {string} fate
@@ -179,7 +180,8 @@ export class Recording {
   }
 
   /**
-   * Forgets messages that had ended at a time, in whole blocks: a run that goes on would fill the memory.
+   * Discards old states, and the leading blocks of messages that all ended before `time`. This bounds the memory of a
+   * live run.
    * @param {number} time
    */
   forget(time) {
@@ -196,7 +198,7 @@ export class Recording {
   }
 
   /**
-   * Returns the position of a message; -1 if there is none with this number.
+   * Returns the index in `messages` of the message with this ID, or -1 if there is none.
    * @param {number} id
    */
   placeOf(id) {
@@ -205,7 +207,7 @@ export class Recording {
   }
 
   /**
-   * Returns the operation that begins or ends with an entry of the history.
+   * Returns the operation whose invocation or completion has this index in the history.
    * @param {number} index
    */
   operationOf(index) {
@@ -221,7 +223,7 @@ export class Recording {
   }
 
   /**
-   * Returns the messages under way at a time, and those that were sent at most `least` microseconds before.
+   * Returns the messages that are in flight at `now`, or were sent at most `least` microseconds earlier.
    * @param {number} now
    * @param {number} [least]
    */
@@ -241,7 +243,7 @@ export class Recording {
   }
 
   /**
-   * Returns the names of all endpoints with a role, in order.
+   * Returns the sorted names of all endpoints with a role.
    * @param {Endpoint['role']} role
    */
   named(role) {
@@ -250,7 +252,7 @@ export class Recording {
   }
 
   /**
-   * Returns the faults in force at a time.
+   * Returns the faults that are active at a time.
    * @param {number} now
    */
   faultsAt(now) {

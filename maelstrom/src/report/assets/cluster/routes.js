@@ -1,9 +1,9 @@
-// The way of messages between two places: a straight line, or a bow around a disc that stands in between.
+// The path of a message between two spots: a straight line, or a curve around any spot that is in the way.
 
 /** @typedef {import('./layout.js').Spot} Spot */
 
 /**
- * A quadratic Bézier curve from rim to rim.
+ * A quadratic Bézier curve from the edge of one spot to the edge of another.
  * @typedef {object} Route
  * @property {number[]} from
  * @property {number[]} by  the control point
@@ -11,10 +11,10 @@
  */
 
 /**
- * Returns the way from one place to another. The way back is the same.
+ * Returns the path from `a` to `b`. The path from `b` to `a` follows the same curve.
  * @param {Spot} a
  * @param {Spot} b
- * @param {Iterable<Spot>} spots  all of them
+ * @param {Iterable<Spot>} spots  all spots in the diagram
  * @returns {Route}
  */
 export function route(a, b, spots) {
@@ -28,7 +28,7 @@ export function route(a, b, spots) {
     const aside = Math.abs((spot.y - a.y) * ux - (spot.x - a.x) * uy);
     if (along > 0 && along < length && aside < spot.r * 0.9) bow = Math.max(bow, spot.r * 3.2);
   }
-  // The bow is on the same side in both directions.
+  // Bend to the same side in both directions.
   const side = a.id < b.id ? bow : -bow;
   return {
     from: [a.x + ux * a.r, a.y + uy * a.r],
@@ -38,7 +38,7 @@ export function route(a, b, spots) {
 }
 
 /**
- * Returns the point at a share of the way, moved `aside` pixels to the right of the direction.
+ * Returns the point at the fraction `share` of a path, shifted `aside` pixels to the right of the direction of travel.
  * @param {Route} way
  * @param {number} share
  * @param {number} aside
@@ -52,7 +52,7 @@ export function pointOn({ from, by, to }, share, aside) {
 }
 
 /**
- * Returns the way as data of an SVG path.
+ * Returns a path as the `d` attribute of an SVG path.
  * @param {Route} way
  */
 export function pathOf({ from, by, to }) {

@@ -1,10 +1,10 @@
-// Partitions: which nodes hear each other.
+// Works out which nodes can reach each other during a partition.
 
 /** @typedef {import('./recording.js').Fault} Fault */
 
 /**
- * Returns whether faults keep a receiver from hearing a sender.
- * @param {Fault[]} faults  those in force
+ * Returns whether a fault blocks messages from `from` to `to`.
+ * @param {Fault[]} faults  the active faults
  * @param {string} from
  * @param {string} to
  */
@@ -13,10 +13,10 @@ export function isCut(faults, from, to) {
 }
 
 /**
- * Returns the nodes in groups that no message can leave or enter, the largest first. Nodes that can hear each other
- * through others are in one group.
+ * Returns the sides of a partition, largest first. Two nodes are on the same side if a chain of links connects them,
+ * each of which works in both directions.
  * @param {string[]} nodes
- * @param {Fault[]} faults  those in force
+ * @param {Fault[]} faults  the active faults
  * @returns {string[][]}
  */
 export function sides(nodes, faults) {

@@ -1,4 +1,5 @@
-// The places of the picture: nodes and bundles of nodes with what they say or know, services, and clients with what they do.
+// Draws the spots of the cluster diagram: nodes and bundles with their state, services, and clients with their
+// operations.
 
 import { Children, set, svg, write } from './dom.js';
 import { EMPTY } from './layout.js';
@@ -10,7 +11,7 @@ import { EMPTY } from './layout.js';
 /** @typedef {import('./recording.js').Recording} Recording */
 /** @typedef {import('./states.js').State} State */
 
-/** The number of squares in a node: the last entries of its log. */
+/** The maximum number of log entries that are drawn inside a node, as squares. */
 const SQUARES = 6;
 
 export class Spots {
@@ -25,7 +26,6 @@ export class Spots {
   }
 
   /**
-   * Draws all places.
    * @param {Iterable<Spot>} places
    * @param {Layout} layout
    * @param {View} view
@@ -75,12 +75,12 @@ export class Spots {
     const isSpoken = Boolean(says) && isLarge;
     set(name, { y: isSpoken ? -r * 0.36 : isLarge ? -1 : size * 0.36, 'font-size': size.toFixed(1) });
     write(name, r >= 11 ? id.replace(' … ', '–') : '');
-    // Long words stay within the disc.
+    // Use a smaller font for a long label, so that it fits in the circle.
     const small = Math.min(14, r * (text.length > 10 ? 0.27 : 0.31));
     set(word, { y: isSpoken ? -r * 0.36 + small * 1.15 : Math.min(18, r * 0.42), 'font-size': small.toFixed(1) });
     write(word, isLarge ? shortened(text, 12) : '');
     set(second, { y: -r * 0.36 + small * 2.25, 'font-size': (small * 0.92).toFixed(1) });
-    // A long term, such as a timestamp, differs from the previous one at its end.
+    // Shorten a long term number, such as a timestamp, to its last digits, which are the ones that change.
     write(second, isSpoken ? term.replace(/^term .{2,}(.{4})$/, 'term …$1') : '');
     drawSquares(squares, isSpoken ? state : undefined, r, this.recording.states);
   }
@@ -127,7 +127,7 @@ export class Spots {
 }
 
 /**
- * Returns `killed` or `paused` for a node that a fault has stopped.
+ * Returns `killed` or `paused` if a fault has stopped the node, and '' otherwise.
  * @param {string} node
  * @param {Fault[]} faults
  */
@@ -137,7 +137,7 @@ export function stopOf(node, faults) {
 }
 
 /**
- * Returns the class of a role: who decides, who wants to, and who follows.
+ * Returns the CSS class for a role: `leads` for a leader, `stands` for a candidate, and `follows` for any other role.
  * @param {string} role
  */
 export function toneOf(role) {

@@ -1,13 +1,14 @@
-// What nodes say of themselves: the last state of each at any moment.
+// The states that nodes report about themselves, indexed by time.
 //
-// A state is an object. A few names have a form of their own, and everything else is a line of text; see docs/live.md.
+// A state is a JSON object. A few fields, such as `role` and `log`, are drawn specially, and the others become tables
+// or lines of text. See docs/live.md.
 
 import { byName, firstIndex } from './order.js';
 
 /**
  * An entry of a log.
  * @typedef {object} Entry
- * @property {number} index  from 1 on
+ * @property {number} index  starts at 1
  * @property {string} term  empty if the log has no terms
  * @property {string} text
  * @property {boolean} isSafe  whether it is committed, as far as the node knows
@@ -16,24 +17,24 @@ import { byName, firstIndex } from './order.js';
 /** @typedef {{ name: string, columns: string[], rows: [string, ...string[]][] }} Table */
 
 /**
- * A state, taken apart.
+ * A parsed state.
  * @typedef {object} State
  * @property {string} role  empty if it has none
  * @property {string} term
- * @property {Entry[] | null} log  its last entries
+ * @property {Entry[] | null} log  the tail of the log
  * @property {number} last  the index of the last entry
  * @property {number} committed
  * @property {string[] | null} has  the members of a set
  * @property {Table[]} tables
- * @property {[string, string][]} lines  everything else, with its name
+ * @property {[string, string][]} lines  the remaining fields, as pairs of a name and a value
  */
 
-/** The states of a node in the order of time. @typedef {{ times: number[], said: unknown[] }} Course */
+/** A node's state reports, in chronological order. @typedef {{ times: number[], said: unknown[] }} Course */
 
-/** The fields that have a form of their own. */
+/** The fields that are drawn specially. */
 const FORMED = ['role', 'term', 'log', 'before', 'committed', 'has'];
 
-/** The number of colours `--type-N` in the style sheet. */
+/** The number of `--type-N` colors in the style sheet. */
 const COLOURS = 5;
 
 /** A report that is merged into the node's previous state. */
@@ -48,16 +49,16 @@ export class States {
   constructor() {
     /** @type {Map<string, Course>} */
     this.courses = new Map();
-    /** What was taken apart last, by node. @type {Map<string, { of: unknown, state: State }>} */
+    /** A cache of the most recently parsed state of each node. @type {Map<string, { of: unknown, state: State }>} */
     this.read = new Map();
-    /** Whether some state has a role or a log, for which pictures make room. */
+    /** Whether any state has a role or a log. If so, the diagram draws larger nodes. */
     this.hasForms = false;
     /** The terms of log entries, numbered in the order of their appearance. @type {Map<string, number>} */
     this.terms = new Map();
   }
 
   /**
-   * Takes what a node says from a time on.
+   * Records a state that a node reported at time `at`.
    * @param {number} at
    * @param {string} node
    * @param {unknown} said
@@ -78,7 +79,7 @@ export class States {
   }
 
   /**
-   * Returns the CSS colour of the log entries of a term. Terms that follow each other in a log differ in colour.
+   * Returns the CSS color for the log entries of a term. Consecutive terms get different colors.
    * @param {string} term
    */
   colourOf(term) {
@@ -87,7 +88,7 @@ export class States {
   }
 
   /**
-   * Returns the state of a node at a time; `undefined` if it has said nothing yet.
+   * Returns a node's state at a time, or `undefined` if it has not reported one yet.
    * @param {string} node
    * @param {number} now
    * @returns {State | undefined}
@@ -104,7 +105,7 @@ export class States {
   }
 
   /**
-   * Returns the states of all nodes that have said something, by name.
+   * Returns the states of all nodes that have reported one, sorted by node name.
    * @param {number} now
    * @returns {[string, State][]}
    */
@@ -115,7 +116,8 @@ export class States {
   }
 
   /**
-   * Returns what nodes without a role and a log say, as a ring and a word: the share of a set that they have, or a line.
+   * Returns the progress ring and label of each node that reports neither a role nor a log. A node that reports a set
+   * shows how many of the cluster's values it has. Any other node shows one field of its state.
    * @param {number} now
    * @returns {Map<string, import('./cluster.js').Knowledge>}
    */
@@ -131,7 +133,7 @@ export class States {
   }
 
   /**
-   * Forgets what was over at a time.
+   * Discards reports that were superseded before `time`, once a node has at least 100 of them.
    * @param {number} time
    */
   forget(time) {
@@ -194,7 +196,7 @@ function isObject(value) {
 }
 
 /**
- * Takes a state apart.
+ * Parses a reported state.
  * @param {unknown} said
  * @returns {State}
  */
@@ -234,7 +236,7 @@ function entryOf(entry, index, committed) {
 }
 
 /**
- * Makes a table with a row for each key. Rows that are objects have columns.
+ * Converts an object to a table with one row per key. If the values are objects, their fields become the columns.
  * @param {string} name
  * @param {object} value
  * @returns {Table}
@@ -247,7 +249,7 @@ function tableOf(name, value) {
 }
 
 /**
- * Returns a value in a few characters: lists without brackets, texts without quotes.
+ * Formats a value compactly: arrays without brackets, and strings without quotes.
  * @param {unknown} value
  * @returns {string}
  */

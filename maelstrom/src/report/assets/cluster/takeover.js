@@ -1,5 +1,5 @@
-// Who may take over a replicated log whose leader is gone, by Kafka's rule: only an in-sync replica, because only those
-// are certain to have every committed message.
+// Explains which node may take over a replicated log when its leader fails. By Kafka's rule, only an in-sync replica
+// may, because only those are certain to have every committed message.
 //
 // The rule applies to nodes that report a table whose rows have a `leader` and an `in_sync` list.
 
@@ -15,7 +15,7 @@ import { stopOf } from './spots.js';
  * @typedef {{ node: string, key: string, leader: string, inSync: string[], version: number }} Replicas
  */
 
-/** The most keys that a sentence names. */
+/** The maximum number of keys that a sentence lists. */
 const KEYS_MAX = 4;
 
 /**
@@ -36,7 +36,7 @@ function replicasOf(node, { tables }) {
 
 /**
  * Returns the current leader and in-sync replicas of each key. A stopped or partitioned node may report older ones.
- * @param {[string, State][]} states  of all nodes
+ * @param {[string, State][]} states  the states of all nodes
  * @returns {Map<string, Replicas>}
  */
 export function currentReplicas(states) {
@@ -46,7 +46,7 @@ export function currentReplicas(states) {
   for (const key of new Set(views.map((view) => view.key))) {
     const ofKey = views.filter((view) => view.key === key);
     const newest = ofKey.reduce((best, view) => (view.version > best.version ? view : best));
-    // Only a restarted node itself knows that it has lost its messages.
+    // A restarted node has lost its messages, but only its own report shows that it is out of sync.
     const hasLost = (/** @type {string} */ node) =>
       ofKey.some((view) => view.node === node && view.version === newest.version && !view.inSync.includes(node));
     current.set(key, { ...newest, inSync: newest.inSync.filter((node) => !hasLost(node)) });
@@ -55,13 +55,14 @@ export function currentReplicas(states) {
 }
 
 /**
- * Returns a sentence for each leader: its in-sync replicas, or who may replace it. Empty if the nodes report none.
- * @param {[string, State][]} states  of all nodes
- * @param {Fault[]} faults  those in force
+ * Returns a sentence for each leader, which names its in-sync replicas or the nodes that may replace it. Returns '' if
+ * the nodes report no replicas.
+ * @param {[string, State][]} states  the states of all nodes
+ * @param {Fault[]} faults  the active faults
  */
 export function takeoverOf(states, faults) {
   const views = states.flatMap(([node, state]) => replicasOf(node, state));
-  // A stopped node keeps its last state, whose keys may have gone out of use since.
+  // Ignore keys that only stopped nodes report, because their last state may list keys that are no longer in use.
   const keys = new Set(views.filter(({ node }) => !stopOf(node, faults)).map(({ key }) => key));
   /** The keys that share a leader and its replicas. @type {Map<string, { latest: Replicas, keys: string[] }>} */
   const groups = new Map();

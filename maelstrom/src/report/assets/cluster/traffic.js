@@ -1,6 +1,5 @@
-// The messages under way. A message is filled for a request and hollow for a reply, and has the colour and the shape of its
-// kind; what is lost stops half-way at a cross. Every message stays in view for a while of the viewer's time, however fast
-// it was.
+// Draws the messages in flight. A request is a filled dot and a reply a hollow one, in the color and shape of its kind.
+// A lost message stops halfway, at a cross. Even the fastest message stays on screen long enough to be seen.
 
 import { Children, set, svg, write } from './dom.js';
 import { lookOf } from './names.js';
@@ -12,24 +11,24 @@ import { pointOn, route } from './routes.js';
 /** @typedef {import('./cluster.js').View} View */
 
 /**
- * A message in the picture.
+ * A message in the diagram.
  * @typedef {object} Dot
  * @property {Message} message
  * @property {Spot} from
  * @property {Spot} to
- * @property {number} share  of its way that it has covered
- * @property {number} count  the number of equal messages that it stands for
+ * @property {number} share  the fraction of its path that it has traveled
+ * @property {number} count  the number of identical messages that it represents
  */
 
-/** The shortest time for which a message is in view, in milliseconds of the viewer's time. */
+/** The minimum time that a message stays on screen, in milliseconds of real time. */
 const VISIBLE_MS = 420;
-/** The maximum number of dots. Above it only every 2nd, 4th, 8th … message is drawn. */
+/** The maximum number of dots. With more messages, only every 2nd, 4th, 8th and so on is drawn. */
 const DOTS_MAX = 72;
-/** The longest word on a dot, in characters. */
+/** The maximum length of a dot's label, in characters. */
 const WORD_MAX = 14;
 
 /**
- * Returns the width of a dot with a word, in pixels.
+ * Returns the width of a dot with a label, in pixels.
  * @param {string} word
  */
 function widthOf(word) {
@@ -49,20 +48,20 @@ export class Traffic {
   constructor(layer, recording) {
     this.recording = recording;
     this.dots = new Children(layer);
-    /** One dot stands for this many messages. */
+    /** The number of messages that each dot represents. */
     this.stride = 1;
   }
 
   /**
-   * Draws the messages of a moment.
+   * Draws the messages that are in flight at `view.now`.
    * @param {View} view
    * @param {Map<string, Spot>} spots
    * @param {(name: string) => Spot | undefined} spotOf
-   * @param {boolean} isRoomy  whether dots have room for a word
+   * @param {boolean} isRoomy  whether dots have room for a label
    */
   draw(view, spots, spotOf, isRoomy) {
     const least = VISIBLE_MS * 1000 * view.pace;
-    // A message that is lost takes twice as long, so that its cross can be seen.
+    // A lost message stays on screen twice as long, so that its cross can be seen.
     const near = this.recording.underWay(view.now, 2 * least).filter((message) => {
       const until = isLost(message) ? message.sent + 2 * least : Math.max(message.ended, message.sent + least);
       return view.now <= until && (view.shows?.(message) ?? true);
@@ -77,7 +76,7 @@ export class Traffic {
       const [from, to] = [spotOf(message.from), spotOf(message.to)];
       if (from && to && from !== to) dots.push({ message, from, to, share: this.progress(message, view, least), count: 1 });
     }
-    // Where words would overlap, the first one stays: that of the selected message, and that of a heartbeat last.
+    // If labels overlap, only the first is drawn. The selected message comes first, and heartbeats come last.
     const rank = (/** @type {Dot} */ { message }) => (message === view.message ? 0 : this.recording.nameOf(message).word.startsWith('heartbeat') ? 2 : 1);
     /** @type {{ x: number, y: number, width: number }[]} */
     const labels = [];
@@ -85,7 +84,7 @@ export class Traffic {
       const isClients = dot.from.kind === 'clients' || dot.to.kind === 'clients';
       const way = route(dot.from, dot.to, spots.values());
       const word = isRoomy && this.stride === 1 ? this.word(dot, view) : '';
-      // A word stays between the discs, and beside a word that comes towards it.
+      // Keep a label clear of the nodes at both ends, and of labels that travel in the opposite direction.
       const [dx, dy] = [way.to[0] - way.from[0], way.to[1] - way.from[1]];
       const length = Math.hypot(dx, dy) || 1;
       const edge = word && !isClients ? Math.min(0.45, (Math.abs(dx) * widthOf(word) + Math.abs(dy) * 22) / 2 / length / length) : 0;
@@ -101,7 +100,7 @@ export class Traffic {
   }
 
   /**
-   * Returns the share of its way that a message has covered.
+   * Returns the fraction of its path that a message has traveled.
    * @param {Message} message
    * @param {View} view
    * @param {number} least
@@ -114,7 +113,7 @@ export class Traffic {
   }
 
   /**
-   * Returns what is written on a message.
+   * Returns a dot's label.
    * @param {Dot} dot
    * @param {View} view
    */
@@ -154,7 +153,8 @@ export class Traffic {
 }
 
 /**
- * Places messages that wait one behind the other, the first the nearest to its receiver. Those that say the same are one.
+ * Lines up the dots on each link as a queue, with the oldest nearest to the receiver. Messages with the same body,
+ * apart from their IDs, share one dot.
  * @param {Dot[]} dots
  * @param {Message | null} selected
  */

@@ -1,5 +1,5 @@
-// What nodes and services have answered: the last value of each key, who leads, how many requests. Unlike the values of
-// a set this is not what a node knows, which its own protocol hides, but what it has said last.
+// Extracts facts from the replies of nodes and services: the last value of each key, the leader, and the number of
+// requests served. A node's internal protocol is opaque, so the node may know more than its replies show.
 
 import { byName, firstIndex } from '../cluster/order.js';
 
@@ -10,11 +10,11 @@ import { byName, firstIndex } from '../cluster/order.js';
 /** @typedef {Record<string, any>} Body */
 
 /**
- * What a reply says about its sender, by type of the reply: pairs of a name and a value.
+ * For each reply type, a function that extracts facts about the sender, as pairs of a name and a value.
  * @typedef {Record<string, (reply: Body, request: Body) => [string, unknown][]>} Statements
  */
 
-/** The replies whose names are products and orders, not keys. @type {Statements} */
+/** The replies whose facts are about products and orders instead of keys. @type {Statements} */
 const SAYS_WITHOUT_KEYS = {
   stock_ok: (reply, request) => [[`stock of ${text(request.product)}`, reply.stock]],
   order_ok: (reply, request) => [[text(request.order), reply.status]],
@@ -42,7 +42,7 @@ function text(value) {
   return typeof value === 'string' ? value : JSON.stringify(value) ?? 'nothing';
 }
 
-/** The statements of an endpoint about one thing, in the order of time. */
+/** The successive values of one fact in one endpoint's replies. */
 class Course {
   constructor() {
     /** @type {number[]} */
@@ -61,16 +61,19 @@ export class Answers {
   constructor() {
     /** Whether every fact so far is the value of a key. */
     this.areFactsKeys = true;
-    /** For each endpoint what it said, by name. @type {Map<string, Map<string, Course>>} */
+    /**
+     * The facts from each endpoint's replies, by endpoint and then by name.
+     * @type {Map<string, Map<string, Course>>}
+     */
     this.said = new Map();
-    /** When each endpoint answered a client. @type {Map<string, number[]>} */
+    /** The times at which each endpoint sent a successful reply to a client. @type {Map<string, number[]>} */
     this.answered = new Map();
-    /** The requests without a reply yet. @type {Map<string, string>} */
+    /** The bodies of the unanswered requests, by sender, receiver and `msg_id`. @type {Map<string, string>} */
     this.requests = new Map();
   }
 
   /**
-   * Takes a message that has ended.
+   * Processes a message that was received or lost.
    * @param {Message} message
    */
   take(message) {
@@ -89,7 +92,7 @@ export class Answers {
     if (message.type in SAYS_WITHOUT_KEYS) this.areFactsKeys = false;
     try {
       for (const [name, value] of says(JSON.parse(message.body), JSON.parse(request))) this.say(message, name, text(value));
-    } catch { /* A body that was cut off, or that has another form, says nothing. */ }
+    } catch { /* Ignore a body that is truncated or has an unexpected shape. */ }
   }
 
   /**
@@ -108,7 +111,7 @@ export class Answers {
   }
 
   /**
-   * Returns the number of answers to clients up to a time.
+   * Returns the number of successful replies that a node has sent to clients up to a time.
    * @param {string} node
    * @param {number} now
    */

@@ -1,7 +1,7 @@
-// What each node knows at a moment, derived from the messages of the run.
+// Infers what each node knows at any moment from the run's messages.
 //
 //     const knowledge = new Learner(recording);
-//     knowledge.learn(8);                 // for at most 8 ms; again until it returns true, and when there is more
+//     knowledge.learn(8);  // Works for about 8 ms. Repeat until it returns true, and after adding messages.
 //     picture.show({ now, pace, knowledge: knowledge.at(now) });
 
 import { firstIndex } from '../cluster/order.js';
@@ -18,29 +18,29 @@ import { Values } from './values.js';
  * @typedef {object} Fact
  * @property {string} name
  * @property {string} value
- * @property {boolean} [isWrong]  whether it should be otherwise by now
- * @property {string[]} [values]  the values of a set that it is about
+ * @property {boolean} [isWrong]  whether to highlight it as a problem, such as overdue values
+ * @property {string[]} [values]  the set's values that it refers to
  */
 
-/** The number of messages between two looks at the clock. */
+/** The number of messages to process between checks of the time budget. */
 const BATCH = 20;
 
 export class Learner {
-  /** @param {Recording} recording  its messages need their bodies */
+  /** @param {Recording} recording  a recording whose message bodies are loaded */
   constructor(recording) {
     this.recording = recording;
-    /** The values of a set, if the workload is one. */
+    /** Tracks the set's values; `null` unless the workload replicates a set. */
     this.values = recording.isSet ? new Values(recording) : null;
     this.answers = new Answers();
-    /** The number of the last message that was reached. */
+    /** The ID of the last message that `learn` has visited. */
     this.last = -Infinity;
-    /** Messages that had not ended when they were reached. @type {Message[]} */
+    /** The messages that were still in flight when `learn` visited them. @type {Message[]} */
     this.waiting = [];
   }
 
   /**
-   * Learns from the messages that have ended since the last call. Returns whether it has seen all of them.
-   * @param {number} budgetMs  the time that it may take
+   * Processes the messages that have ended since the last call. Returns false if it ran out of time.
+   * @param {number} budgetMs  the time budget, in milliseconds
    */
   learn(budgetMs) {
     const until = performance.now() + budgetMs;
@@ -70,7 +70,8 @@ export class Learner {
   }
 
   /**
-   * Returns what a message carries: values of a set, or the value that it is about; empty if its name says more.
+   * Returns a message's label: the set's values that it carries, or else its payload value. Returns '' if the message's
+   * own name is a better label.
    * @param {Message} message
    */
   labelOf(message) {
@@ -86,7 +87,7 @@ export class Learner {
   /**
    * Returns what the nodes and services know at a time.
    * @param {number} now
-   * @param {string} [value]  of a set: only whether they have this value
+   * @param {string} [value]  if given, report only whether each node has this value of the set
    * @returns {Map<string, Knowledge>}
    */
   at(now, value = '') {

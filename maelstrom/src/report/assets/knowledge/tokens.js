@@ -1,13 +1,13 @@
-// The scalars of a body with the names of their fields. It works on the text, so that a body that was cut off still
-// gives what it has.
+// Extracts numbers and strings from a message body. It scans the text instead of parsing it, so it also works on a
+// truncated body.
 
 const TOKEN = /"((?:[^"\\]|\\.)*)"(\s*:)?|-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?/g;
 
-/** The fields of every message, which say nothing about the workload. */
+/** The protocol's own fields, which never hold the workload's values. */
 const ENVELOPE = new Set(['type', 'msg_id', 'in_reply_to']);
 
 /**
- * Returns the numbers and texts of a body, as JSON, whose innermost field is one of these.
+ * Returns the numbers and strings in a body, as JSON text, whose nearest preceding field name is in `fields`.
  * @param {string} body
  * @param {Set<string>} fields
  */
@@ -22,7 +22,7 @@ export function scalarsIn(body, fields) {
 }
 
 /**
- * Returns whether a body is complete.
+ * Returns whether a body looks complete, as opposed to truncated.
  * @param {string} body
  */
 export function isWhole(body) {

@@ -1,5 +1,5 @@
-// What nodes know of a set that grows: broadcast and g-set. A node has a value from when a message with it arrives, or
-// a read shows it, until a read that should show it does not.
+// Tracks which node has which values of a grow-only set, for broadcast and g-set. A node gains a value when it receives
+// a message with that value, or returns it from a read. It loses the value if a later read omits it.
 
 import { isWhole, scalarsIn } from './tokens.js';
 
@@ -11,15 +11,15 @@ import { isWhole, scalarsIn } from './tokens.js';
 /** The fields that hold values in the requests and replies of clients. */
 const CLIENT_FIELDS = new Set(['message', 'messages', 'element', 'value']);
 
-/** The time after which a value that a node does not have counts as lacking, in microseconds. */
+/** How long a value may take to reach a node before it counts as overdue there, in microseconds. */
 const GRACE = 1e6;
-/** The time that a node may take until its reads show what has arrived, in microseconds. */
+/** How long a node may take to include a received value in its reads, in microseconds. */
 const HANDLING = 5e4;
 
 /**
  * @typedef {object} Value
- * @property {number} born  when a node first had it
- * @property {Map<string, [number, number]>} held  for each node from when until when it had it
+ * @property {number} born  when the first node gained it
+ * @property {Map<string, [number, number]>} held  the interval during which each node had it
  */
 
 export class Values {
@@ -33,7 +33,7 @@ export class Values {
   }
 
   /**
-   * Takes a message that has ended.
+   * Processes a message that was received or lost.
    * @param {Message} message
    */
   take(message) {
@@ -97,7 +97,7 @@ export class Values {
   }
 
   /**
-   * Returns what a node has of the values that exist.
+   * Counts the values that exist at `now` and those that the node has, and lists those that are overdue at the node.
    * @param {string} node
    * @param {number} now
    */
@@ -139,7 +139,7 @@ export class Values {
   }
 
   /**
-   * Returns the knowledge of one value, for a picture of its way.
+   * Returns a node's progress ring and label for a single value, to show how that value spreads.
    * @param {string} node
    * @param {string} value
    * @param {number} now

@@ -2,7 +2,7 @@
 
 import { by, element } from '../cluster/dom.js';
 
-/** Shows the runs in which words begin with those of the filter: `valid` is not `invalid`. */
+/** Shows the runs that match all words of the filter. Words match by prefix, so `valid` does not match `invalid`. */
 function filter() {
   const words = /** @type {HTMLInputElement} */ (by('filter')).value.toLowerCase().split(/\s+/);
   for (const row of rows) {
@@ -13,7 +13,7 @@ function filter() {
 }
 
 /**
- * Returns the texts of a row in lower case, with spaces between its elements.
+ * Returns a row's text in lowercase, with a space between its elements.
  * @param {HTMLTableRowElement} row
  */
 function textOf(row) {
@@ -24,7 +24,7 @@ function textOf(row) {
 }
 
 /**
- * Returns whether a text has a word that begins so.
+ * Returns whether some word in `text` starts with `word`. A `word` that starts with punctuation matches anywhere.
  * @param {string} text
  * @param {string} word
  */
@@ -36,7 +36,7 @@ function beginsIn(text, word) {
 }
 
 /**
- * Sorts the runs by a column, and by the same column again the other way.
+ * Sorts the runs by a column. Sorting by the same column again reverses the order.
  * @param {HTMLTableCellElement} head
  */
 function sort(head) {
@@ -48,7 +48,7 @@ function sort(head) {
     const cell = row.cells[head.cellIndex];
     return cell.dataset.sort ?? cell.textContent ?? '';
   };
-  // What has no figure comes last in both directions.
+  // Rows without a number come last in both directions.
   const number = (/** @type {HTMLTableRowElement} */ row) => {
     const value = parseFloat(text(row));
     return Number.isNaN(value) ? Infinity * direction : value;

@@ -1,17 +1,17 @@
-// The address of the page names what it shows: `#op=12`, `#message=55`, `#t=1.5-1.8` or `#node=n3`.
+// Deep links. The URL fragment selects what the player shows: `#op=12`, `#message=55`, `#t=1.5-1.8` or `#node=n3`.
 
 /** @typedef {import('./player.js').Player} Player */
 /** @typedef {import('./selection.js').Selected} Selected */
 
 /**
- * Shows what the address names. Returns whether it names something.
+ * Shows what the URL fragment refers to. Returns whether it refers to anything.
  * @param {Player} player
  */
 export function followAddress(player) {
   const { recording, span, playback, selection } = player;
   const address = new URLSearchParams(location.hash.slice(1).replaceAll('+', '%2B'));
   const [op, t, node] = ['op', 't', 'node'].map((name) => address.get(name));
-  // Pages of earlier versions have links with `m`.
+  // Pages that earlier versions of Eddy saved use `m` in their links.
   const m = address.get('message') ?? address.get('m');
   const operation = op && recording.operationOf(Number(op));
   const message = m && recording.messages[recording.placeOf(Number(m))];
@@ -27,7 +27,7 @@ export function followAddress(player) {
 }
 
 /**
- * Writes into the address what is selected, so that it can be shared.
+ * Writes the selection to the URL fragment, so that the user can share a link to it.
  * @param {Selected} selected
  */
 export function writeAddress({ message, operation, node }) {

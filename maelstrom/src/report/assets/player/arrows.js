@@ -1,9 +1,9 @@
-// The geometry of lines and texts on a canvas.
+// Geometry and drawing helpers for arrows and labels on a canvas.
 
-/** A line of text. @typedef {{ x: number, y: number, width: number }} Box */
+/** The position and width of a one-line label. @typedef {{ x: number, y: number, width: number }} Box */
 
 /**
- * Returns whether two lines of text would cover each other.
+ * Returns whether two labels overlap.
  * @param {Box} a
  * @param {Box} b
  */
@@ -12,7 +12,7 @@ export function overlap(a, b) {
 }
 
 /**
- * Draws a line with a head, or with a cross if the message was lost.
+ * Draws a line that ends in a cross if the message was lost, or else in an arrowhead if `hasHead` is set.
  * @param {CanvasRenderingContext2D} c
  * @param {number[]} line
  * @param {boolean} lost
@@ -40,7 +40,7 @@ export function drawArrow(c, [x0, y0, x1, y1], lost, hasHead) {
 }
 
 /**
- * Returns how far a point is from a line.
+ * Returns the distance from a point to a line segment.
  * @param {number} x
  * @param {number} y
  * @param {number[]} line

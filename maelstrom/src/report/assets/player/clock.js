@@ -1,21 +1,23 @@
-// The time of the player: it runs at a pace, skips long silences, and steps from message to message.
+// The player's clock. It runs at an adjustable speed and skips idle periods. With reduced motion, it steps from message
+// to message instead.
 
 /** @typedef {import('../cluster/recording.js').Recording} Recording */
 
-/** The paces to choose from, as time of the run for each unit of real time. */
+/** The playback speeds, as multiples of real time. */
 export const PACES = [10, 5, 2, 1, 1 / 2, 1 / 5, 1 / 10, 1 / 20, 1 / 50, 1 / 100, 1 / 200, 1 / 500, 1 / 1000];
 
-/** A silence longer than this is skipped, and this much of it remains, in milliseconds of the viewer's time. */
+/** The shortest idle period that playback skips, in milliseconds of real time. */
 const SILENCE_MS = 600;
+/** After a skip, the pause that remains before the next message, in milliseconds of real time. */
 const PAUSE_MS = 250;
 
-/** How long each message is shown to people who want no motion, in milliseconds. */
+/** How long each message is shown with reduced motion, in milliseconds. */
 const STILL_MS = 1300;
 
 export class Clock {
   /**
    * @param {Recording} recording
-   * @param {boolean} isStill  whether time goes from message to message, without motion
+   * @param {boolean} isStill  whether to step from message to message, for reduced motion
    */
   constructor(recording, isStill) {
     this.recording = recording;
@@ -26,20 +28,20 @@ export class Clock {
     this.stood = 0;
   }
 
-  /** Chooses a pace at which most messages between nodes take about half a second. */
+  /** Chooses a speed at which the median message between nodes takes about half a second on screen. */
   suit() {
     const { messages, endpoints } = this.recording;
     const isClient = (/** @type {string} */ name) => endpoints.get(name)?.role === 'client';
     const received = messages.filter(({ fate, from, to }) => fate === 'received' && !isClient(from) && !isClient(to));
     const took = (received.length ? received : messages).map(({ sent, ended }) => ended - sent).sort((a, b) => a - b);
     const typical = took[Math.floor(took.length / 2)] ?? 0;
-    // Messages that take no time cannot be followed at any pace.
+    // With zero latency, slowing down would not help, so play in real time.
     const wished = typical ? typical / 5e5 : 1;
     this.pace = PACES.find((pace) => pace <= wished) ?? PACES[PACES.length - 1];
   }
 
   /**
-   * Lets some real time pass. Returns whether time has moved.
+   * Advances the clock by `ms` milliseconds of real time. Returns whether the run's time has changed.
    * @param {number} ms
    */
   advance(ms) {

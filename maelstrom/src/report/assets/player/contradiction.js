@@ -1,5 +1,5 @@
-// What went wrong: one contradiction at a time, walked event by event. Its operations are noted at their clients all the
-// time, so that all sides are in view.
+// The anomaly panel. It shows one anomaly at a time, and lets the user step through its events. The anomaly's
+// operations stay beside their clients throughout, so that the user can compare them.
 
 import { by, element } from '../cluster/dom.js';
 import { clientOf, seconds, wordsOf } from './units.js';
@@ -10,11 +10,11 @@ import { clientOf, seconds, wordsOf } from './units.js';
 /** @typedef {import('./load.js').StoryEvent} StoryEvent */
 /** @typedef {import('./player.js').Player} Player */
 
-/** The maximum number of operations that are shown of a contradiction without a story. */
+/** The maximum number of operations to show for an anomaly that has no story (a list of explained events). */
 const SIDES_MAX = 6;
 
 /**
- * An event of the contradiction.
+ * One event of an anomaly.
  * @typedef {object} Step
  * @property {string} mark  `A`, `B` and so on
  * @property {string} text  a sentence
@@ -32,7 +32,7 @@ export class Contradictions {
     this.current = 0;
     /** @type {Step[]} */
     this.steps = [];
-    /** The value of a set that is lost, if it is about one. */
+    /** The set's value that the anomaly is about, or '' if there is none. */
     this.value = '';
     by('wrong-before').onclick = () => this.show(this.current - 1);
     by('wrong-after').onclick = () => this.show(this.current + 1);
@@ -40,7 +40,7 @@ export class Contradictions {
   }
 
   /**
-   * Takes what was found in a run. Nothing of it is shown yet.
+   * Loads a run's findings, without selecting one.
    * @param {import('./load.js').Finding[]} findings
    */
   take(findings) {
@@ -51,7 +51,7 @@ export class Contradictions {
   }
 
   /**
-   * Shows a contradiction, with all its events in view.
+   * Shows an anomaly by its index, which wraps around, and brings all its events into view.
    * @param {number} number
    */
   show(number) {
@@ -75,11 +75,11 @@ export class Contradictions {
     this.write(this.steps.findIndex(({ time }) => time === last));
   }
 
-  /** Brings all events into view, with the value that they are about. */
+  /** Zooms the time bar to the anomaly's events, and follows the value that they are about. */
   showAll() {
     const { playback, scene, span } = this.player;
     if (!this.steps.length) return;
-    // What an operation shows is certain when the client has the answer.
+    // Include each operation's completion, because its result is unknown until then.
     const times = this.steps.flatMap(({ operation, time }) => [time, operation && operation.completed < Infinity ? operation.completed : time]);
     const [from, to] = [Math.min(...times), Math.max(...times)];
     const room = Math.max(2000, (to - from) * 0.12);
@@ -116,7 +116,7 @@ export class Contradictions {
   }
 
   /**
-   * Goes to an event.
+   * Seeks to an event, and selects its message or operation.
    * @param {number} number
    */
   go(number) {
@@ -129,7 +129,7 @@ export class Contradictions {
   }
 
   /**
-   * Writes the sentence of an event.
+   * Shows an event's description, and marks its button as pressed.
    * @param {number} number
    */
   write(number) {
@@ -139,7 +139,7 @@ export class Contradictions {
   }
 
   /**
-   * Returns the operations as notes at their clients.
+   * Returns the notes that show the anomaly's operations, by client.
    * @returns {Map<string, Note>}
    */
   notes() {

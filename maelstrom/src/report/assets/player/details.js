@@ -1,4 +1,4 @@
-// The details of what is selected: a message, a node, a link or an operation.
+// Builds the details panel for the selected message, node, link or operation.
 
 import { element } from '../cluster/dom.js';
 import { firstIndex } from '../cluster/order.js';
@@ -19,8 +19,9 @@ const LOSSES = {
   'receiver-down': 'lost, since the receiver was down',
 };
 
-/** The maximum number of facts, and of values to follow, that are listed. */
+/** The maximum number of facts or table rows to list. */
 const FACTS_MAX = 60;
+/** The maximum number of values that get a "Follow" button. */
 const VALUES_MAX = 8;
 /** The number of log lines that the details of a node show. */
 const LINES_MAX = 5;
@@ -60,7 +61,7 @@ function formatted(body) {
     const text = JSON.stringify(JSON.parse(body), null, 1);
     return text.length < 400 ? text.replace(/\n\s*/g, ' ') : text.slice(0, 6000);
   } catch {
-    // Long bodies are cut off.
+    // A long body is truncated, so it does not parse.
     return body;
   }
 }
@@ -113,7 +114,7 @@ function loggedBy({ filter: { log }, clock }, name) {
 }
 
 /**
- * Returns what a node says of itself at this moment.
+ * Returns the elements that show a node's reported state at the current time.
  * @param {Player} player
  * @param {string} name
  */
@@ -171,7 +172,7 @@ export function operationDetails(player, operation) {
   ];
 }
 
-/** What the panel says while nothing is selected. */
+/** Returns the help that the panel shows while nothing is selected. */
 export function hints() {
   const keys = [
     ['Space', 'play or pause'], ['← →', 'the message before or after'], ['P N', 'the fault or anomaly before or after'],

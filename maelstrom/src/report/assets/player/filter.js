@@ -1,4 +1,4 @@
-// Which messages and log lines are shown: by node, type, fate, key, operation and text.
+// Filters the messages and log lines by node, type, fate, key, operation and text.
 
 import { by, element } from '../cluster/dom.js';
 import { merged } from './log.js';
@@ -8,14 +8,14 @@ import { count } from './units.js';
 /** @typedef {import('../cluster/recording.js').Recording} Recording */
 /** @typedef {import('./log.js').LogLine} LogLine */
 
-/** The controls, by what they filter. */
+/** The element IDs of the filter's controls. */
 const FIELDS = ['node', 'kind', 'fate', 'key', 'op', 'text'];
 
 export class Filter {
   /**
    * @param {Recording} recording
    * @param {LogLine[]} log
-   * @param {string} hidden  a note on what the page does not hold
+   * @param {string} hidden  a note about the messages and log lines that the page omits
    * @param {() => void} onChange
    */
   constructor(recording, log, hidden, onChange) {
@@ -23,9 +23,9 @@ export class Filter {
     this.log = log;
     this.hidden = hidden;
     this.onChange = onChange;
-    /** The messages that are shown. @type {Message[]} */
+    /** The messages that match the filter. @type {Message[]} */
     this.found = recording.messages;
-    /** The same with the log lines among them. @type {(Message | LogLine)[]} */
+    /** The matching messages, interleaved with the matching log lines. @type {(Message | LogLine)[]} */
     this.listed = this.found;
     this.fillAll();
     by('log-choice').hidden = !log.length;
@@ -33,7 +33,7 @@ export class Filter {
     this.apply();
   }
 
-  /** Offers what the messages have. What was chosen stays. */
+  /** Fills the menus with the recording's nodes, types and fates. Keeps each current choice if it still exists. */
   fillAll() {
     const { messages } = this.recording;
     this.fill('node', [...this.recording.named('node'), ...this.recording.named('service')]);
@@ -60,7 +60,7 @@ export class Filter {
   }
 
   /**
-   * Sets controls, and clears all others.
+   * Sets the given controls, clears the others, and applies the filter.
    * @param {Record<string, string>} values
    */
   set(values) {
@@ -98,7 +98,8 @@ export class Filter {
 }
 
 /**
- * Matches a body that is about a key: as the value of `key`, or as a name in a map of keys.
+ * Returns a pattern that finds a key in a body: as the value of `key`, as a field name, or in a transaction's
+ * micro-operation.
  * @param {string} key
  */
 function keyPattern(key) {

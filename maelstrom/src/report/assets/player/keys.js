@@ -1,4 +1,4 @@
-// The keys of the player.
+// The player's keyboard shortcuts.
 
 import { by } from '../cluster/dom.js';
 import { PACES } from './clock.js';
@@ -30,7 +30,7 @@ export function listenToKeys(player) {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const isTyping = target.closest('input, select') !== null;
     if (isTyping && event.key !== 'Escape') return;
-    // Buttons and links keep the keys that press them.
+    // Let the space key activate a focused button or link.
     if (event.key === ' ' && target.closest('button, a')) return;
     const action = actions[event.key.length === 1 ? event.key.toLowerCase() : event.key];
     if (!action) return;

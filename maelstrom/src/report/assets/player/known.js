@@ -1,4 +1,4 @@
-// What nodes know at the moment that is shown, and the value of a set that is followed.
+// What the nodes know at the player's current time, and which value of a set the user is following.
 
 import { Learner } from '../knowledge/knowledge.js';
 
@@ -6,32 +6,33 @@ import { Learner } from '../knowledge/knowledge.js';
 /** @typedef {import('../cluster/recording.js').Recording} Recording */
 /** @typedef {import('../cluster/cluster.js').Knowledge} Knowledge */
 
-/** The time that learning may take of each frame while time moves, and while it stands, in milliseconds. */
+/** The time budget per frame for processing messages during playback, in milliseconds. */
 const LEARNING_MS = 6;
+/** The same budget while playback is paused. */
 const LEARNING_STILL_MS = 30;
 
 export class Known {
   /** @param {Recording} recording */
   constructor(recording) {
     this.recording = recording;
-    /** The value that is followed, or nothing. */
+    /** The value that the user is following, or '' if there is none. */
     this.value = '';
-    /** By node. @type {Map<string, Knowledge>} */
+    /** What each node and service knows, by name. @type {Map<string, Knowledge>} */
     this.nodes = new Map();
-    /** Whether messages have their bodies, from which alone something can be learned. */
+    /** Whether the message bodies are loaded. The learner cannot start without them. */
     this.hasBodies = false;
     this.learner = new Learner(recording);
     this.isLearned = false;
   }
 
-  /** Forgets everything, since the recording is that of another run. */
+  /** Starts over, after the recording was replaced by that of another run. */
   begin() {
     this.learner = new Learner(this.recording);
     this.isLearned = false;
   }
 
   /**
-   * Learns for a moment. Returns whether everything is known since this call.
+   * Processes messages for one frame's time budget. Returns true only from the call that finishes the work.
    * @param {boolean} isPlaying
    */
   learn(isPlaying) {
@@ -41,7 +42,7 @@ export class Known {
   }
 
   /**
-   * @param {string} value  empty to follow none
+   * @param {string} value  the value to follow, or '' to stop following
    * @param {number} now
    */
   follow(value, now) {
@@ -50,7 +51,8 @@ export class Known {
   }
 
   /**
-   * Finds what nodes know at a time: what they say themselves, or else what their messages show.
+   * Updates `nodes` for a time. A node's reported state takes precedence over what its messages imply, unless the user
+   * is following a value.
    * @param {number} now
    */
   show(now) {
@@ -59,7 +61,7 @@ export class Known {
   }
 
   /**
-   * Returns whether a message says nothing about the value that is followed.
+   * Returns whether to dim a message, because it does not carry the value that the user is following.
    * @param {Message} message
    */
   isAside(message) {

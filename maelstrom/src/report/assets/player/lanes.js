@@ -1,5 +1,5 @@
-// The messages over time: a lane for each node and service, and an arrow for each message. Operations of clients are bars
-// above the lane of their node, in rows, so that none hides another.
+// The space-time diagram: a horizontal lane for each node and service, and an arrow for each message. Client operations
+// are bars above their node's lane, stacked in rows if they are concurrent.
 
 import { by } from '../cluster/dom.js';
 import { firstIndex } from '../cluster/order.js';
@@ -16,30 +16,35 @@ import { brief, wordsOf } from './units.js';
 /** @typedef {import('./span.js').Span} Span */
 /** @typedef {import('./arrows.js').Box} Box */
 
+/** The width of the column of lane names, in pixels. */
 const NAMES = 70;
+/** The height of the time axis, in pixels. */
 const AXIS = 22;
-/** The height of the row of an operation, and the maximum number of rows above a lane. */
+/** The height of a row of operations, in pixels. */
 const BAR = 17;
+/** The maximum number of rows above a lane. */
 const ROWS_MAX = 5;
-/** Above these numbers messages lose their arrows, their texts, and their names. */
+/** With more messages in view than this, only a subset is drawn. */
 const ARROWS_MAX = 4000;
+/** Arrowheads are drawn only up to this many arrows. */
 const HEADS_MAX = 1500;
+/** Labels are drawn only up to this many undimmed messages. */
 const TEXTS_MAX = 120;
 
 /**
  * @typedef {object} Lane
  * @property {string} name
  * @property {number} y
- * @property {number} rows  of operations above it
+ * @property {number} rows  the number of rows of operations above it
  */
 
 /**
- * What the lanes show beside the part in view.
+ * What the lanes draw. The visible time range comes from the `Span`.
  * @typedef {object} Shown
  * @property {number} now
  * @property {Message[]} messages
- * @property {Message | null} message  the selected one
- * @property {Set<number>} sides  the operations of the contradiction
+ * @property {Message | null} message  the selected message
+ * @property {Set<number>} sides  the indices of the current anomaly's operations
  * @property {(message: Message) => boolean} isAside
  */
 
@@ -56,11 +61,11 @@ export class Lanes {
     this.rowOf = new Map();
     /** @type {Map<string, Lane>} */
     this.lanes = new Map();
-    /** What was drawn last, to find what is under the pointer. @type {{ message: Message, line: number[] }[]} */
+    /** The arrows that were drawn last, for hit testing. @type {{ message: Message, line: number[] }[]} */
     this.arrows = [];
     /** @type {{ operation: Operation, x: number, y: number, width: number }[]} */
     this.bars = [];
-    /** Where texts are already. @type {Box[]} */
+    /** The labels drawn so far, which new labels must not overlap. @type {Box[]} */
     this.texts = [];
     /** @type {Shown | null} */
     this.shown = null;
@@ -80,7 +85,7 @@ export class Lanes {
     }, { passive: false });
   }
 
-  /** Gives each operation the first row that is free when it begins. */
+  /** Assigns each operation to the first row that is free at its invocation, or to row 0 if all are taken. */
   assignRows() {
     this.rowOf.clear();
     /** @type {Map<string, number[]>} */
@@ -104,7 +109,7 @@ export class Lanes {
     this.redraw();
   }
 
-  /** Places the lanes. They share the height by the rows of operations that they need. */
+  /** Positions the lanes. Each gets room for its rows of operations, unless the canvas is too short to show any. */
   arrange() {
     const names = [...this.recording.named('node'), ...this.recording.named('service')];
     const rows = names.map((name) => this.rows?.get(name) ?? 0);
@@ -170,7 +175,7 @@ export class Lanes {
     c.textBaseline = 'middle';
     const until = firstIndex(operations.length, (i) => operations[i].invoked > this.span.to);
     const inView = operations.slice(0, until).filter(({ completed }) => completed >= this.span.from);
-    // The sides of the contradiction come last, so that nothing covers their texts.
+    // Draw the anomaly's operations last, so that nothing covers their labels.
     inView.sort((a, b) => Number(sides.has(a.index)) - Number(sides.has(b.index)));
     for (const operation of inView) {
       const lane = this.lanes.get(endpoints.get(operation.client)?.home ?? '');
@@ -224,7 +229,7 @@ export class Lanes {
   }
 
   /**
-   * Returns the line of a message. That of a lost one ends half-way.
+   * Returns the coordinates of a message's arrow, or `null` if it stays in one lane. A lost message gets a stub.
    * @param {Message} message
    */
   line(message) {
@@ -271,7 +276,7 @@ export class Lanes {
   }
 
   /**
-   * Returns what is at a point.
+   * Returns the node, operation or message at a point on the canvas.
    * @param {number} x
    * @param {number} y
    * @returns {{ message?: Message, operation?: Operation, node?: string }}

@@ -1,4 +1,4 @@
-// The kinds of messages with their colours and shapes. Each can be hidden.
+// The legend, which shows the color and shape of each kind of message. Clicking a kind hides or shows its messages.
 
 import { by, element } from '../cluster/dom.js';
 import { lookOf, SETUP } from '../cluster/names.js';
@@ -6,7 +6,7 @@ import { lookOf, SETUP } from '../cluster/names.js';
 /** @typedef {import('../cluster/recording.js').Recording} Recording */
 
 /**
- * Returns the sign of a kind of messages.
+ * Returns the legend's symbol for a kind of message.
  * @param {string} kind
  */
 export function signOf(kind) {
@@ -36,7 +36,7 @@ export class Legend {
     this.draw();
   }
 
-  /** Draws the legend again if there are other kinds than before: their names become known with the messages. */
+  /** Redraws the legend if the number of kinds has changed. Kinds are discovered as message bodies are processed. */
   draw() {
     const kinds = [...this.recording.kinds].filter((kind) => !SETUP.includes(kind) || kind === 'error').sort();
     if (kinds.length === this.count) return;

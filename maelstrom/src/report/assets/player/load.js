@@ -1,4 +1,5 @@
-// Builds the recording of a run from the data that the page holds: columns of numbers as JSON.
+// Builds a run's `Recording` from the JSON that is embedded in the page. The JSON stores messages and operations by
+// column, and times in microseconds.
 
 import { Recording } from '../cluster/recording.js';
 import { sums } from './unpack.js';
@@ -8,49 +9,49 @@ import { sums } from './unpack.js';
 /** @typedef {import('../cluster/recording.js').Fault} Fault */
 
 /**
- * The columns of messages, each with an entry for every message.
+ * The messages by column. Each array has one element per message.
  * @typedef {object} MessageColumns
- * @property {number[]} id  as differences
- * @property {number[]} t  the time of sending, as differences
- * @property {number[]} l  the time until it was received or lost; -1 if it was still under way at the end
- * @property {number[]} s  the sender
- * @property {number[]} d  the receiver
- * @property {number[]} f  the fate
- * @property {number[]} c  whether there is a second copy
- * @property {number[]} k  the type
- * @property {number[]} o  the operation; -1 if none is known
+ * @property {number[]} id  the ID, delta-encoded
+ * @property {number[]} t  the send time, delta-encoded
+ * @property {number[]} l  the time until it was received or lost; -1 if it was still in flight at the end
+ * @property {number[]} s  the sender, as an index into `endpoints`
+ * @property {number[]} d  the receiver, as an index into `endpoints`
+ * @property {number[]} f  the fate, as an index into `fates`
+ * @property {number[]} c  1 if the network duplicated it
+ * @property {number[]} k  the type, as an index into `kinds`
+ * @property {number[]} o  the operation that caused it, as an index into the columns of `ops`; -1 if unknown
  */
 
 /**
- * The columns of operations.
+ * The operations by column. Each array has one element per operation.
  * @typedef {object} OperationColumns
- * @property {number[]} i  the index, as differences
- * @property {number[]} t  the time of the invocation, as differences
- * @property {number[]} l  the time until the completion; -1 if there is none
- * @property {number[]} e  the entries of the history until the completion; -1 if there is none
+ * @property {number[]} i  the invocation's index in the history, delta-encoded
+ * @property {number[]} t  the invocation time, delta-encoded
+ * @property {number[]} l  the latency; -1 if it never completed
+ * @property {number[]} e  the completion's index minus the invocation's; -1 if it never completed
  * @property {string[]} p  the process
- * @property {number[]} f  the function
- * @property {number[]} o  the outcome
- * @property {number[]} c  the client; -1 if it is unknown
+ * @property {number[]} f  the function, as an index into `fs`
+ * @property {number[]} o  the outcome, as an index into `OUTCOMES`
+ * @property {number[]} c  the client, as an index into `endpoints`; -1 if unknown
  * @property {string[]} v  the value
  */
 
 /**
- * An event of the story of what went wrong. It stands on one record: an operation, a message or a fault.
+ * One event in the story that explains an anomaly. It refers to an operation, a message or a fault.
  * @typedef {object} StoryEvent
  * @property {number} time
  * @property {string} text
- * @property {number} [operation]  its index in the history
- * @property {number} [message]  its number
+ * @property {number} [operation]  the operation's index in the history
+ * @property {number} [message]  the message's ID
  */
 
 /**
- * Something that a checker found, with the operations that prove it.
+ * An anomaly that a checker found, with the operations that prove it.
  * @typedef {object} Finding
  * @property {string} anomaly
  * @property {string} text
  * @property {number[]} operations
- * @property {StoryEvent[]} events  what happened, if the records tell it
+ * @property {StoryEvent[]} events  the anomaly's story; empty if there is none
  */
 
 /**
@@ -67,12 +68,12 @@ import { sums } from './unpack.js';
  * @property {Finding[]} findings
  * @property {number} end
  * @property {[number, string, unknown, unknown?][]} [states]  the rows of `states.jsonl`; runs of earlier versions have none
- * @property {[number, number, string, string][]} [lines]  what nodes logged; see `log.js`
+ * @property {[number, number, string, string][]} [lines]  the nodes' log lines; see `log.js`
  * @property {boolean} [hasMoreLines]  whether nodes logged more than the page holds
- * @property {string[]} logs  the nodes with a log beside the page
+ * @property {string[]} logs  the nodes that have a file in `node-logs/`
  * @property {boolean} [isSet]  whether the nodes replicate a set
  * @property {string[]} [valueFields]  the fields in which nodes send each other the values of a set
- * @property {number} hidden  the number of messages that the page does not hold
+ * @property {number} hidden  the number of messages that the page omits
  */
 
 /** @type {('node' | 'service' | 'client')[]} */

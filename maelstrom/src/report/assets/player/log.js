@@ -1,4 +1,4 @@
-// The lines that nodes wrote to stderr, and their places among the messages.
+// The lines that nodes wrote to stderr, and their order relative to the messages.
 
 /** @typedef {import('../cluster/recording.js').Message} Message */
 
@@ -6,7 +6,7 @@
  * A line on a node's stderr.
  * @typedef {object} LogLine
  * @property {number} sent  when the node wrote it
- * @property {number} next  the number of the next message, which orders entries that have the same time
+ * @property {number} next  the ID of the next message sent, which breaks ties with messages of the same time
  * @property {string} node
  * @property {string} text
  */

@@ -1,13 +1,14 @@
-// The commands above the bar of time. Each can be dragged to another moment, or moved and removed with the keyboard.
+// The markers above the time bar, one per user command. A marker can be dragged to another time, or moved and deleted
+// with the keyboard.
 
 import { element } from '../cluster/dom.js';
 
 /** @typedef {import('./span.js').Span} Span */
 /** @typedef {import('./steering.js').Command} Command */
 
-/** The step of a key, in seconds. */
+/** How far an arrow key moves a command, in seconds. */
 const STEP = 0.1;
-/** The height of a row of commands, in rem, and the maximum number of rows. */
+/** The height of a row of markers, in rem. */
 const ROW = 1.7;
 const ROWS_MAX = 4;
 
@@ -25,7 +26,7 @@ export class Marks {
     this.onSelect = onSelect;
     /** @type {Command[]} */
     this.commands = [];
-    /** The command of each element. @type {Map<HTMLElement, Command>} */
+    /** The command of each marker. @type {Map<HTMLElement, Command>} */
     this.marks = new Map();
     /** The command that is being dragged. @type {Command | null} */
     this.dragged = null;
@@ -35,7 +36,7 @@ export class Marks {
   draw(commands) {
     this.commands = commands;
     const focused = [...this.host.children].indexOf(/** @type {Element} */ (document.activeElement));
-    // The element that is dragged must stay, since the pointer belongs to it.
+    // Don't replace the elements during a drag, because the dragged one has captured the pointer.
     if (this.dragged) return this.place();
     this.marks = new Map(commands.map((command) => [this.mark(command), command]));
     this.host.replaceChildren(...this.marks.keys());
@@ -43,9 +44,9 @@ export class Marks {
     /** @type {HTMLElement | undefined} */ (this.host.children[focused])?.focus();
   }
 
-  /** Puts each command at its time, below those that it would cover. */
+  /** Positions each marker at its command's time, in the first row where it overlaps no other. */
   place() {
-    /** The ends of the rows. @type {number[]} */
+    /** The right edge of the last marker in each row, in pixels. @type {number[]} */
     const ends = [];
     const width = this.host.clientWidth;
     for (const [mark, command] of this.marks) {
@@ -69,7 +70,7 @@ export class Marks {
   mark(command) {
     const mark = element('button', { className: 'command', textContent: nameOf(command) });
     let [begun, moved] = [0, false];
-    /** How far from the command's time the pointer took hold of it, in pixels. */
+    /** The pointer's offset from the command's time at the start of the drag, in pixels. */
     let grip = 0;
     mark.onpointerdown = (event) => {
       mark.setPointerCapture(event.pointerId);
@@ -117,7 +118,7 @@ export class Marks {
 }
 
 /**
- * Returns what a command does, in a few words.
+ * Returns a command's label.
  * @param {Command} command
  */
 export function nameOf({ do: what, node, groups, message, body }) {

@@ -1,5 +1,5 @@
-// The exact list of messages, with the log lines of nodes among them.
-// Only the rows in view are elements, however long the list is.
+// The list of messages, interleaved with the nodes' log lines. The list is virtualized: only the visible rows have DOM
+// elements.
 
 import { by, element } from '../cluster/dom.js';
 import { firstIndex } from '../cluster/order.js';
@@ -11,7 +11,7 @@ import { brief, seconds } from './units.js';
 
 /** The height of a row, in pixels. */
 const ROW = 30;
-/** The maximum height of an element: browsers do not lay out much taller ones. */
+/** The maximum height of the list, in pixels. Browsers cannot lay out much taller elements. */
 const HEIGHT_MAX = 15e6;
 
 export class MessageList {
@@ -49,13 +49,13 @@ export class MessageList {
     });
   }
 
-  /** The number of entries up to now. */
+  /** The number of entries up to the current time. */
   get until() {
     return firstIndex(this.entries.length, (i) => this.entries[i].sent > this.now);
   }
 
   /**
-   * Shows a list at a time.
+   * Shows the entries, and scrolls to the selected message, or else to the current time.
    * @param {(Message | LogLine)[]} entries
    * @param {number} now
    * @param {Message | null} selected
@@ -126,7 +126,8 @@ function fillLogRow(row, { node, text }) {
 }
 
 /**
- * Drops the date and time that Go's `log` puts before every line. They would fill the row, which has the run's time.
+ * Removes the timestamp that Go's `log` puts before every line. It would fill the row, which already shows the run's
+ * time.
  * @param {string} text
  */
 function withoutTimestamp(text) {

@@ -1,4 +1,4 @@
-// What clients do at a moment, in a few words beside them.
+// The short notes beside the clients, which show their current or most recent operations.
 
 import { firstIndex } from '../cluster/order.js';
 import { wordsOf } from './units.js';
@@ -6,23 +6,23 @@ import { wordsOf } from './units.js';
 /** @typedef {import('../cluster/recording.js').Operation} Operation */
 /** @typedef {import('../cluster/cluster.js').Note} Note */
 
-/** How long an operation that has ended is still noted, in milliseconds of the viewer's time. */
+/** How long a completed operation stays beside its client, in milliseconds of real time. */
 const NOTE_MS = 900;
-/** The number of operations that are looked at before a time: more than there are clients at once. */
+/** The number of recent operations to search. It should exceed the number of concurrent clients. */
 const OPERATIONS_MAX = 400;
 
 /**
- * What notes are made of.
+ * The inputs of `notes`.
  * @typedef {object} Noted
  * @property {import('../cluster/recording.js').Recording} recording
  * @property {import('./clock.js').Clock} clock
  * @property {import('../knowledge/knowledge.js').Learner} learner
- * @property {string} value  the value of a set that is followed, or nothing
- * @property {{ notes: () => Map<string, Note> }} wrong  the sides of the contradiction
+ * @property {string} value  the set's value that the user is following, or ''
+ * @property {{ notes: () => Map<string, Note> }} wrong  provides the notes for the current anomaly's operations
  */
 
 /**
- * Returns the notes by client. The sides of the contradiction are always among them.
+ * Returns each client's note. An operation of the current anomaly takes precedence over the client's other operations.
  * @param {Noted} noted
  */
 export function notes({ recording, clock, learner, value, wrong }) {
@@ -40,7 +40,7 @@ export function notes({ recording, clock, learner, value, wrong }) {
   return found;
 
   /**
-   * Returns what a read of a set says of the value that is followed: the whole set would be too long.
+   * Describes a read of a set by whether it contains the followed value, because the whole set would be too long.
    * @param {Operation} read
    */
   function ofRead({ client, completed }) {

@@ -1,4 +1,4 @@
-// The page of a recorded run: it holds the run, and the player shows it.
+// The entry point of a recorded run's page. It decompresses the embedded run and starts the player.
 
 import { by } from '../cluster/dom.js';
 import { Player } from './player.js';

@@ -1,4 +1,4 @@
-// How time moves: played at a pace, from message to message, or from fault to fault.
+// The playback controls: play and pause, speed, and stepping between messages or faults.
 
 import { by } from '../cluster/dom.js';
 import { firstIndex } from '../cluster/order.js';
@@ -7,7 +7,10 @@ import { PACES } from './clock.js';
 /** @typedef {import('../cluster/recording.js').Message} Message */
 /** @typedef {import('./player.js').Player} Player */
 
-/** The most time that passes between two frames, in milliseconds: a page in the background has none. */
+/**
+ * The maximum time step of one frame, in milliseconds of real time. A background tab gets no frames, so without this
+ * limit playback would jump when the user returns.
+ */
 const FRAME_MAX = 100;
 
 export class Playback {
@@ -15,9 +18,9 @@ export class Playback {
   constructor(player) {
     this.player = player;
     this.clock = player.clock;
-    /** When the last frame was. @type {number | undefined} */
+    /** The timestamp of the previous frame. @type {number | undefined} */
     this.frameAt = undefined;
-    /** What happens when the run has been played to its end. */
+    /** Called when playback reaches the end of the run. */
     this.onEnd = () => {};
     const { span } = player;
     by('play').onclick = () => this.play(!this.clock.isPlaying);
@@ -55,8 +58,8 @@ export class Playback {
   }
 
   /**
-   * Lets time pass until a frame.
-   * @param {number} at  the time of the browser
+   * Advances the clock by the time since the previous frame.
+   * @param {number} at  the frame's timestamp, in milliseconds
    */
   advance(at) {
     const { clock } = this;
@@ -70,7 +73,7 @@ export class Playback {
   }
 
   /**
-   * Goes to a time and stops there.
+   * Pauses playback and moves to a time.
    * @param {number} time
    */
   seek(time) {
@@ -81,7 +84,7 @@ export class Playback {
   }
 
   /**
-   * Goes to the next message of those that are shown, or the one before.
+   * Selects the next or previous message, skipping those that are hidden or dimmed.
    * @param {1 | -1} direction
    */
   step(direction) {
@@ -94,12 +97,13 @@ export class Playback {
     if (!found[at]) return;
     const from = this.clock.now;
     selection.goToMessage(found[at]);
-    // A message is shown halfway, and a slow one gets there later than a fast one that was sent after it.
+    // Selecting a message seeks to the middle of its flight. A slow message gets there after a fast one that was sent
+    // later, so keep the clock from moving against the direction of the step.
     this.clock.now = direction > 0 ? Math.max(from, this.clock.now) : Math.min(from, this.clock.now);
   }
 
   /**
-   * Goes to the next beginning or end of a fault, or event of the contradiction.
+   * Seeks to the next or previous point of interest: the start or end of a fault, or an event of the current anomaly.
    * @param {1 | -1} direction
    */
   jump(direction) {

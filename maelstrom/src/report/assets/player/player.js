@@ -1,7 +1,7 @@
-// The player of a recorded run. It joins the parts: the time, what is selected, what nodes know, and the picture.
+// The player for a recorded run. It connects the clock, the selection, the nodes' knowledge and the views.
 //
-// It is given a run, and knows nothing about where runs come from. It can be given another one, which takes the place of the
-// first while the time stays: so a run that is computed anew after each command is shown, too; see `steering.js`.
+// The player does not depend on where a run comes from. `replace` swaps in another run and keeps the current time,
+// which `steering.js` uses to show the recomputed run after each command.
 
 import { by } from '../cluster/dom.js';
 import { followAddress } from './address.js';
@@ -20,7 +20,7 @@ import { count } from './units.js';
 
 /** @typedef {import('./load.js').RunData} RunData */
 
-/** The number of messages whose names the legend has at once; others are named when they are learned from. */
+/** The number of messages that are named up front, to fill the legend. The learner names the rest in later frames. */
 const NAMED_FIRST = 20_000;
 
 export class Player {
@@ -34,7 +34,7 @@ export class Player {
     this.clock.suit();
     this.clock.now = Math.max(0, first);
     this.span = new Span(Math.min(0, first), recording.end, () => this.redraw());
-    /** The end of the time bar when it showed the whole run last. */
+    /** The end of the time bar when it is fully zoomed out. */
     this.wholeTo = this.span.to;
     this.known = new Known(recording);
     this.playback = new Playback(this);
@@ -42,7 +42,7 @@ export class Player {
     this.scene = new Scene(this);
     this.wrong = new Contradictions(this);
     this.filter = new Filter(recording, logOf(data.lines), omitted(data), () => this.redraw());
-    /** What else changes with the part of the run that is in view. */
+    /** Called on every redraw, so that other views can follow the visible time range. */
     this.onSpan = () => {};
     by('clear').onclick = () => this.clear();
     window.addEventListener('hashchange', () => followAddress(this));
@@ -52,7 +52,7 @@ export class Player {
     else this.playback.play(!this.clock.isStill);
   }
 
-  /** Draws everything again, since something other than the time has changed. */
+  /** Redraws everything. Call this when anything other than the current time has changed. */
   redraw() {
     if (!this.filter) return;
     this.onSpan();
@@ -60,7 +60,7 @@ export class Player {
   }
 
   /**
-   * Shows where one value of a set is, and which messages carry it.
+   * Follows one value of a set: shows which nodes have it, and which messages carry it.
    * @param {string} value
    */
   follow(value) {
@@ -69,7 +69,7 @@ export class Player {
     this.selection.write();
   }
 
-  /** Shows everything again, and nothing selected. */
+  /** Clears the selection, the filters and the followed value. */
   clear() {
     this.known.follow('', this.clock.now);
     this.scene.legend.showAll();
@@ -78,8 +78,8 @@ export class Player {
   }
 
   /**
-   * Plays the run from now on.
-   * @param {number} at  the time of the browser
+   * Draws a frame and schedules the next one.
+   * @param {number} at  the frame's timestamp, in milliseconds
    */
   start(at) {
     this.playback.advance(at);
@@ -88,10 +88,10 @@ export class Player {
   }
 
   /**
-   * Shows another run in place of this one, at the same time.
+   * Replaces the run with another, and keeps the current time.
    * @param {RunData} data
    * @param {string[]} bodies
-   * @param {boolean} [keepsScale]  whether the time axis stays as it is, even if the run has another length
+   * @param {boolean} [keepsScale]  whether to keep the time axis, even if the new run has a different length
    */
   replace(data, bodies, keepsScale = false) {
     const { recording, span } = this;

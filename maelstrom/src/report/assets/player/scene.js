@@ -1,4 +1,5 @@
-// What the page shows of a moment: the cluster or its messages over time, the bar of time, what nodes say, and the list.
+// Draws the player's views for the current time: the cluster or the space-time diagram, the time bar, the state table
+// and the message list.
 
 import { Board } from '../cluster/board.js';
 import { Cluster } from '../cluster/cluster.js';
@@ -13,7 +14,7 @@ import { seconds } from './units.js';
 /** @typedef {import('../cluster/recording.js').Message} Message */
 /** @typedef {import('./player.js').Player} Player */
 
-/** The time between two updates of texts while time moves, in milliseconds. */
+/** The time between text updates during playback, in milliseconds. */
 const TEXTS_MS = 200;
 
 export class Scene {
@@ -21,9 +22,9 @@ export class Scene {
   constructor(player) {
     this.player = player;
     const { recording, span, selection, playback } = player;
-    /** Whether the picture shows the time of the clock. */
+    /** Whether the diagram is up to date with the clock. */
     this.isDrawn = false;
-    /** When texts were written last. */
+    /** The timestamp of the last text update. */
     this.textsAt = 0;
     const choose = {
       onMessage: (/** @type {Message} */ message) => selection.select({ message }),
@@ -54,13 +55,13 @@ export class Scene {
     this.player.redraw();
   }
 
-  /** Says that the next frame shows something else, also in its texts. */
+  /** Makes the next frame redraw both the diagram and the text. */
   changed() {
     this.isDrawn = false;
     this.textsAt = 0;
   }
 
-  /** Draws everything again, since something other than the time has changed. */
+  /** Redraws everything. Call this when anything other than the current time has changed. */
   redraw() {
     this.bar.messages = this.player.filter.found;
     this.bar.redraw();
@@ -73,8 +74,8 @@ export class Scene {
   }
 
   /**
-   * Shows the time of the clock, if the page does not show it yet.
-   * @param {number} at  the time of the browser
+   * Draws one frame, unless the page is already up to date.
+   * @param {number} at  the frame's timestamp, in milliseconds
    */
   frame(at) {
     const { clock, known, span, selection } = this.player;

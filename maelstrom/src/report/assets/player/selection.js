@@ -1,4 +1,4 @@
-// What is selected: a message, a node, a link or an operation. Its details stand beside the picture, and the address names it.
+// The selected message, node, link or operation. It is shown in the details panel and saved in the URL fragment.
 
 import { by, element } from '../cluster/dom.js';
 import { writeAddress } from './address.js';
@@ -9,11 +9,11 @@ import { hints, linkDetails, messageDetails, nodeDetails, operationDetails } fro
 /** @typedef {import('./player.js').Player} Player */
 
 /**
- * At most one of these.
+ * The selection. At most one property is set.
  * @typedef {{ message?: Message, node?: string, link?: [string, string], operation?: Operation }} Selected
  */
 
-/** The shortest time for which a message is in view, in microseconds of the viewer's time. */
+/** The minimum time that a message is on screen, in microseconds of real time. See `VISIBLE_MS` in `traffic.js`. */
 const VISIBLE_US = 420e3;
 
 export class Selection {
@@ -22,7 +22,7 @@ export class Selection {
     this.player = player;
     /** @type {Selected} */
     this.selected = {};
-    /** What else the page shows of it. @type {(selected: Selected) => Node[]} */
+    /** Returns extra elements for the details panel, such as command buttons. @type {(selected: Selected) => Node[]} */
     this.actions = () => [];
   }
 
@@ -43,7 +43,7 @@ export class Selection {
   }
 
   /**
-   * Selects a message and goes to the middle of its way.
+   * Selects a message, and seeks to a time at which it is drawn in flight.
    * @param {Message} message
    */
   goToMessage(message) {
@@ -64,7 +64,7 @@ export class Selection {
     this.select({ operation });
   }
 
-  /** Keeps what is selected after the run was replaced, as far as it is still there. */
+  /** Updates the selection for a new run. A selected message is looked up by ID, and an operation is deselected. */
   keep() {
     const { recording } = this.player;
     const { message, operation } = this.selected;
@@ -72,7 +72,7 @@ export class Selection {
     else if (operation) this.selected = {};
   }
 
-  /** Writes the details. */
+  /** Updates the details panel. */
   write() {
     const { player } = this;
     const { message, node, link, operation } = this.selected;
@@ -84,7 +84,7 @@ export class Selection {
     const following = value ? element('p', { className: 'following' }, `Following the value ${value}. `,
       element('button', { textContent: 'Show all', onclick: () => player.follow('') })) : null;
     const made = element('div', {}, following, ...parts);
-    // Focus and selection of text stay if nothing has changed.
+    // Replace the content only if it has changed, to preserve focus and selected text.
     if (by('details').firstElementChild?.innerHTML !== made.innerHTML) by('details').replaceChildren(made);
   }
 }

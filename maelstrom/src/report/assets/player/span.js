@@ -1,6 +1,6 @@
-// The part of the run that is in view: all of it, or down to some microseconds.
+// The visible time range, which can be zoomed from the whole run down to microseconds.
 
-/** The shortest part, in microseconds. */
+/** The shortest range, in microseconds. */
 const SPAN_MIN = 20;
 
 export class Span {
@@ -25,7 +25,7 @@ export class Span {
   }
 
   /**
-   * Shows a part, within the run.
+   * Sets the visible range, clamped to the run's bounds.
    * @param {number} from
    * @param {number} to
    */
@@ -44,19 +44,19 @@ export class Span {
 
   /**
    * @param {number} factor
-   * @param {number} centre  the time that stays where it is
+   * @param {number} centre  the time whose position on screen stays fixed
    */
   zoom(factor, centre) {
     this.show(centre - (centre - this.from) * factor, centre + (this.to - centre) * factor);
   }
 
-  /** @param {number} share  of what is in view */
+  /** @param {number} share  the distance to pan, as a fraction of the visible range */
   pan(share) {
     this.show(this.from + share * this.length, this.to + share * this.length);
   }
 
   /**
-   * Moves on if a time has left the view.
+   * Pans to a time if it is outside the visible range.
    * @param {number} time
    */
   follow(time) {
@@ -65,7 +65,7 @@ export class Span {
   }
 
   /**
-   * Returns where a time is, from 0 at the beginning to 1 at the end.
+   * Returns a time's position in the visible range, from 0 at its start to 1 at its end.
    * @param {number} time
    */
   place(time) {
@@ -79,9 +79,9 @@ export class Span {
 }
 
 /**
- * Returns the times of an axis, and their texts. The steps are 1, 2 or 5 times a power of ten.
+ * Returns the ticks of a time axis, with their labels. The interval is 1, 2 or 5 times a power of ten.
  * @param {Span} span
- * @param {number} most  the maximum number of texts
+ * @param {number} most  the maximum number of ticks
  */
 export function ticks(span, most) {
   const least = span.length / Math.max(1, most);

@@ -1,10 +1,10 @@
-// What people do to a simulated run. A run follows from its seed and its commands, so each command is a line more in the
-// question, and the answer is the whole run anew. What was before a command stays as it was: so the time stays, too, and a
-// command can be moved or taken back as well as given.
+// Lets the user inject faults and requests into a simulated run. The seed and the commands determine a run, so every
+// change to the commands recomputes the whole run. Everything before the changed command stays the same, so the player
+// keeps its current time, and commands can be moved or undone.
 //
 //     new Steering(player, ask, { seed: 3 });
 //
-// `ask` may be a request to a server or to a worker. This module does not know.
+// `ask` computes a run, for example on a server or in a worker.
 
 import { by, element } from '../cluster/dom.js';
 import { sides } from '../cluster/sides.js';
@@ -21,7 +21,7 @@ import { Marks } from './marks.js';
  */
 
 /**
- * What runs are asked for with.
+ * The parameters of a simulated run.
  * @typedef {{ commands?: string, seconds?: number, seed?: number } & Record<string, unknown>} Question
  */
 
@@ -31,37 +31,39 @@ import { Marks } from './marks.js';
  * @property {string[]} bodies
  * @property {string} verdict
  * @property {string | null} explanation
- * @property {string} [error]  why there is no run
+ * @property {string} [error]  set if the run could not be computed
  */
 
-/** What the panel says while nothing is selected. */
+/** The help that the details panel shows while nothing is selected. */
 const HINT = 'Kill, pause or cut off a node. Deliver, hold or drop a message in flight. Drag across the picture to partition the network.';
 
-/** The longest main phase that is asked for, in seconds. */
+/** The maximum duration to which the run's main phase is extended, in seconds. */
 const SECONDS_MAX = 120;
 
 export class Steering {
   /**
    * @param {Player} player
    * @param {(question: Question) => Promise<Answer>} ask
-   * @param {Question} question  what stays the same
+   * @param {Question} question  the initial parameters
    */
   constructor(player, ask, question) {
     this.player = player;
     this.ask = ask;
     this.question = question;
-    /** What was done, in the order of time. @type {Command[]} */
+    /** The user's commands, sorted by time. @type {Command[]} */
     this.commands = parse(question.commands ?? '');
-    /** The lists of commands before the last changes, and those that were taken back. @type {Command[][]} */
+    /** The undo stack of command lists. @type {Command[][]} */
     this.before = [];
-    /** @type {Command[][]} */
+    /** The redo stack. @type {Command[][]} */
     this.after = [];
-    /** The commands before one of them was dragged. @type {Command[] | undefined} */
+    /** The commands as they were before the current drag. @type {Command[] | undefined} */
     this.settled = undefined;
-    /** The answer that is awaited. @type {Promise<void> | null} */
+    /** The computation in progress, if any. @type {Promise<void> | null} */
     this.awaited = null;
     this.isChanged = false;
-    /** Whether the awaited run follows from a moved command, which a new time scale would pull away from the pointer. */
+    /**
+     * Whether to keep the time axis for the next run. Rescaling it would pull a dragged marker away from the pointer.
+     */
     this.keepsScale = false;
     const onMove = (/** @type {Command[]} */ commands, /** @type {boolean} */ isFinal) => {
       this.keepsScale = true;
@@ -100,17 +102,17 @@ export class Steering {
   }
 
   /**
-   * Does something to the cluster at the moment that is shown.
+   * Adds a command at the player's current time.
    * @param {{ do: string } & Record<string, unknown>} command
    */
   give(command) {
-    // Not after the moment that is shown, so that it shows the effect.
+    // Round down, so that the command has already taken effect at the current time.
     const at = Math.floor(Math.max(0, this.player.clock.now)) / 1e6;
     return this.change([...this.commands, { at, ...command }]);
   }
 
   /**
-   * Sends a node a request at the moment that is shown. Returns the body of the reply, or why there is none.
+   * Sends a request to a node at the player's current time. Returns the reply's body, or an error if there is no reply.
    * @param {string} node
    * @param {unknown} body
    */
@@ -128,9 +130,9 @@ export class Steering {
   }
 
   /**
-   * Sets what happens to the cluster, and asks what becomes of it.
+   * Replaces the commands, and recomputes the run.
    * @param {Command[]} commands
-   * @param {boolean} [isFinal]  whether it can be taken back
+   * @param {boolean} [isFinal]  false during a drag, whose intermediate positions are not undo steps
    */
   change(commands, isFinal = true) {
     if (isFinal) {
@@ -143,7 +145,7 @@ export class Steering {
   }
 
   /**
-   * Takes the last change back, or makes it again.
+   * Undoes or redoes a change, by restoring the commands on top of `from` and saving the current ones on `to`.
    * @param {Command[][]} from
    * @param {Command[][]} to
    */
@@ -155,13 +157,13 @@ export class Steering {
     this.compute();
   }
 
-  /** Tries other random draws: other latencies, other election timeouts, other operations. */
+  /** Switches to the next seed, which changes the latencies, election timeouts and operations. */
   reseed() {
     this.question = { ...this.question, seed: (Number(this.question.seed) || 1) + 1 };
     this.compute();
   }
 
-  /** Asks for a longer run, since this one is over. */
+  /** Doubles the run's duration, up to `SECONDS_MAX`, and resumes playback. */
   async goOn() {
     const seconds = Math.min(SECONDS_MAX, 2 * (this.question.seconds ?? Math.ceil(this.player.recording.end / 1e6)));
     if (seconds === this.question.seconds) return;
@@ -170,7 +172,7 @@ export class Steering {
     this.player.playback.play(true);
   }
 
-  /** Asks for the run. While an answer is awaited nothing else is asked, and the latest question is never left out. */
+  /** Recomputes the run. Only one computation runs at a time, and any changes in the meantime trigger one more. */
   compute() {
     this.isChanged = true;
     this.marks.draw(this.commands);
@@ -201,7 +203,7 @@ export class Steering {
   }
 
   /**
-   * Shows the verdict. What is wrong is told when it is asked for: it would cover what is being done.
+   * Shows the verdict. The anomaly panel would get in the way, so it opens only when the user clicks the verdict.
    * @param {Answer} answer
    */
   judge({ run, verdict, explanation }) {
@@ -220,7 +222,7 @@ export class Steering {
   }
 
   /**
-   * Returns what can be done to the selected node or message.
+   * Returns the command buttons for the selected node, link or message, or a hint if nothing is selected.
    * @param {Selected} selected
    * @returns {Node[]}
    */
@@ -241,7 +243,7 @@ export class Steering {
       actions = [['Cut', { do: 'cut', groups: [[link[0]], [link[1]]] }]];
     } else if (message && message.sent <= clock.now && clock.now < message.ended && [message.from, message.to].every((end) => recording.endpoint(end).role !== 'client')) {
       const { from, to } = message;
-      // Numbers of messages change with the commands before them; places on a link do so less.
+      // Identify the message by its position on its link. Its ID is more likely to change with earlier commands.
       const nth = recording.messages.slice(0, recording.placeOf(message.id) + 1).filter((other) => other.from === from && other.to === to).length;
       const named = { from, to, nth };
       actions = [['Deliver now', { do: 'deliver', message: named }], ['Hold', { do: 'hold', message: named }], ['Drop', { do: 'drop', message: named }]];
@@ -252,7 +254,7 @@ export class Steering {
 }
 
 /**
- * Reads the lines of a schedule.
+ * Parses a schedule, which has one JSON command per line.
  * @param {string} lines
  * @returns {Command[]}
  */

@@ -1,13 +1,13 @@
-// A canvas with the colours of the page, which follow the light or dark scheme, and with a size in CSS pixels.
+// A canvas that is sized in CSS pixels, and uses the page's colors in both the light and the dark scheme.
 
-/** The names of the colours that drawings use; see page.css. */
+/** The CSS custom properties that drawings use as colors; see page.css. */
 const COLOURS = ['bg', 'card', 'fg', 'quiet', 'line', 'hair', 'panel', 'link', 'wrong', 'fault', 'fault-ink', 'ok', 'info',
   'fail', 'type-0', 'type-1', 'type-2', 'type-3', 'type-4', 'type-setup'];
 
 export class Surface {
   /**
    * @param {HTMLCanvasElement} canvas
-   * @param {() => void} onChange  when everything must be drawn again
+   * @param {() => void} onChange  called when the size or color scheme changes, so the canvas must be redrawn
    */
   constructor(canvas, onChange) {
     this.canvas = canvas;
@@ -47,7 +47,7 @@ export class Surface {
   }
 
   /**
-   * Returns a colour for the canvas from one for a style sheet.
+   * Resolves a CSS variable to a color that the canvas accepts.
    * @param {string} value  such as `var(--link)`
    */
   colour(value) {

@@ -1,5 +1,5 @@
-// The bar of time: how many messages were sent when, what was lost, faults, and the two sides of the contradiction. Its
-// upper edge shows the whole run, the rest the part in view. Press or drag to go to a time, turn the wheel to zoom.
+// The time bar: a histogram of sent and lost messages, with the faults and the current anomaly's events. A strip at the
+// top shows the whole run, and the rest shows the visible range. Click or drag to seek, and scroll to zoom.
 
 import { by, set } from '../cluster/dom.js';
 import { isLost } from '../cluster/traffic.js';
@@ -17,10 +17,11 @@ import { seconds } from './units.js';
  * @property {string} text
  */
 
-/** The height of the overview of the whole run, and of the texts of the axis, in pixels. */
+/** The height of the strip that shows the whole run, in pixels. */
 const OVERVIEW = 16;
+/** The height of the axis labels, in pixels. */
 const AXIS = 18;
-/** The size of the text of a mark. */
+/** The width and height of a mark's label, in pixels. */
 const FLAG = 17;
 
 export class TimeBar {
@@ -44,7 +45,7 @@ export class TimeBar {
     this.listen();
   }
 
-  /** Draws everything again, since the messages, the part in view or the size have changed. */
+  /** Redraws the whole bar. Call this when the messages, the visible range or the size have changed. */
   redraw() {
     const { canvas, context, width, height, colours } = this.surface;
     const [first, last] = this.span.bounds;
@@ -99,7 +100,8 @@ export class TimeBar {
   }
 
   /**
-   * Draws how many messages were sent in each pixel; those that were lost in another colour and on top.
+   * Draws a histogram of sent messages, in two-pixel columns on a square-root scale. Lost messages are overlaid in
+   * another color.
    * @param {(time: number) => number} x
    * @param {number} top
    * @param {number} bottom
@@ -157,7 +159,7 @@ export class TimeBar {
     c.textBaseline = 'middle';
     const marks = [...this.marks].sort((a, b) => a.time - b.time);
     const inside = marks.filter(({ time }) => inView(time) >= -1 && inView(time) <= width + 1);
-    // Texts of marks that are close to each other stand side by side.
+    // Push the labels of nearby marks apart, so that they don't overlap.
     const lefts = inside.map(({ time }) => inView(time) - FLAG / 2);
     for (let i = 0; i < lefts.length; i++) lefts[i] = Math.max(lefts[i], i ? lefts[i - 1] + FLAG + 2 : 0);
     for (let i = lefts.length - 1; i >= 0; i--) lefts[i] = Math.min(lefts[i], (i < lefts.length - 1 ? lefts[i + 1] - 2 : width) - FLAG);
@@ -173,7 +175,7 @@ export class TimeBar {
   }
 
   /**
-   * Shows a time.
+   * Moves the playhead to a time, over a cached image of the rest of the bar.
    * @param {number} now
    */
   show(now) {
@@ -191,7 +193,7 @@ export class TimeBar {
     const [first, last] = this.span.bounds;
     c.fillStyle = colours.fg;
     c.fillRect(((this.now - first) / (last - first)) * width - 1, 0, 2, OVERVIEW);
-    // Below the texts of marks.
+    // Start the playhead below the marks' labels.
     const top = OVERVIEW + 4 + (this.marks.length ? FLAG : 0);
     c.fillRect(this.span.place(this.now) * width - 1.5, top, 3, height - AXIS - top);
   }
@@ -212,7 +214,7 @@ export class TimeBar {
       [isPressed, isInOverview] = [true, event.offsetY < OVERVIEW];
       seek(event);
     });
-    // The arrows go from message to message, unless the bar was reached with the keyboard.
+    // Don't take focus on a click, so that the arrow keys keep stepping between messages.
     host.addEventListener('mousedown', (event) => event.preventDefault());
     host.addEventListener('pointermove', (event) => {
       if (isPressed) seek(event);

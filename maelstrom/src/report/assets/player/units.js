@@ -1,4 +1,4 @@
-// Times, messages and operations in a few words.
+// Formats times, counts, message bodies and operations for display.
 
 /** @typedef {import('../cluster/recording.js').Operation} Operation */
 
@@ -27,9 +27,9 @@ export function brief(body, length) {
     .slice(0, length + 80)
     .replace(/"(type|msg_id|in_reply_to)":\s*("[^"]*"|\d+),?\s*/g, '')
     .replace(/^\{|[,}\s]+$/g, '')
-    // The name of a single field says little.
+    // If there is only one field, drop its name.
     .replace(/^"\w+":\s*(?!.*":)/, '')
-    // An empty object has lost its closing brace above.
+    // Restore the closing brace of an empty object, which was stripped above.
     .replace(/^\{$/, '{}')
     .replace(/"([a-z][\w-]*)"/gi, '$1')
     .replace(/([:,])\s*/g, '$1 ')
@@ -37,7 +37,7 @@ export function brief(body, length) {
 }
 
 /**
- * Returns what an operation did: `write 4 to key 0`.
+ * Describes an operation, such as `write 4 to key 0`.
  * @param {Operation} operation
  */
 export function wordsOf({ f, value }) {
@@ -45,7 +45,7 @@ export function wordsOf({ f, value }) {
 }
 
 /**
- * Returns the client of an operation: `c7` as messages call it, or else by its process.
+ * Returns the name of an operation's client, such as `c7`, or its process if the client is unknown.
  * @param {Operation} operation
  */
 export function clientOf({ client, process }) {

@@ -1,7 +1,7 @@
-// The data that a page holds, compressed.
+// Decodes the compressed data that is embedded in a page.
 
 /**
- * Returns the text that an element of the page holds as gzip in base64.
+ * Returns the text in an element whose content is gzipped and base64-encoded.
  * @param {string} id
  */
 export async function unpack(id) {
@@ -12,7 +12,7 @@ export async function unpack(id) {
 }
 
 /**
- * Decodes a list from its differences.
+ * Decodes a delta-encoded list.
  * @param {number[]} differences
  */
 export function sums(differences) {

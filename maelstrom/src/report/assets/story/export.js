@@ -1,13 +1,13 @@
-// Saves the picture that is shown as a file that looks the same everywhere: with its colours and its sentence.
+// Exports the story's diagram as a self-contained SVG or PNG file, with its colors and a headline.
 
 const MARGIN = 24;
 const HEADLINE_SIZE = 24;
-/** The number of pixels of a saved picture for each of the page. */
+/** The resolution of an exported PNG, in pixels per SVG unit. */
 const SCALE = 3;
 
 /**
- * @param {HTMLElement} figure the picture with its sentences
- * @param {string} title the sentence above it
+ * @param {HTMLElement} figure  the element that holds the diagram and its list of events
+ * @param {string} title  the headline above the diagram
  */
 export function picture(figure, title) {
   const drawings = [...figure.querySelectorAll('svg')];
@@ -41,7 +41,7 @@ export function picture(figure, title) {
 }
 
 /**
- * Returns the styles of the picture, with the colours that the page has now.
+ * Returns the diagram's style sheet, with the page's current colors filled in.
  * @param {Element} drawing
  */
 function style(drawing) {

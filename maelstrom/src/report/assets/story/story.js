@@ -1,4 +1,4 @@
-// The picture of what went wrong: its controls.
+// Sets up the controls of the story, which is the diagram that explains what went wrong in a run.
 
 import { picture } from './export.js';
 import { Walk } from './walk.js';

@@ -1,15 +1,15 @@
-// Walks through the events of a story: one is highlighted, and its sentence is said. `#event=3` in the address
-// selects one, so that a link leads to it.
+// Steps through a story's events, highlighting one at a time and showing its description. A URL fragment such as
+// `#event=3` links to an event.
 
 const HINT = 'Walk through the events with ← and →, or select one.';
 
 export class Walk {
-  /** @param {HTMLElement} figure the picture with its sentences */
+  /** @param {HTMLElement} figure  the element that holds the diagram and its list of events */
   constructor(figure) {
     this.figure = figure;
     /** @type {HTMLElement[]} */
     this.events = [...figure.querySelectorAll('ol.events li')].filter((item) => item instanceof HTMLElement);
-    /** The number of the event that is shown, from 1; 0 for all. */
+    /** The number of the selected event, starting at 1, or 0 if none is selected. */
     this.at = 0;
     this.bar = /** @type {HTMLElement} */ (figure.querySelector('.walk'));
     this.bar.hidden = false;
@@ -25,12 +25,12 @@ export class Walk {
     this.follow();
   }
 
-  /** Returns the sentence of the event that is shown; nothing if all are. */
+  /** Returns the selected event's description, or '' if none is selected. */
   sentence() {
     return this.at ? this.events[this.at - 1].querySelector('.text')?.textContent ?? '' : '';
   }
 
-  /** Shows the event that the address names. */
+  /** Selects the event in the URL fragment. */
   follow() {
     const found = /^#event[=-](\d+)$/.exec(location.hash);
     if (found) {
@@ -39,7 +39,7 @@ export class Walk {
     }
   }
 
-  /** @param {number} number the event, from 1; 0 for all */
+  /** @param {number} number  the event, starting at 1, or 0 to clear the selection */
   select(number) {
     this.at = Math.max(0, Math.min(number, this.events.length));
     history.replaceState(null, '', this.at ? `#event=${this.at}` : location.pathname + location.search);
@@ -75,7 +75,7 @@ export class Walk {
     /** @type {Record<string, number>} */
     const places = { ArrowLeft: this.at - 1, ArrowRight: this.at + 1, Home: 1, End: this.events.length, Escape: 0 };
     const isPaging = event.key === 'Home' || event.key === 'End';
-    // Home and End scroll the page, unless somebody is walking.
+    // Home and End scroll the page as usual, unless an event is selected.
     if (event.key in places && !(isPaging && this.at === 0)) {
       event.preventDefault();
       this.select(places[event.key]);

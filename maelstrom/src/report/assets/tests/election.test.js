@@ -7,7 +7,7 @@ import { stateOf } from '../cluster/states.js';
 /** @typedef {import('../cluster/recording.js').Fault} Fault */
 
 /**
- * Returns the rule for nodes by role and the terms of their entries.
+ * Calls `ruleOf` for nodes that are each given as a role, a current term and the terms of their log entries.
  * @param {Record<string, [string, number, number[]]>} nodes
  * @param {Fault[]} [faults]
  */
@@ -24,7 +24,7 @@ test('only a node whose log is as new as those of a majority may lead', () => {
   const nodes = { n0: ['leader', 1, [1, 1, 1]], n1: ['follower', 1, [1, 1]], n2: ['follower', 1, [1]] };
   assert.equal(rule(nodes), 'n0 leads. An entry of its term is committed once 2 of 3 nodes have it.');
   assert.equal(rule(nodes, [KILL]), 'No node leads. n1 may lead next: no log in a majority is newer. n2 may not: the log is behind.');
-  // A later term is newer than a longer log.
+  // A log that ends in a later term is more up to date than a longer log.
   assert.match(rule({ ...nodes, n2: ['follower', 2, [2]] }, [KILL]), /n2 may lead next.* n1 may not/);
 });
 

@@ -36,7 +36,7 @@ test('a node has a value once a message with it in one of the recorded fields ar
   for (let value = 0; value < 200; value++) {
     const at = value * 10_000;
     messages.push(message(at, 'c0', 'n0', { type: 'broadcast', message: value, msg_id: value }));
-    // The counter lags behind the values, so it looks like one that exists.
+    // `seen` is a counter that trails the values, so it could be mistaken for one of them.
     messages.push(message(at + 2000, 'n0', 'n1', { type: 'news', batches: [{ items: [value] }], seen: value - 50, waited: 7 * value }, at + 5000));
     const shown = Array.from({ length: value + 1 }, (_, i) => i);
     if (value % 5 === 4) messages.push(message(at + 6000, 'n1', 'c1', { type: 'read_ok', messages: shown, in_reply_to: value }));

@@ -9,7 +9,7 @@ import { currentReplicas, takeoverOf } from '../cluster/takeover.js';
 const FIRST = { leader: 'n0', in_sync: ['n0', 'n1', 'n2'], version: 0 };
 
 /**
- * Returns the sentence for four nodes that hold the first record for key 7, unless `views` says otherwise.
+ * Calls `takeoverOf` for four nodes. Each reports `FIRST` for key 7, unless `views` overrides it.
  * @param {string[]} killed
  * @param {Record<string, object>} [views]
  */

@@ -1,5 +1,6 @@
-// The rows and columns of operations: a row for each invocation and each completion, and a column for each process. So
-// operations that overlap in time overlap on the page, and none is too short to see.
+// Lays out the timeline, with a row for each invocation and each completion, and a column for each process. Rows follow
+// the order of events instead of their times, so concurrent operations overlap on the page, and none is too short to
+// see.
 
 import { byName, firstIndex } from '../cluster/order.js';
 import { sums } from '../player/unpack.js';
@@ -12,10 +13,10 @@ import { sums } from '../player/unpack.js';
  * @property {string[]} fs  the functions of operations
  * @property {string[]} outcomes
  * @property {{ name: string, from: number, to: number, where: string }[]} faults
- * @property {number[]} anomalies  the operations that show something wrong, the most important first
- * @property {boolean} messages  whether there is a page of messages
+ * @property {number[]} anomalies  the history indices of the anomalous operations, most important first
+ * @property {boolean} messages  whether the report has a player page
  * @property {Record<string, string>} nodes  the node of each process
- * @property {Record<string, string>} clients  the name by which messages call the client of each process
+ * @property {Record<string, string>} clients  the client name of each process, such as `c7`
  */
 
 export class Rows {
@@ -25,7 +26,7 @@ export class Rows {
     this.count = ops.i.length;
     this.index = sums(ops.i);
     this.time = sums(ops.t);
-    /** For each entry of the history its operation. @type {Map<number, number>} */
+    /** Maps the history index of an invocation or completion to its operation. @type {Map<number, number>} */
     this.operationAt = new Map();
     /** @type {{ entry: number, operation: number, time: number }[]} */
     const entries = [];
@@ -44,7 +45,8 @@ export class Rows {
       if (this.first[operation] < 0) this.first[operation] = row;
       this.last[operation] = row;
     });
-    // What never completed lasts until the end. The latest row so far finds the operations in view quickly.
+    // An operation that never completed extends to the last row. `latest` is the running maximum of `last`, which lets
+    // `between` use binary search.
     this.latest = new Int32Array(this.count);
     let latest = 0;
     for (let op = 0; op < this.count; op++) {
@@ -52,9 +54,9 @@ export class Rows {
       this.latest[op] = latest = Math.max(latest, this.last[op]);
     }
     this.processes = [...new Set(ops.p)].sort(byName);
-    /** The operations that show something wrong, in the order of time. */
+    /** The anomalous operations, in chronological order. */
     this.wrong = [...new Set(anomalies.flatMap((entry) => this.operationAt.get(entry) ?? []))].sort((a, b) => a - b);
-    /** The one to begin with. */
+    /** The most important anomalous operation, which the page shows first, or -1 if there is none. */
     this.worst = this.operationAt.get(anomalies[0]) ?? -1;
   }
 
@@ -63,7 +65,7 @@ export class Rows {
   }
 
   /**
-   * Returns the operations with a row in a range.
+   * Returns the operations that overlap the rows from `from` to `to`, inclusive.
    * @param {number} from
    * @param {number} to
    */

@@ -13,7 +13,7 @@ const LEFT = 84;
 const COLUMN_MIN = 130;
 const COLUMN_MAX = 420;
 const ROWS_PER_TIME = 6;
-/** The maximum height of an element: browsers do not lay out much taller ones. */
+/** The maximum height of the timeline, in pixels. Browsers cannot lay out much taller elements. */
 const HEIGHT_MAX = 15e6;
 
 class Timeline {
@@ -56,7 +56,7 @@ class Timeline {
   }
 
   /**
-   * Returns the client of a process, with its node.
+   * Returns the names of a process's client and node, joined by `between`.
    * @param {string} process
    * @param {string} between
    */
@@ -74,7 +74,7 @@ class Timeline {
   }
 
   /**
-   * Shows the next operation that shows something wrong, or the one before.
+   * Shows the next or previous anomalous operation, wrapping around at the ends.
    * @param {1 | -1} direction
    */
   step(direction) {
@@ -83,7 +83,7 @@ class Timeline {
     this.show(next ?? wrong[direction > 0 ? 0 : wrong.length - 1] ?? -1);
   }
 
-  /** Shows the operation that the address names, by its invocation or its completion. Returns whether there is one. */
+  /** Shows the operation whose invocation or completion is in the URL fragment. Returns whether there is one. */
   follow() {
     const entry = Number(/^#i(\d+)$/.exec(location.hash)?.[1] ?? -1);
     const op = this.rows.operationAt.get(entry) ?? -1;
@@ -117,7 +117,7 @@ class Timeline {
       time.style.top = `${row * pitch}px`;
       parts.push(time);
     }
-    // A link that has the focus keeps it.
+    // Replacing the cells loses the focus, so restore it afterward.
     const focused = document.activeElement?.id;
     by('cells').replaceChildren(...parts, ...rows.between(from, to).map((op) => this.cell(op)));
     if (focused && document.activeElement === document.body) document.getElementById(focused)?.focus({ preventScroll: true });
