@@ -31,20 +31,9 @@ use registers::HistoryParams;
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [checker, form, parameters @ ..] = &arguments[..] else {
-        bail!("expected a checker and an object");
-    };
-    if let ("file", [path]) = (&**form, parameters) {
-        return run_and_report(match &**checker {
-            "eddy" => eddy::list_append_file_checker(path),
-            _ => peers::adya_file_checker(path),
-        });
-    }
-    if let ("eddy", "file", [path, model]) = (&**checker, &**form, parameters) {
-        return run_and_report(eddy::model_file_checker(path, model));
-    }
-    // The `write` form has no checker argument. Instead, `checker` holds the word `write`, and `form` holds the path.
-    if let ("write", path, [form, parameters @ ..]) = (&**checker, &**form, parameters) {
+    if let [command, path, form, parameters @ ..] = &arguments[..]
+        && command == "write"
+    {
         let history = match (&**form, &parse_numbers(parameters)?[..]) {
             ("lists", &[transactions, seed]) => {
                 eddy::list_append_history(transactions, seed as u64)
@@ -56,6 +45,18 @@ fn main() -> Result<()> {
             _ => bail!("no such history: {arguments:?}"),
         };
         return eddy::write_history(&history, path);
+    }
+    let [checker, form, parameters @ ..] = &arguments[..] else {
+        bail!("expected a checker and an object");
+    };
+    if let ("file", [path]) = (&**form, parameters) {
+        return run_and_report(match &**checker {
+            "eddy" => eddy::list_append_file_checker(path),
+            _ => peers::adya_file_checker(path),
+        });
+    }
+    if let ("eddy", "file", [path, model]) = (&**checker, &**form, parameters) {
+        return run_and_report(eddy::model_file_checker(path, model));
     }
     let numbers = parse_numbers(parameters)?;
     let check: Box<dyn FnOnce() -> Option<bool>> = match (&**checker, &**form, &numbers[..]) {
