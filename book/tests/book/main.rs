@@ -1,6 +1,7 @@
 //! Tests of the book's simulator and lessons, and of all solutions in its catalog.
 //!
-//! `maelstrom_options` and `large_clusters` are separate programs, because `make sim` and the manual run them by name.
+//! `large_clusters` is a separate program, because the manual runs it by name. The tests of the faults and options that
+//! the solutions tolerate are in the repository's `tests/solutions/`.
 
 mod answers;
 mod broken_replies;

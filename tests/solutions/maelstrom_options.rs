@@ -1,13 +1,17 @@
 //! Runs the one-file and the hardened solution of every challenge, without flags, under random choices of Maelstrom's
-//! own options. Each run must be valid, or fall under a limit that the solution states.
+//! own options. Each run must be valid, or fall under a limit that the solution states. The `claims`
+//! module tests the fault table in `challenges/README.md`.
+//!
+//! These tests take the solutions from the book's catalog, so `book/Cargo.toml` declares this target. If this file were
+//! called `main.rs`, Cargo would also treat it as a test of the root package.
 
-#[path = "../../../maelstrom/harness/tests/audit/mod.rs"]
+#[path = "../../maelstrom/harness/tests/audit/mod.rs"]
 mod audit;
 mod claims;
 mod limits;
 mod options;
 mod sentences;
-#[path = "../solutions/mod.rs"]
+#[path = "../../book/tests/solutions/mod.rs"]
 mod solutions;
 mod start;
 
