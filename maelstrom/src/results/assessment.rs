@@ -11,7 +11,7 @@ use eddy_harness::text::counted;
 use eddy_harness::warning::WarningKind;
 
 use super::targets::missed_targets;
-use super::{MachineLoad, Metric, Outcome, RunResult};
+use super::{MachineLoad, Metric, RunResult};
 use crate::suite::Suite;
 
 /// The assessment is inconclusive if fewer than one in four runs has a verdict. This matters for a swarm (a search over
@@ -49,25 +49,19 @@ impl Assessment {
         if !misses.is_empty() {
             return Assessment::NotSolved(misses.join("; "));
         }
-        if let Some(Outcome::Inconclusive(reason) | Outcome::HarnessError(reason)) = runs
-            .iter()
-            .find(|run| run.ending().conclusion() == Conclusion::Inconclusive)
-            .map(RunResult::outcome)
-        {
-            return Assessment::Inconclusive(reason);
+        let runs_with = |conclusion| {
+            runs.iter()
+                .filter(move |run| run.conclusion() == conclusion)
+        };
+        if let Some(run) = runs_with(Conclusion::Inconclusive).next() {
+            return Assessment::Inconclusive(run.reason());
         }
-        let passed_count = runs
-            .iter()
-            .filter(|run| run.outcome() == Outcome::Passed)
-            .count();
+        let passed_count = runs_with(Conclusion::Passed).count();
         if passed_count * MAX_RUNS_PER_VERDICT < runs.len() {
             // Maelstrom's checker sometimes crashes on a history that Eddy's checker accepts. If that happened in any
             // run, report the crash as the reason.
-            let run_with_checker_crash = runs.iter().find(|run| run.is_valid_in_eddy);
-            if let Some(Outcome::Inconclusive(reason)) =
-                run_with_checker_crash.map(RunResult::outcome)
-            {
-                return Assessment::Inconclusive(reason);
+            if let Some(run) = runs_with(Conclusion::NotCounted).find(|run| run.is_valid_in_eddy) {
+                return Assessment::Inconclusive(run.reason());
             }
             let runs = counted(runs.len(), "run");
             return Assessment::Inconclusive(format!(
@@ -120,7 +114,7 @@ pub(super) fn is_slow_only_due_to_overload(suite: &Suite, runs: &[RunResult]) ->
         } else {
             &suite.limits
         };
-        run.bug_reason().is_none() && missed_targets(slice::from_ref(run), limits, "").is_empty()
+        !run.has_bug() && missed_targets(slice::from_ref(run), limits, "").is_empty()
     };
     suite.is_final_or_simple_solution
         && !missed_targets(runs, &suite.limits, "").is_empty()

@@ -1,7 +1,7 @@
 //! The results of runs, and the assessment of a program based on those results.
 //!
-//! Every run, on Eddy or on Maelstrom, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::from_runs`] examines
-//! a program's runs, and decides whether the program solves a challenge. No other function makes that decision.
+//! Every run, on Eddy or on Maelstrom, produces a [`RunResult`], whose [ending](RunResult::ending) says whether it
+//! passed. Only [`Assessment::from_runs`] decides whether a program's runs solve a challenge.
 //!
 //! A *suite* is a named test of one program, with targets for its metrics. There are two kinds of target. A *limit* is
 //! a requirement of one of Fly.io's challenges. A *goal* is set by the suite's author. An assessment considers only the
@@ -36,9 +36,7 @@ pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
 pub use messages::{read_message_log, read_messages, read_trace};
 pub use reference::{Reference, ReferenceRun};
-pub use run::{
-    Outcome, RunResult, RunTermination, count_mismatches, first_statement, is_valid_in_eddy,
-};
+pub use run::{RunResult, RunTermination, count_mismatches, first_statement, is_valid_in_eddy};
 pub use stored::{
     MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status, read_record,
 };

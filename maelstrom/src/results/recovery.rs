@@ -2,7 +2,7 @@
 //! returns to full service after its faults end. The check reports each finding as a `Warning`, whose field `first`
 //! describes the first occurrence of the problem.
 
-use eddy_harness::ending::{Conclusion, Ending, has_only_missing_values};
+use eddy_harness::ending::{Ending, has_only_missing_values};
 use eddy_harness::warning::{RecoveryStatus, Warning, WarningKind, Weight};
 
 use super::{RunResult, first_statement};
@@ -14,17 +14,12 @@ impl RunResult {
         matches!(self.ending(), Ending::Late | Ending::LateInSwarm)
     }
 
-    /// Returns whether the reason for the run's outcome states `warning`, or the cause of which it is a symptom.
+    /// Returns whether the run's [reason](RunResult::reason) states `warning`, or the cause of which it is a symptom.
     pub fn reason_covers(&self, warning: &Warning) -> bool {
         let is_proof = self.bug_warning() == Some(warning);
         let is_symptom = warning.kind.recovery_status().is_some();
         match self.ending() {
-            ending
-                if ending.conclusion() == Conclusion::Failed
-                    && self.is_covered_by_breach(warning) =>
-            {
-                true
-            }
+            _ if self.has_bug() && self.is_covered_by_breach(warning) => true,
             Ending::Late => warning.kind == WarningKind::LateValues,
             Ending::AbortedLater => warning.kind == WarningKind::AbortedCheck,
             Ending::ScheduleMismatch => warning.kind == WarningKind::ScheduleMismatch,
@@ -43,8 +38,9 @@ impl RunResult {
         }
     }
 
-    /// Returns one line that gives the reason for the run's outcome.
-    pub(super) fn describe(&self, ending: Ending) -> String {
+    /// Returns one line that gives the reason for the run's ending.
+    pub fn reason(&self) -> String {
+        let ending = self.ending();
         let evidence = |kind| self.warning(kind).map(|warning| &*warning.first);
         let explanation = self.main_reason.as_deref().or(self.explanation.as_deref());
         let unanswered = evidence(WarningKind::UnansweredRequest);
@@ -172,7 +168,7 @@ impl RunResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::results::{Outcome, RunTermination, SuiteResult};
+    use crate::results::{RunTermination, SuiteResult};
 
     fn run_with_warning(anomalies: &[&str], kind: WarningKind, is_in_swarm: bool) -> RunResult {
         // Start from an arbitrary valid run.
@@ -237,8 +233,8 @@ mod tests {
 
     #[test]
     fn short_wait_without_progress_is_inconclusive() {
-        let outcome = run_with_warning(&[], WarningKind::PossiblyStuck, false).outcome();
-        assert!(matches!(outcome, Outcome::Inconclusive(_)), "{outcome:?}");
+        let run = run_with_warning(&[], WarningKind::PossiblyStuck, false);
+        assert!(run.is_inconclusive(), "{:?}", run.ending());
     }
 
     #[test]

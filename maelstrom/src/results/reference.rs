@@ -155,7 +155,7 @@ impl ReferenceRun {
         };
         ReferenceRun {
             seed: run.seed,
-            correct: run.bug_reason().is_none(),
+            correct: !run.has_bug(),
             ok_fraction: rounded_value(Metric::Ok),
             msgs_per_op: rounded_value(Metric::MsgsPerOp),
             bytes_per_op: rounded_value(bytes_per_op()),

@@ -103,30 +103,6 @@ pub enum RunTermination {
     Overloaded,
 }
 
-/// The conclusion that one run supports about a program. Every variant except `Passed` contains a one-line reason.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// The verdict is valid, and no warning proves a bug or leaves a doubt. A run in a swarm also passes if its only
-    /// problem is slow delivery: the final reads missed some values, but those values arrived later.
-    Passed,
-    /// The verdict is not valid, a node crashed, or one of the warnings proves a bug.
-    Bug(String),
-    /// The run proves nothing. The possible causes are:
-    ///
-    /// - Too few requests succeeded under a swarm's faults.
-    /// - Maelstrom's checker crashes on a valid history.
-    /// - The simulator could not run the program.
-    /// - The machine was overloaded during the run.
-    /// - The recovery check ended before it saw the cluster work or fail.
-    /// - No recovery check settled a suspicion.
-    /// - A node lost the race with Maelstrom's start.
-    /// - A build tool may have written to the node's stdout or prevented its start.
-    /// - The run did not follow its schedule.
-    Inconclusive(String),
-    /// The harness failed. This does not mean that the program is incorrect.
-    HarnessError(String),
-}
-
 impl RunResult {
     /// Creates a result that has only a verdict and metrics.
     pub fn from_metrics(metrics: Metrics) -> RunResult {
@@ -239,7 +215,7 @@ impl RunResult {
 
     /// Returns the first warning that is proof of a bug, such as a warning about two leaders.
     pub fn bug_warning(&self) -> Option<&Warning> {
-        if self.ending().conclusion() != Conclusion::Failed {
+        if !self.has_bug() {
             return None;
         }
         // If a stall is explained, its warning goes with that explanation.
@@ -294,36 +270,34 @@ impl RunResult {
         }
     }
 
-    /// Classifies the run as passed, buggy, inconclusive, or a harness error. All of Eddy's commands use this
-    /// classification.
-    pub fn outcome(&self) -> Outcome {
-        let ending = self.ending();
-        let reason = self.describe(ending);
-        match ending.conclusion() {
-            Conclusion::Passed => Outcome::Passed,
-            Conclusion::Failed => Outcome::Bug(match &self.breach {
-                Some(breach) if ending != Ending::DeniedWarning => breach.introduce(&reason),
-                _ => reason,
-            }),
-            Conclusion::Inconclusive if ending == Ending::HarnessError => {
-                Outcome::HarnessError(reason)
-            }
-            Conclusion::Inconclusive | Conclusion::NotCounted => Outcome::Inconclusive(reason),
-        }
+    /// Returns what the run says about the program.
+    pub fn conclusion(&self) -> Conclusion {
+        self.ending().conclusion()
+    }
+
+    /// Returns whether the run revealed a bug.
+    pub fn has_bug(&self) -> bool {
+        self.conclusion() == Conclusion::Failed
+    }
+
+    /// Returns whether the run neither passed nor revealed a bug.
+    pub fn is_inconclusive(&self) -> bool {
+        !matches!(self.conclusion(), Conclusion::Passed | Conclusion::Failed)
     }
 
     /// Says in one line what went wrong, if anything did: the reason for the verdict, a bug in a valid run, or a doubt.
     /// The [aside](RunResult::aside) follows.
     pub fn cause(&self) -> Option<String> {
-        let cause = match self.outcome() {
-            Outcome::Passed => None,
-            Outcome::Inconclusive(reason) => Some(format!("Inconclusive. {reason}")),
-            Outcome::Bug(reason)
+        let cause = match self.conclusion() {
+            Conclusion::Passed => None,
+            Conclusion::Failed
                 if self.verdict() == Some(Verdict::Valid) || self.breach.is_some() =>
             {
-                Some(reason)
+                self.bug_reason()
             }
-            Outcome::Bug(_) | Outcome::HarnessError(_) => self.problem(),
+            Conclusion::Failed => self.problem(),
+            _ if self.ending() == Ending::HarnessError => self.problem(),
+            _ => Some(format!("Inconclusive. {}", self.reason())),
         };
         match (cause, &self.aside) {
             (Some(cause), Some(aside)) => Some(format!("{}. {aside}", cause.trim_end_matches('.'))),
@@ -333,10 +307,12 @@ impl RunResult {
 
     /// Returns a one-line description of the bug that this run revealed, if any.
     pub fn bug_reason(&self) -> Option<String> {
-        match self.outcome() {
-            Outcome::Bug(reason) => Some(reason),
-            _ => None,
-        }
+        self.has_bug().then(|| match &self.breach {
+            Some(breach) if self.ending() != Ending::DeniedWarning => {
+                breach.introduce(&self.reason())
+            }
+            _ => self.reason(),
+        })
     }
 
     /// Returns the path of the run's `index.html`. If that page does not exist, returns the run's directory instead.
@@ -414,7 +390,7 @@ mod tests {
                 is_valid_in_eddy: is_valid_in_eddy(&results),
                 ..RunResult::from_metrics(Metrics::read(&results, &Default::default()))
             };
-            assert_eq!(run.bug_reason().is_some(), is_bug, "{:?}", run.outcome());
+            assert_eq!(run.has_bug(), is_bug, "{:?}", run.ending());
         }
     }
 

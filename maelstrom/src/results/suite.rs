@@ -22,9 +22,7 @@ use eddy_harness::text::counted;
 
 use super::assessment::is_slow_only_due_to_overload;
 use super::targets::{missed_targets, worst_value};
-use super::{
-    Assessment, Bench, Metric, Outcome, RunResult, format_handler_problems, is_handler_problem,
-};
+use super::{Assessment, Bench, Metric, RunResult, format_handler_problems, is_handler_problem};
 use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
@@ -110,7 +108,7 @@ impl SuiteResult {
 
     /// Returns whether some runs did not finish. This happens if the user interrupts the command or the harness fails.
     pub fn is_incomplete(&self) -> bool {
-        let has_error = |run: &RunResult| matches!(run.outcome(), Outcome::HarnessError(_));
+        let has_error = |run: &RunResult| run.ending() == Ending::HarnessError;
         self.is_interrupted || self.runs.iter().any(has_error)
     }
 
@@ -122,7 +120,7 @@ impl SuiteResult {
 
     /// Returns whether all runs are free of bugs.
     pub fn is_correct(&self) -> bool {
-        self.runs.iter().all(|run| run.bug_reason().is_none())
+        self.runs.iter().all(|run| !run.has_bug())
     }
 
     /// Returns the total virtual time of the runs. Only runs that were simulated in memory are counted.
@@ -166,7 +164,7 @@ impl SuiteResult {
     pub fn failing_run_index(&self) -> Option<usize> {
         let runs = || self.runs.iter();
         runs()
-            .position(|run| run.bug_reason().is_some())
+            .position(RunResult::has_bug)
             .or_else(|| runs().position(|run| self.failure_reason(run).is_some()))
     }
 
@@ -174,7 +172,7 @@ impl SuiteResult {
     /// inconclusive, or else the first with a handler problem.
     pub fn notable_run_index(&self) -> Option<usize> {
         let is_inconclusive = |run: &RunResult| {
-            run.verdict().is_some() && run.ending().conclusion() == Conclusion::Inconclusive
+            run.verdict().is_some() && run.conclusion() == Conclusion::Inconclusive
         };
         let has_handler_problem = |run: &RunResult| run.warnings.iter().any(is_handler_problem);
         self.failing_run_index()

@@ -134,7 +134,7 @@ fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
     let (previous_stamp, _) = other_builds.first()?;
     let has_failed = |directory: &RunDirectory| {
         let result = StoredRun::read(directory).result;
-        result.is_some_and(|result| result.bug_reason().is_some())
+        result.is_some_and(|result| result.has_bug())
     };
     other_builds
         .iter()

@@ -152,7 +152,7 @@ impl RunPlan<'_> {
             is_swarm_run: config.swarm,
             ..RunResult::from_results(&results, &outcome.history, outcome.warnings.clone())
         };
-        run.bug_reason().is_some()
+        run.has_bug()
             || self.test.suite_tags.iter().any(|tag| {
                 let suite = SuiteResult::new(tag.suite.clone(), Bench::Eddy, Vec::new());
                 suite.failure_reason(&run).is_some()
@@ -245,7 +245,7 @@ mod tests {
 
     #[test]
     fn lost_values_are_published_during_the_recovery_check() {
-        assert!(early_result(Variant::Flood).unwrap().bug_reason().is_some());
+        assert!(early_result(Variant::Flood).unwrap().has_bug());
         assert!(early_result(Variant::Simple).is_none());
     }
 }

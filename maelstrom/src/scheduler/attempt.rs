@@ -85,7 +85,7 @@ impl Job {
         // A run that is shown has already printed its result, and the exit code must agree with that output. In a
         // real-time search, the run that has canceled the others may be the last to end.
         if matches!(self.purpose, Purpose::Show(..))
-            || reason == CancelReason::EnoughFailures && result.bug_reason().is_some()
+            || reason == CancelReason::EnoughFailures && result.has_bug()
         {
             return true;
         }
@@ -138,7 +138,7 @@ impl Job {
         if self.bench == Bench::Simulated
             && !may_have_flooded
             && run.directory.is_none()
-            && run.bug_reason().is_some()
+            && run.has_bug()
             && let Some(command) = &mut run.replay_command
         {
             *command = with_flag(command, "--vary");

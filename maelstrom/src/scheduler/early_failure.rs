@@ -75,7 +75,7 @@ fn describe_bug(result: &RunResult) -> Option<String> {
 }
 
 fn why_not_solved(job: &Job, result: &RunResult) -> Option<String> {
-    if result.bug_reason().is_some() {
+    if result.has_bug() {
         return describe_bug(result);
     }
     let mut suite = job.suite.clone();

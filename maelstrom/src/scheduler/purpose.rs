@@ -4,12 +4,13 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
 use eddy_harness::stderr::eprint_line;
 
 use super::Strategies;
 use crate::Workbench;
-use crate::results::{Outcome, RunResult, SuiteResult};
+use crate::results::{RunResult, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::WarningKind;
@@ -68,19 +69,19 @@ impl Purpose {
     /// Returns whether the task should stop after this run.
     pub(super) fn stops_after(&self, run: &RunResult) -> bool {
         let has_verdict = run.verdict().is_some();
-        match (self, run.outcome()) {
-            (_, Outcome::HarnessError(_)) => true,
-            (Purpose::Assess(Storage::Everything), _) => run.has_failed_to_start,
+        match self {
+            _ if run.ending() == Ending::HarnessError => true,
+            Purpose::Assess(Storage::Everything) => run.has_failed_to_start,
             // Stop if the run aborted without a verdict. A program that makes a run abort is often very slow to test,
             // so further runs would waste time.
-            (Purpose::Assess(_), _) => !has_verdict,
-            (Purpose::Search(_), Outcome::Bug(_)) => true,
+            Purpose::Assess(_) => !has_verdict,
+            Purpose::Search(_) if run.has_bug() => true,
             // A storm takes seconds to simulate.
-            (Purpose::Survey, Outcome::Bug(_)) => run.warning(WarningKind::Storm).is_some(),
+            Purpose::Survey if run.has_bug() => run.warning(WarningKind::Storm).is_some(),
             // Stop if the run has no verdict. A *discarded* run is an exception: it is ignored because the machine was
             // overloaded.
-            (Purpose::Search(_) | Purpose::Survey, _) => !has_verdict && !run.is_discarded(),
-            (Purpose::Show(..), _) => run.has_failed(),
+            Purpose::Search(_) | Purpose::Survey => !has_verdict && !run.is_discarded(),
+            Purpose::Show(..) => run.has_failed(),
         }
     }
 
@@ -92,7 +93,7 @@ impl Purpose {
             let count_before = seen_kinds.len();
             seen_kinds.extend(run.failure_kinds());
             seen_kinds.extend(run.bug_warning().map(|bug| bug.kind.name().to_owned()));
-            seen_kinds.len() > count_before && run.bug_reason().is_some()
+            seen_kinds.len() > count_before && run.has_bug()
         };
         match self {
             Purpose::Assess(Storage::Nothing) | Purpose::Show(..) => Vec::new(),
@@ -119,7 +120,8 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
     let differs = stored_run.status() != result.status()
         || spec.program().is_ok_and(|it| it.has_changed())
             && finding(&stored_run) != finding(result);
-    if let Outcome::HarnessError(problem) = stored_run.outcome() {
+    if stored_run.ending() == Ending::HarnessError {
+        let problem = stored_run.reason();
         eprint_line(format_args!(
             "warning: seed {seed} has no report. {problem}"
         ));

@@ -9,12 +9,13 @@ use std::slice;
 use std::time::Duration;
 
 use anyhow::{Error, Result};
+use eddy_harness::ending::Conclusion;
 use eddy_harness::host::{CancelReason, Interrupted};
 use eddy_harness::stderr::eprint_line;
 
 use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;
-use crate::results::{Bench, Outcome, RunResult, RunTermination};
+use crate::results::{Bench, RunResult, RunTermination};
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
@@ -144,7 +145,7 @@ impl Strategies {
     /// control test's result instead.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let result = self.run_once(spec, seed)?;
-        if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {
+        if result.is_discarded() || !result.is_inconclusive() {
             return Ok(result);
         }
         let sampled_settings = RunPlan::new(spec, seed).map_err(Error::msg)?.settings;
@@ -162,7 +163,7 @@ impl Strategies {
             return Ok(control_run);
         }
         // Treat the control test as passed if its only problem is that some values arrived after the final reads.
-        if control_run.outcome() == Outcome::Passed || control_run.has_only_late_values() {
+        if control_run.conclusion() == Conclusion::Passed || control_run.has_only_late_values() {
             return Ok(result);
         }
         if control.config.simulate {
@@ -191,9 +192,9 @@ impl Strategies {
         let run = run?;
         let mut result = with_swarm_flag(run::result_from_in_memory_run(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
-        if was_overloaded && result.outcome() != Outcome::Passed {
+        if was_overloaded && result.conclusion() != Conclusion::Passed {
             result.termination = RunTermination::Overloaded;
-        } else if result.bug_reason().is_some() && !result.has_only_late_values() {
+        } else if result.has_bug() && !result.has_only_late_values() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes
             // `store/latest`. Late values in the control test do not end the search.
             if !spec

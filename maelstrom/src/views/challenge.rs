@@ -318,7 +318,7 @@ pub(super) fn build_error(run: &RunResult) -> Option<String> {
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     // A storm or a crash after the history aborts only the recovery check.
     let abort = (run.warning(WarningKind::Storm)).or(run.warning(WarningKind::AbortedCheck));
-    let has_failed = run.bug_reason().is_some() || run.ending() == Ending::BuildTool;
+    let has_failed = run.has_bug() || run.ending() == Ending::BuildTool;
     let explanation = match abort {
         Some(abort) => &abort.first,
         None => (run.explanation.as_ref()).filter(|_| has_failed && run.metrics().is_none())?,

@@ -14,7 +14,7 @@ use super::challenge::{build_error, crash_details, replay_command};
 use super::headline_status;
 use super::recovery::Recoveries;
 use super::warnings::warning_lines;
-use crate::results::{Bench, Outcome, RunResult, SuiteResult, is_handler_problem};
+use crate::results::{Bench, RunResult, SuiteResult, is_handler_problem};
 use crate::scheduler::Strategies;
 use crate::seed::Seed;
 use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
@@ -143,9 +143,7 @@ impl SwarmReport<'_> {
     }
 
     fn inconclusive_count(&self) -> usize {
-        let is_inconclusive = |run: &&RunResult| {
-            run.verdict().is_some() && matches!(run.outcome(), Outcome::Inconclusive(_))
-        };
+        let is_inconclusive = |run: &&RunResult| run.verdict().is_some() && run.is_inconclusive();
         self.result.runs.iter().filter(is_inconclusive).count()
     }
 

@@ -144,10 +144,7 @@ pub(super) fn run(
         results: &results,
         builds: builds.as_ref(),
     };
-    let failed_run = results[detail_index]
-        .runs
-        .iter()
-        .find(|run| run.bug_reason().is_some());
+    let failed_run = results[detail_index].runs.iter().find(|run| run.has_bug());
     let seed_to_shrink = failed_run
         .and_then(|run| run.seed)
         .filter(|_| reporting.shrink);

@@ -107,10 +107,7 @@ pub(super) fn run(
     }
     // A run can fail without revealing a bug in the program, for example if the run has no verdict. If the last run
     // failed in that way, return an error.
-    if let Some(last_run) = runs
-        .last()
-        .filter(|run| run.has_failed() && run.bug_reason().is_none())
-    {
+    if let Some(last_run) = runs.last().filter(|run| run.has_failed() && !run.has_bug()) {
         let problem = last_run.explanation.as_deref().unwrap_or_default();
         bail!("seed {}: {problem}", last_run.seed.unwrap_or_default());
     }

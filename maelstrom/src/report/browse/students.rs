@@ -14,7 +14,7 @@ use maud::{Markup, html};
 
 use super::run::ListedRun;
 use crate::report::page::{badge, percent_encode};
-use crate::results::{Bench, Outcome, RunResult, SuiteResult, exported_status};
+use crate::results::{Bench, SuiteResult, exported_status};
 use crate::spec::{Conditions, OfficialTest};
 use crate::suite::Suite;
 use crate::table::Table;
@@ -68,12 +68,11 @@ struct Attempt<'a> {
 
 impl<'a> Attempt<'a> {
     fn from_run(run: &'a ListedRun) -> Attempt<'a> {
-        let outcome = run.stored.result.as_ref().map(RunResult::outcome);
         Attempt {
             run,
-            status: match (run.stored.status(), outcome) {
-                ("valid", Some(Outcome::Bug(_))) => "not solved",
-                (_, Some(Outcome::Inconclusive(_))) => "inconclusive",
+            status: match (run.stored.status(), &run.stored.result) {
+                ("valid", Some(result)) if result.has_bug() => "not solved",
+                (_, Some(result)) if result.is_inconclusive() => "inconclusive",
                 (status, _) => status,
             },
             cause: run.stored.cause(),

@@ -59,7 +59,7 @@ impl Measurement {
     ) -> Measurement {
         let status = match &result.termination {
             RunTermination::Checked(metrics) if lost_value_count(metrics) > 0 => Status::LostValues,
-            _ if result.bug_reason().is_some() => Status::Failed,
+            _ if result.has_bug() => Status::Failed,
             RunTermination::Checked(_) => Status::Counted,
             _ => Status::Unfinished,
         };
