@@ -2,7 +2,7 @@
 
 use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-use super::{Metric, RunResult, RunTermination};
+use super::{Metric, RunResult};
 
 /// The note below a table in which bytes/op is missing.
 pub const MISSING_BYTES_NOTE: &str =
@@ -37,7 +37,7 @@ pub fn measure_bytes_per_op(messages: &MessageTable, operations: usize) -> Optio
 impl RunResult {
     /// Adds [`bytes_per_op`] to the metrics. `read_messages` is called only if the run has metrics.
     pub fn with_bytes(mut self, read_messages: impl FnOnce() -> Option<MessageTable>) -> RunResult {
-        if let RunTermination::Checked(metrics) = &mut self.termination
+        if let Some(metrics) = &mut self.metrics
             && let Some(messages) = read_messages()
         {
             let bytes = measure_bytes_per_op(&messages, metrics.operations);

@@ -90,7 +90,7 @@ impl RunResult {
         }
         remarks.extend(analysis.problems.iter().map(|it| format!("Note: {it}.")));
         RunResult {
-            termination: self.termination,
+            metrics: self.metrics,
             operations: self.operations,
             replay_command: self.replay_command,
             directory: self.directory,

@@ -36,7 +36,7 @@ pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
 pub use messages::{read_message_log, read_messages, read_trace};
 pub use reference::{Reference, ReferenceRun};
-pub use run::{RunResult, RunTermination, count_mismatches, first_statement, is_valid_in_eddy};
+pub use run::{RunResult, count_mismatches, first_statement, is_valid_in_eddy};
 pub use stored::{
     MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status, read_record,
 };

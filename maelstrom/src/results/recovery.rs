@@ -168,12 +168,12 @@ impl RunResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::results::{RunTermination, SuiteResult};
+    use crate::results::SuiteResult;
 
     fn run_with_warning(anomalies: &[&str], kind: WarningKind, is_in_swarm: bool) -> RunResult {
         // Start from an arbitrary valid run.
         let mut run = SuiteResult::example_3d(&[1.0]).runs.remove(0);
-        if let RunTermination::Checked(metrics) = &mut run.termination
+        if let Some(metrics) = &mut run.metrics
             && !anomalies.is_empty()
         {
             metrics.verdict = Verdict::Invalid;

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use eddy_harness::ending::{self, Conclusion, Ending, Observations};
+use eddy_harness::host::Hang;
 use eddy_harness::phases::Recovery;
 use eddy_harness::text::cut_off;
 use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
@@ -28,8 +29,10 @@ const QUOTE_CHARS_MAX: usize = 600;
 pub struct RunResult {
     /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
-    /// How the run ended.
-    pub termination: RunTermination,
+    /// The verdict and the metrics, or `None` if the run aborted or was [excused](RunResult::excuse).
+    pub metrics: Option<Metrics>,
+    /// The ending of a run for which the program is not to blame; see [`RunResult::excuse`].
+    pub excused_as: Option<Ending>,
     /// The reason why the verdict is invalid, unknown or missing.
     pub explanation: Option<String>,
     /// The most important of the reasons in `explanation`, if the checkers gave them. Without this, the start of
@@ -86,29 +89,12 @@ pub struct RunResult {
     pub load: Option<MachineLoad>,
 }
 
-/// How a run ended.
-#[derive(Clone, Debug, Default)]
-pub enum RunTermination {
-    /// The checkers produced a verdict.
-    Checked(Metrics),
-    /// A node crashed or did not start.
-    #[default]
-    Aborted,
-    /// The simulator could not run the program. This does not mean that the program is incorrect.
-    NotSimulated,
-    /// The harness could not complete the run, for example because the store is not writable.
-    HarnessError,
-    /// The machine was overloaded during a run that did not pass. The overload may be to blame, so the result is discarded. This
-    /// applies only to the real-time runs of a swarm.
-    Overloaded,
-}
-
 impl RunResult {
     /// Creates a result that has only a verdict and metrics.
     pub fn from_metrics(metrics: Metrics) -> RunResult {
         RunResult {
             operations: metrics.operations,
-            termination: RunTermination::Checked(without_misleading_latencies(metrics)),
+            metrics: Some(without_misleading_latencies(metrics)),
             ..RunResult::default()
         }
     }
@@ -142,7 +128,6 @@ impl RunResult {
     pub fn aborted(reason: String) -> RunResult {
         RunResult {
             explanation: Some(reason),
-            termination: RunTermination::Aborted,
             ..RunResult::default()
         }
     }
@@ -151,16 +136,24 @@ impl RunResult {
     pub fn from_failure(error: &anyhow::Error) -> RunResult {
         RunResult {
             breach: error.downcast_ref().cloned(),
+            has_hung: error.is::<Hang>(),
             ..RunResult::aborted(format!("{error:#}"))
+        }
+    }
+
+    /// Replaces the run's verdict with an ending that does not blame the program: `NotSimulated`, `HarnessError` or
+    /// `Overloaded`.
+    pub fn excuse(self, ending: Ending) -> RunResult {
+        RunResult {
+            metrics: None,
+            excused_as: Some(ending),
+            ..self
         }
     }
 
     /// Returns the metrics, or `None` if the run ended without a verdict.
     pub fn metrics(&self) -> Option<&Metrics> {
-        match &self.termination {
-            RunTermination::Checked(metrics) => Some(metrics),
-            _ => None,
-        }
+        self.metrics.as_ref()
     }
 
     /// Returns one line that says why the verdict is invalid, unknown or missing.
@@ -170,7 +163,7 @@ impl RunResult {
 
     /// Returns whether the run is ignored because the machine was overloaded.
     pub fn is_discarded(&self) -> bool {
-        matches!(self.termination, RunTermination::Overloaded)
+        self.ending() == Ending::Overloaded
     }
 
     /// Returns the checkers' verdict, if the run has one.
@@ -252,8 +245,10 @@ impl RunResult {
 
     /// Returns how the run ended.
     pub(crate) fn ending(&self) -> Ending {
-        match &self.termination {
-            RunTermination::Checked(metrics) => Observations {
+        match (self.excused_as, &self.metrics) {
+            (Some(ending), _) => ending,
+            (None, None) => Ending::of_aborted_run(&self.warnings, self.breach.as_ref()),
+            (None, Some(metrics)) => Observations {
                 verdict: metrics.verdict,
                 failures: &self.anomalies,
                 warnings: &self.warnings,
@@ -263,10 +258,6 @@ impl RunResult {
                 has_denied_warnings: self.denied_warnings.is_some(),
             }
             .ending(),
-            RunTermination::Aborted => Ending::of_aborted_run(&self.warnings, self.breach.as_ref()),
-            RunTermination::NotSimulated => Ending::NotSimulated,
-            RunTermination::HarnessError => Ending::HarnessError,
-            RunTermination::Overloaded => Ending::Overloaded,
         }
     }
 

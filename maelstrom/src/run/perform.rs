@@ -11,7 +11,7 @@ use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
 use super::{CheckedRun, Discarded, FinishedRun, Unfinished, housekeeping, is_fatal_to_all_runs};
-use crate::check::{Breach, Results, Verdict};
+use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{MachineLoad, Metrics, RunResult, first_statement, format_against_limits};
@@ -41,11 +41,7 @@ pub struct LiveSession<'a> {
 #[derive(Debug)]
 pub struct Crashed {
     /// The cause of the crash.
-    pub cause: String,
-    /// Whether a node was alive but did not respond.
-    pub has_hung: bool,
-    /// How the nodes broke the protocol, if that is the cause.
-    pub(super) breach: Option<Breach>,
+    pub cause: anyhow::Error,
     /// Where the nodes waited, if they were still alive.
     pub stacks: Stacks,
     /// The shell command that replays the run. Only a simulated run has such a command.
@@ -56,7 +52,7 @@ pub struct Crashed {
 
 impl fmt::Display for Crashed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the run aborted. {}", self.cause)?;
+        write!(f, "the run aborted. {:#}", self.cause)?;
         for line in self.stacks.lines().into_iter().chain(self.stacks.note()) {
             write!(f, "\n{line}")?;
         }
@@ -299,9 +295,7 @@ impl StartedRun<'_> {
         let _ = report::write(directory.path(), &summary, None);
         let failure = if has_crashed {
             anyhow::Error::new(Crashed {
-                cause: format!("{failure:#}"),
-                has_hung: failure.is::<Hang>(),
-                breach: failure.downcast_ref().cloned(),
+                cause: failure,
                 stacks,
                 replay: self.record.command.filter(|_| is_replayable),
                 directory: directory.path().to_owned(),

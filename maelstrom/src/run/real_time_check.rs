@@ -12,7 +12,7 @@ use eddy_harness::host::TooManyMessages;
 use eddy_harness::phases::{Plan, Storm};
 
 use crate::check::Verdict;
-use crate::results::{RunResult, RunTermination};
+use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
 use crate::spec::{RunPlan, TestSpec};
@@ -60,11 +60,11 @@ pub fn explain_simulation_only_failure(
 
 /// Returns `aborts` or `stalls` if a simulated run failed in a way that the simulator can cause.
 pub fn simulator_symptom(result: &RunResult) -> Option<&'static str> {
-    match result.termination {
+    match result.ending() {
         // A storm is the nodes' doing, and takes seconds to simulate again.
         _ if result.warning(WarningKind::Storm).is_some() => None,
-        RunTermination::Aborted if result.ending() == Ending::Aborted => Some("aborts"),
-        RunTermination::Checked(_) if has_stalled(result) => Some("stalls"),
+        Ending::Aborted => Some("aborts"),
+        _ if result.verdict().is_some() && has_stalled(result) => Some("stalls"),
         _ => None,
     }
 }

@@ -4,7 +4,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_harness::host::{Hang, Interrupted};
+use eddy_harness::ending::Ending;
+use eddy_harness::host::Interrupted;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_supervised_host::CannotSimulate;
@@ -15,7 +16,7 @@ use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::report::{self, MessageTable};
-use crate::results::{RunResult, RunTermination};
+use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
@@ -62,7 +63,8 @@ pub fn run_in_memory(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     }))
 }
 
-/// Adds the bytes per operation to the result of a named test. A search for bugs saves the time to read the messages.
+/// Adds bytes/op to the result if the run belongs to a suite. Other runs, such as those of a swarm, skip this metric,
+/// because computing it reads every message.
 fn with_bytes_if_assessed(
     result: RunResult,
     spec: &TestSpec,
@@ -97,29 +99,26 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
     Ok(result)
 }
 
-/// Returns the `RunResult` for a run that ended with an error instead of a verdict. If a node crashed or its program
-/// cannot be executed, the result is `Aborted`, which blames the node. Any other error is attributed to the simulator
-/// or the test harness.
+/// Returns the `RunResult` for a run that ended with an error instead of a verdict. The node is to blame if it crashed
+/// or its program cannot be executed. Any other error is attributed to the simulator or the test harness.
 pub fn result_from_error(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
-    let crash = error.downcast_ref::<Crashed>();
-    let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
-    let termination = if crash.is_some() || spec.program().is_err() {
-        RunTermination::Aborted
-    } else if error.is::<CannotSimulate>() {
-        RunTermination::NotSimulated
-    } else {
-        RunTermination::HarnessError
+    let result = match error.downcast_ref::<Crashed>() {
+        Some(crash) => RunResult {
+            directory: Some(crash.directory.clone()),
+            stacks: crash.stacks.lines(),
+            evidence: Vec::from_iter(crash.stacks.note()),
+            ..RunResult::from_failure(&crash.cause)
+        },
+        None if spec.program().is_err() => RunResult::from_failure(error),
+        None if error.is::<CannotSimulate>() => {
+            RunResult::from_failure(error).excuse(Ending::NotSimulated)
+        }
+        None => RunResult::from_failure(error).excuse(Ending::HarnessError),
     };
     RunResult {
         seed: Some(seed.0),
-        termination,
         replay_command: Some(command_line(spec, seed)),
-        has_hung: crash.is_some_and(|crash| crash.has_hung),
-        breach: crash.and_then(|crash| crash.breach.clone()),
-        directory: crash.map(|crash| crash.directory.clone()),
-        stacks: crash.map(|crash| crash.stacks.lines()).unwrap_or_default(),
-        evidence: Vec::from_iter(crash.and_then(|crash| crash.stacks.note())),
-        ..RunResult::aborted(cause)
+        ..result
     }
 }
 
@@ -160,7 +159,6 @@ pub fn result_from_in_memory_run(spec: &TestSpec, seed: Seed, run: &Run) -> RunR
     let result = if let Some(failure) = run.failure() {
         RunResult {
             warnings: run.warnings().to_vec(),
-            has_hung: failure.is::<Hang>(),
             ..RunResult::from_failure(failure)
         }
     } else {

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::results::{RunResult, RunTermination};
+use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::spec::{Reporting, TestSpec};
 
@@ -59,7 +59,7 @@ pub fn run_and_print(
         ));
     }
     if finished.is_interrupted {
-        result.termination = RunTermination::Aborted;
+        result.metrics = None;
     }
     Ok(result)
 }

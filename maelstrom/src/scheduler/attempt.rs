@@ -11,7 +11,7 @@ use eddy_harness::progress::print_above;
 use super::board::Board;
 use super::maelstrom::Maelstrom;
 use super::{Job, Purpose, RunPreferences};
-use crate::results::{Assessment, Bench, MachineLoad, RunResult, RunTermination};
+use crate::results::{Assessment, Bench, MachineLoad, RunResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::session::Monitor;
@@ -33,10 +33,9 @@ impl Job {
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
-            Err(error) if self.bench == Bench::Maelstrom => RunResult {
-                termination: RunTermination::HarnessError,
-                ..RunResult::aborted(format!("{error:#}"))
-            },
+            Err(error) if self.bench == Bench::Maelstrom => {
+                RunResult::from_failure(&error).excuse(Ending::HarnessError)
+            }
             attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
@@ -53,7 +52,7 @@ impl Job {
             let explanation = result.explanation.unwrap_or_default();
             result.explanation = Some(format!("{caveat}\n{explanation}"));
             result.main_reason = None;
-            result.termination = RunTermination::NotSimulated;
+            result = result.excuse(Ending::NotSimulated);
         }
         Some(result)
     }

@@ -9,13 +9,13 @@ use std::slice;
 use std::time::Duration;
 
 use anyhow::{Error, Result};
-use eddy_harness::ending::Conclusion;
+use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::host::{CancelReason, Interrupted};
 use eddy_harness::stderr::eprint_line;
 
 use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;
-use crate::results::{Bench, RunResult, RunTermination};
+use crate::results::{Bench, RunResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
@@ -193,7 +193,8 @@ impl Strategies {
         let mut result = with_swarm_flag(run::result_from_in_memory_run(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
         if was_overloaded && result.conclusion() != Conclusion::Passed {
-            result.termination = RunTermination::Overloaded;
+            // The overload may be to blame.
+            result = result.excuse(Ending::Overloaded);
         } else if result.has_bug() && !result.has_only_late_values() {
             // The search reports only its first bug, so store only the first run that finds one. That run becomes
             // `store/latest`. Late values in the control test do not end the search.

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use eddy_harness::ending::Ending;
 use eddy_harness::store::MaelstromFailure;
 use jiff::ZonedDateTime;
 use serde::{Deserialize, Serialize};
 
 use crate::report::{RunDirectory, RunRecord, read_messages};
 use crate::results::{
-    Bench, MachineLoad, Metric, RunResult, RunTermination, StoredRun, bytes_per_op,
-    lost_value_count, measure_bytes_per_op,
+    Bench, MachineLoad, Metric, RunResult, StoredRun, bytes_per_op, lost_value_count,
+    measure_bytes_per_op,
 };
 use crate::spec::SuiteTag;
 
@@ -57,11 +58,11 @@ impl Measurement {
         record: RunRecord,
         tags: Vec<SuiteTag>,
     ) -> Measurement {
-        let status = match &result.termination {
-            RunTermination::Checked(metrics) if lost_value_count(metrics) > 0 => Status::LostValues,
+        let status = match result.metrics() {
+            Some(metrics) if lost_value_count(metrics) > 0 => Status::LostValues,
             _ if result.has_bug() => Status::Failed,
-            RunTermination::Checked(_) => Status::Counted,
-            _ => Status::Unfinished,
+            Some(_) => Status::Counted,
+            None => Status::Unfinished,
         };
         let values = result.metrics().into_iter().flat_map(|it| &it.values);
         Measurement {
@@ -100,10 +101,7 @@ impl Measurement {
                 Some(MaelstromFailure::Harness(_))
             );
         let result = run.result.clone().filter(|_| !is_unfinished);
-        let result = result.unwrap_or(RunResult {
-            termination: RunTermination::HarnessError,
-            ..RunResult::default()
-        });
+        let result = result.unwrap_or(RunResult::default().excuse(Ending::HarnessError));
         let name = path.file_name().unwrap_or_default();
         Measurement {
             time: name.to_string_lossy().into_owned(),

@@ -3,14 +3,15 @@
 
 use std::collections::BTreeSet;
 
+use eddy_harness::ending::Ending;
 use eddy_harness::store::NET_JOURNAL;
 use maud::{Markup, html};
 
 use crate::check::Results;
 use crate::report::{RunDirectory, RunSummary, page};
 use crate::results::{
-    Bench, MachineLoad, Metric, Metrics, Reference, RunResult, RunTermination, SuiteResult,
-    format_bound, format_metric_or_dash, is_valid_in_eddy, lost_value_count,
+    Bench, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult, format_bound,
+    format_metric_or_dash, is_valid_in_eddy, lost_value_count,
 };
 use crate::run::is_fatal_to_all_runs;
 use crate::spec::SuiteTag;
@@ -83,17 +84,14 @@ fn run_result(
     results: Option<&Results>,
 ) -> RunResult {
     let Some(results) = results.filter(|_| summary.failure.is_none()) else {
-        let termination = if summary.failure.is_some_and(is_fatal_to_all_runs) {
-            RunTermination::HarnessError
+        let result = summary
+            .failure
+            .map(RunResult::from_failure)
+            .unwrap_or_default();
+        return if summary.failure.is_some_and(is_fatal_to_all_runs) {
+            result.excuse(Ending::HarnessError)
         } else {
-            RunTermination::Aborted
-        };
-        return RunResult {
-            termination,
-            breach: summary
-                .failure
-                .and_then(|error| error.downcast_ref().cloned()),
-            ..RunResult::default()
+            result
         };
     };
     let edn = results.to_edn();
