@@ -17,7 +17,7 @@ use crate::Workbench;
 use crate::live::Live;
 use crate::net::{Body, body_text};
 use crate::report::RunDirectory;
-use crate::run::{CheckedRun, LiveSession, run_and_check};
+use crate::run::{LiveSession, run_and_check};
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{
     ENDLESS_TIME_LIMIT, Reporting, TestArgs, TestConfig, TestSpec, has_option, own_program_name,
@@ -108,8 +108,8 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         reporting.verbosity(),
         reporting.output(),
         Some(session),
+        |_| {},
     );
-    let finished_run = finished_run.map(CheckedRun::write_files);
     live.publish_final_verdict(match &finished_run {
         Ok(finished_run) => json!({
             "verdict": finished_run.results.verdict().name(),

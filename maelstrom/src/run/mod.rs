@@ -20,7 +20,7 @@ mod warnings;
 
 pub use changed_program::find_failing_variation;
 pub use execute::{Discarded, is_fatal_to_all_runs};
-pub use finished::{CheckedRun, FinishedRun};
+pub use finished::FinishedRun;
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::{explain_simulation_only_failure, simulator_symptom};
 pub use replay::{WHY_REPLAYS_DIFFER, replay_differs_warning};

@@ -10,7 +10,7 @@ use eddy_harness::store::warnings_for_failed_writes;
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
-use super::{CheckedRun, Discarded, FinishedRun, Unfinished, housekeeping, is_fatal_to_all_runs};
+use super::{Discarded, FinishedRun, Unfinished, housekeeping, is_fatal_to_all_runs};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
@@ -70,19 +70,18 @@ impl fmt::Display for Crashed {
 
 impl std::error::Error for Crashed {}
 
-/// Performs one run, checks it, and writes all its files to the store. Combines [`run_and_check`] and
-/// [`CheckedRun::write_files`].
+/// Calls [`run_and_check`] for a run that nobody watches or controls.
 ///
 /// # Errors
 ///
 /// Returns the same errors as [`run_and_check`].
 pub fn perform_run(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<FinishedRun> {
-    Ok(run_and_check(spec, seed, verbosity, Output::Summary, None)?.write_files())
+    run_and_check(spec, seed, verbosity, Output::Summary, None, |_| {})
 }
 
-/// Performs one run and checks it. If `session` is given, users can watch and control the run. When this function
-/// returns, the store contains the verdict, the operations and the messages. A failure to write a file does not affect
-/// the verdict, and is reported in [`FinishedRun::write_errors`].
+/// Performs one run, checks it, and writes all its files to the store. If `session` is given, users can watch and
+/// control the run. `on_verdict` is called once the verdict is stored, before the report is written. A failure to write
+/// a file does not affect the verdict, and is reported in [`FinishedRun::write_errors`].
 ///
 /// Ctrl-C or SIGTERM ends the run early, and the history so far is still checked. A second signal stops the check too.
 /// This process then prints the verdict `unknown` in the format that `output` selects, and exits.
@@ -98,7 +97,8 @@ pub fn run_and_check(
     verbosity: Verbosity,
     output: Output,
     session: Option<LiveSession<'_>>,
-) -> Result<CheckedRun> {
+    on_verdict: impl FnOnce(&FinishedRun),
+) -> Result<FinishedRun> {
     let interrupts = Interrupts::watch()?;
     spec.session.cancellation.check()?;
     let program = spec.program()?;
@@ -149,7 +149,10 @@ pub fn run_and_check(
         "Run complete"
     });
     if outcome.failure.is_none() {
-        return Ok(run.check(Ended { outcome, host }, is_interrupted, console));
+        let mut finished = run.check(Ended { outcome, host }, is_interrupted, &mut console);
+        on_verdict(&finished);
+        run.write_report(&mut finished, console);
+        return Ok(finished);
     }
     if let Some(crash) = (outcome.failure.as_ref()).filter(|it| !is_fatal_to_all_runs(it)) {
         spec.monitor.publish(RunResult::from_failure(crash));
@@ -165,7 +168,7 @@ struct Ended {
     host: Box<dyn Host>,
 }
 
-/// A run that has a directory in the store, but no verdict yet.
+/// A run in progress, which holds its directory in the store until all files are written.
 struct StartedRun<'a> {
     spec: &'a TestSpec,
     seed: Seed,
@@ -276,7 +279,7 @@ impl StartedRun<'_> {
             console.info(&format!("The run aborted. {cause}"));
             // An endless loop takes seconds to detect, and CPU time decides when it is stopped.
             if !failure.is::<Hang>() {
-                verify_stored_replay(self.spec, self.seed, directory, &mut console);
+                verify_stored_replay(self.spec, self.seed, directory.path(), &mut console);
             }
         }
         self.write_errors
@@ -309,7 +312,7 @@ impl StartedRun<'_> {
     }
 
     /// Checks the history, explains a failure, and stores the verdict.
-    fn check(mut self, ended: Ended, is_interrupted: bool, mut console: Console) -> CheckedRun {
+    fn check(&mut self, ended: Ended, is_interrupted: bool, console: &mut Console) -> FinishedRun {
         let Ended { outcome, host } = ended;
         let unfinished = self.prepare_for_exit(is_interrupted);
         if is_interrupted {
@@ -336,37 +339,45 @@ impl StartedRun<'_> {
             *command = with_flag(command, "--deny-warnings");
         }
         let needs_explanation = evaluation::needs_explanation(&outcome, &results);
-        let mut checked_run = CheckedRun {
-            finished: FinishedRun {
-                workload: self.spec.workload.clone(),
-                results,
-                history: outcome.history,
-                record: self.record,
-                warnings: outcome.warnings,
-                recovery: outcome.recovery.ok(),
-                stacks,
-                write_errors: self.write_errors,
-                directory: self.directory.path().to_owned(),
-                is_interrupted,
-                denies_warnings: self.spec.config.deny_warnings,
-                is_report_pending: true,
-                messages: None,
-            },
-            directory: self.directory,
+        let mut run = FinishedRun {
+            workload: self.spec.workload.clone(),
+            results,
+            history: outcome.history,
+            record: self.record.clone(),
+            warnings: outcome.warnings,
+            recovery: outcome.recovery.ok(),
+            stacks,
+            write_errors: std::mem::take(&mut self.write_errors),
+            directory: self.directory.path().to_owned(),
+            is_interrupted,
+            denies_warnings: self.spec.config.deny_warnings,
+            is_report_pending: true,
             journal: outcome.journal,
             trace: None,
-            interrupts: self.interrupts,
-            cancellation: self.spec.session.cancellation.clone(),
-            monitor: self.spec.monitor.clone(),
-            console,
         };
         if needs_explanation {
-            checked_run.write_unexplained_failure();
+            if run.results.verdict() == Verdict::Invalid {
+                // The verdict must survive if the user quits during the explanation. `write_verdict` writes the same
+                // files again, and reports the errors.
+                self.interrupts
+                    .run_uninterrupted(|| run.try_write_results(&self.directory));
+            }
             self.spec.monitor.begin("looking for the cause");
-            explain_with_replays(&mut checked_run, self.plan);
+            explain_with_replays(&mut run, self.plan, console);
         }
-        checked_run.write_verdict();
-        checked_run
+        self.interrupts
+            .run_uninterrupted(|| run.write_verdict(&self.directory, console));
+        run
+    }
+
+    /// Writes the report, and then the results again, because they record whether each page was written.
+    fn write_report(self, run: &mut FinishedRun, mut console: Console) {
+        self.spec.monitor.begin("writing the report");
+        console.begin_writing(run.history.len());
+        run.write_report(&self.directory, &self.spec.session.cancellation);
+        self.interrupts
+            .run_uninterrupted(|| run.write_results(&self.directory));
+        console.clear_progress();
     }
 }
 

@@ -1,11 +1,13 @@
 //! Replays a failing simulated run, to check that it is deterministic and to test the suspected cause of its failure.
 
+use std::path::Path;
+
 use anyhow::{Error, Result};
 
 use super::console::Console;
-use super::{CheckedRun, is_fatal_to_all_runs};
+use super::{FinishedRun, is_fatal_to_all_runs};
 use crate::check::{Results, Verdict};
-use crate::report::{MESSAGES_FILE, RunDirectory};
+use crate::report::{MESSAGES_FILE, RunSummary, read_trace};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
 use crate::spec::{RunPlan, TestSpec};
@@ -95,8 +97,14 @@ fn compared_part(log: &[u8], count: u64) -> &[u8] {
     &log[..len]
 }
 
-/// Explains a run. If it was simulated, replays of `run_plan` test the causes that blame a fault.
-pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
+/// Explains the verdict or the stall of a run. If the run was simulated, replays with modified faults test the suspected
+/// causes of an anomaly. Those tests count only if a plain replay then finds no difference. The plain replay comes last,
+/// because the program's files can change at any time.
+pub fn explain_with_replays(run: &mut FinishedRun, run_plan: &RunPlan<'_>, console: &mut Console) {
+    let cancellation = &run_plan.test.session.cancellation;
+    if run.should_skip_messages(cancellation) {
+        return;
+    }
     let replay = |intervention, observer: &mut dyn Observer| {
         let plan = run_plan.replay_plan();
         plan.faults.borrow_mut().intervene(intervention);
@@ -109,12 +117,36 @@ pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
         messages_left: EXPERIMENT_MESSAGES,
     };
     let is_replayed = run_plan.test.config.is_simulated()
-        && !run.finished.is_interrupted
-        && run.finished.results.verdict() != Verdict::Valid;
-    run.explain(is_replayed.then_some(replayer), |directory, console| {
-        is_replayed
-            .then(|| verify_stored_replay(run_plan.test, run_plan.seed, directory, console))?
-    });
+        && !run.is_interrupted
+        && run.results.verdict() != Verdict::Valid;
+    let summary = RunSummary {
+        journal: Some(&run.journal),
+        warnings: &run.warnings,
+        ..RunSummary::of(&*run.workload, &run.record, &run.history)
+    };
+    let trace = read_trace(&run.directory, &summary, &mut run.write_errors);
+    let mut tested_results = None;
+    if is_replayed && run.results.has_workload_anomaly() && trace.complete_messages().is_some() {
+        console.info("Looking for the cause");
+        trace.test_causes_with(
+            &summary,
+            tested_results.insert(run.results.clone()),
+            replayer,
+        );
+    }
+    let difference = is_replayed
+        .then(|| verify_stored_replay(run_plan.test, run_plan.seed, &run.directory, console))
+        .flatten();
+    // A replay that was canceled refutes nothing.
+    if let Some(tested_results) = tested_results
+        && difference.is_none()
+        && cancellation.check().is_ok()
+    {
+        run.results = tested_results;
+    }
+    trace.explain_with_paths(&summary, &mut run.results);
+    run.warnings.extend(difference);
+    run.trace = Some(trace);
 }
 
 /// Replays a stored run. If the replay fails or differs from the stored run, prints a warning and also returns it. The
@@ -123,11 +155,11 @@ pub fn explain_with_replays(run: &mut CheckedRun, run_plan: &RunPlan<'_>) {
 pub fn verify_stored_replay(
     spec: &TestSpec,
     seed: Seed,
-    directory: &RunDirectory,
+    directory: &Path,
     console: &mut Console,
 ) -> Option<Warning> {
     console.info("Replaying the seed, to check that it starts with the same messages");
-    let difference = std::fs::read(directory.file(MESSAGES_FILE))
+    let difference = std::fs::read(directory.join(MESSAGES_FILE))
         .map_err(anyhow::Error::from)
         .and_then(|messages| find_replay_difference(spec, seed, &messages));
     let warning = replay_differs_warning(match difference {

@@ -41,7 +41,8 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         return Err(Interrupted.into());
     }
     Ok(with_bytes_if_assessed(result, spec, || {
-        finished_run.messages.or_else(|| {
+        let messages = finished_run.trace.and_then(|trace| trace.messages);
+        messages.or_else(|| {
             report::read_messages(&finished_run.directory, &finished_run.history).ok()?
         })
     }))

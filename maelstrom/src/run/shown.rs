@@ -6,14 +6,14 @@ use eddy_harness::stderr::eprint_line;
 use super::changed_program::find_failing_variation;
 use super::console::print;
 use super::{
-    CheckedRun, Crashed, FinishedRun, explain_simulation_only_failure, housekeeping,
-    result_from_error, run_and_check, shrink,
+    Crashed, FinishedRun, explain_simulation_only_failure, housekeeping, result_from_error,
+    run_and_check, shrink,
 };
 use crate::Workbench;
 use crate::check::Verdict;
 use crate::results::RunResult;
 use crate::seed::Seed;
-use crate::spec::{Reporting, TestSpec};
+use crate::spec::{Output, Reporting, TestSpec};
 
 /// Executes a run, stores its files and prints its results. If the user interrupts the run, the results are still
 /// printed, but without a verdict.
@@ -35,23 +35,42 @@ pub fn run_and_print(
         .map(|reduction| spec.reduced(&reduction));
     spec.monitor.restart();
     let spec = variation.as_ref().unwrap_or(spec);
-    let checked_run =
-        match run_and_check(spec, seed, reporting.verbosity(), reporting.output(), None) {
-            Err(crash) if crash.is::<Crashed>() => {
-                eprint_line(format_args!("eddy: {crash:#}"));
-                let result = result_from_error(spec, seed, &crash);
-                warn_if_simulator_is_at_fault(spec, seed, &result);
-                if reporting.shrink && spec.config.is_simulated() {
-                    shrink::shrink_simulated(spec, seed, reporting)?;
-                }
-                return Ok(result);
+    let output = reporting.output();
+    let (mut will_shrink, mut printed_error_count) = (false, None);
+    let on_verdict = |run: &FinishedRun| {
+        warn_if_simulator_is_at_fault(spec, seed, &run.to_result());
+        // Print any warning about disk usage now, because the verdict must be the last line of output.
+        housekeeping::warn_if_store_is_large();
+        will_shrink = reporting.shrink && can_shrink(spec, run);
+        // The report of a large run takes a while to write. Only the other formats wait, because they include its status.
+        if output == Output::Summary && !will_shrink {
+            run.print(output);
+            spec.monitor.status().unfinished = None;
+            printed_error_count = Some(run.write_errors.len());
+        }
+    };
+    let finished = match run_and_check(spec, seed, reporting.verbosity(), output, None, on_verdict)
+    {
+        Err(crash) if crash.is::<Crashed>() => {
+            eprint_line(format_args!("eddy: {crash:#}"));
+            let result = result_from_error(spec, seed, &crash);
+            warn_if_simulator_is_at_fault(spec, seed, &result);
+            if reporting.shrink && spec.config.is_simulated() {
+                shrink::shrink_simulated(spec, seed, reporting)?;
             }
-            checked_run => checked_run?,
-        };
-    warn_if_simulator_is_at_fault(spec, seed, &checked_run.finished_run().to_result());
-    // Print any warning about disk usage now, because the verdict must be the last line of output.
-    housekeeping::warn_if_store_is_large();
-    let finished = finish_run(spec, seed, checked_run, reporting, workbench)?;
+            return Ok(result);
+        }
+        finished => finished?,
+    };
+    if let Some(count) = printed_error_count {
+        for problem in &finished.write_errors[count..] {
+            print(&format!("warning: {problem}"));
+        }
+    } else if will_shrink {
+        shrink_and_print(spec, seed, &finished, reporting, workbench)?;
+    } else {
+        finished.print(output);
+    }
     let mut result = finished.to_result();
     if let Some(warnings) = &result.denied_warnings {
         eprint_line(format_args!(
@@ -75,26 +94,23 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
     }
 }
 
-/// Writes the files of a run and prints its results. If the run failed and `--shrink` is set, this function first
-/// searches for a smaller run that also fails. If the search succeeds, the smaller run's results are printed instead.
-fn finish_run(
+fn can_shrink(spec: &TestSpec, run: &FinishedRun) -> bool {
+    let has_failed = run.results.verdict() == Verdict::Invalid
+        || spec.config.is_simulated() && run.to_result().bug_warning().is_some();
+    has_failed && spec.session.cancellation.check().is_ok()
+}
+
+/// Searches for a smaller run that also fails, and prints its results. If there is none, prints those of `finished`.
+fn shrink_and_print(
     spec: &TestSpec,
     seed: Seed,
-    checked_run: CheckedRun,
+    finished: &FinishedRun,
     reporting: &Reporting,
     workbench: &Workbench,
-) -> Result<FinishedRun> {
+) -> Result<()> {
     let output = reporting.output();
-    let run = checked_run.finished_run();
-    let is_invalid = run.results.verdict() == Verdict::Invalid;
-    let has_bug = run.to_result().bug_warning().is_some();
-    let can_shrink = is_invalid || has_bug && spec.config.is_simulated();
-    if !(reporting.shrink && can_shrink) || spec.session.cancellation.check().is_err() {
-        return Ok(checked_run.print_and_write_files(output));
-    }
-    let finished = checked_run.write_files();
     let directory = finished.directory.display();
-    let problem = if is_invalid {
+    let problem = if finished.results.verdict() == Verdict::Invalid {
         "is invalid"
     } else {
         "shows a bug"
@@ -102,11 +118,10 @@ fn finish_run(
     print(&format!("The run {problem}. Its files are in {directory}"));
     if !spec.config.is_simulated() {
         let smallest =
-            shrink::shrink_real_time(spec, seed, &finished, reporting.shrink_for, workbench);
-        smallest.as_ref().unwrap_or(&finished).print(output);
+            shrink::shrink_real_time(spec, seed, finished, reporting.shrink_for, workbench);
+        smallest.as_ref().unwrap_or(finished).print(output);
     } else if !shrink::shrink_simulated(spec, seed, reporting)? {
-        // `shrink_simulated` found no smaller run to print, so print the original run.
         finished.print(output);
     }
-    Ok(finished)
+    Ok(())
 }

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use super::FinishedRun;
 use super::as_maelstrom;
 use super::console::print;
 use super::warnings::summarize_by_kind;
-use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Breach, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::results::{Disagreement, RunResult, evidence_lines, format_handler_problems};
@@ -89,27 +89,6 @@ impl FinishedRun {
             disagreement: None,
         };
         summary.print(output, || self.to_json());
-    }
-}
-
-impl CheckedRun {
-    /// Prints the results of the run and writes its files. With `Output::Summary`, printing comes first, because
-    /// writing the files of a large run takes a while. With the other output formats, the files come first, because
-    /// writing them adds data to the results.
-    pub fn print_and_write_files(self, output: Output) -> FinishedRun {
-        if output != Output::Summary {
-            let finished = self.write_files();
-            finished.print(output);
-            return finished;
-        }
-        self.finished_run().print(output);
-        self.monitor.status().unfinished = None;
-        let printed_error_count = self.finished_run().write_errors.len();
-        let finished = self.write_files();
-        for problem in &finished.write_errors[printed_error_count..] {
-            print(&format!("warning: {problem}"));
-        }
-        finished
     }
 }
 
