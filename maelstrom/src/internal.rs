@@ -1,10 +1,11 @@
 //! Internal items that are public only for Eddy's own benchmarks and tests. These items may change without notice, so
 //! other crates should not use them.
 
-pub use crate::report::{RunSummary, write};
+pub use crate::report::write;
 pub use crate::results::{Reference, ReferenceRun};
 pub use crate::scheduler::{reference_run, reference_seeds};
 pub use eddy_harness::host::{Command, ProcessHost};
 pub use eddy_harness::net::{MessageLog, Recording};
 pub use eddy_harness::observer::NoopObserver;
 pub use eddy_harness::phases::{Outcome, Plan, run};
+pub use eddy_harness::store::RunSummary;

@@ -50,6 +50,7 @@ mod run;
 mod scheduler;
 mod session;
 mod spec;
+mod stored;
 mod suite;
 mod table;
 mod views;

@@ -5,11 +5,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use clap::Args;
 use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::RunDirectory;
 
 use super::console::print;
 use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
-use crate::report::{BuildComparison, Comparison, RunDirectory, Subject, find_runs};
+use crate::report::{BuildComparison, Comparison};
+use crate::stored::{Subject, find_runs};
 
 const EXAMPLES: &str = "\
 Examples:

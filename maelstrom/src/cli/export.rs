@@ -13,12 +13,12 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::{Args, ValueEnum};
 use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::RunDirectory;
 use eddy_harness::terminal::print_lines;
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};
 use crate::history::Operation;
-use crate::report::RunDirectory;
 
 #[derive(Args)]
 pub(super) struct ExportOptions {

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
+use eddy_harness::store::RunDirectory;
 
 use super::console::{missing_store_message, print};
 use super::usage_error;
-use crate::report::{RunDirectory, find_runs};
-use crate::results::StoredRun;
+use crate::stored::{StoredRun, find_runs};
 use crate::views::list;
 
 #[derive(Args)]

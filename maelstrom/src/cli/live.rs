@@ -16,7 +16,6 @@ use super::usage_error;
 use crate::Workbench;
 use crate::live::Live;
 use crate::net::{Body, body_text};
-use crate::report::RunDirectory;
 use crate::run::{LiveSession, run_and_check};
 use crate::spec::values::{Concurrency, parse_interval};
 use crate::spec::{
@@ -24,6 +23,7 @@ use crate::spec::{
 };
 use crate::workload::DataModel;
 use eddy_harness::phases::RecordedPrefix;
+use eddy_harness::store::RunDirectory;
 
 /// The text that `eddy live --help` prints after the options.
 pub(super) const EXAMPLES: &str = "\

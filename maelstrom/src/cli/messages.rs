@@ -7,17 +7,16 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use clap::Args;
 use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::{MESSAGES_FILE, RunDirectory};
 use eddy_harness::terminal::print_lines;
 use eddy_harness::text::shortened;
-use eddy_harness::trace::{LogLine, RecoveryRecord, StateLog};
+use eddy_harness::trace::{LogLine, MessageRow, MessageTable, RecoveryRecord, StateLog};
 
 use super::console::stale_link_warning;
 use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::net::Fate;
-use crate::report::{
-    MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_message_log, read_messages,
-};
+use crate::stored::{read_message_log, read_messages};
 use crate::table::LINE_WIDTH;
 use crate::views::messages::{Entry, delivery_status, micros_to_secs};
 

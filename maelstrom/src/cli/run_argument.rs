@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::{INTERRUPTED_REASON, RunDirectory, RunState};
 
 use super::usage_error;
-use crate::report::{RunDirectory, RunState, find_runs, runs_within};
-use crate::results::{INTERRUPTED_REASON, StoredRun};
 use crate::spec::{SuiteTag, own_program_name};
+use crate::stored::{StoredRun, find_runs, runs_within};
 use crate::suite::Suite;
 
 /// The store in which a command without `--store` looks up names.

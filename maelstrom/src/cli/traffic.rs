@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use eddy_harness::store::NET_JOURNAL;
+use eddy_harness::store::{INTERRUPTED_REASON, MESSAGES_FILE, NET_JOURNAL, RunDirectory, RunState};
 use eddy_inspect::traffic::Traffic;
 
 use super::console::print;
@@ -12,8 +12,8 @@ use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
-use crate::results::{INTERRUPTED_REASON, MachineLoad, StoredRun};
+use crate::results::MachineLoad;
+use crate::stored::{StoredRun, read_messages};
 use crate::views::traffic::Report;
 
 const EXAMPLES: &str = "\

@@ -7,15 +7,16 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use eddy_harness::store::{RunDirectory, RunRecord};
 use eddy_harness::text::{rounded, shortened};
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
-use super::runs::is_run;
-use super::{BuildComparison, Measurement, RunDirectory, RunRecord, page};
+use super::{BuildComparison, page};
 use crate::history::History;
-use crate::results::{Assessment, Metric, StoredRun};
+use crate::results::{Assessment, Metric};
 use crate::spec::{SuiteTag, displayed_options};
+use crate::stored::{Measurement, StoredRun, is_run};
 use crate::table::{Table, align_columns, wrap_text};
 
 /// The latency quantiles to compare, with their labels.

@@ -11,17 +11,14 @@ mod warnings;
 
 use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::explanation::Explanation;
-use eddy_harness::store::{LOGS_FILE, RECOVERY_FILE, STACKS_DIRECTORY, value_at};
+use eddy_harness::store::{LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, STACKS_DIRECTORY, value_at};
 use eddy_harness::text::rounded;
 use eddy_harness::trace::latencies as latency_chart;
 use maud::{Markup, PreEscaped, html};
 
 use self::answer::Answer;
 use super::links::Links;
-use super::{
-    MESSAGES_FILE, PageInputs, RunDirectory, RunSummary, anomalies, charts, explanation, modules,
-    page,
-};
+use super::{PageInputs, RunDirectory, RunSummary, anomalies, charts, explanation, modules, page};
 use crate::check::{Results, Verdict};
 use crate::edn::{Float, Value};
 use crate::history::History;

@@ -9,10 +9,9 @@ use std::collections::BTreeSet;
 
 use eddy_harness::svg::Svg;
 use eddy_harness::text::shortened;
-use eddy_harness::trace::{EndpointRole, role};
+use eddy_harness::trace::{EndpointRole, MessageRow, MessageTable, role};
 use eddy_inspect::drawing::space_time::{Lanes, OnLane, TimeAxis, cross};
 
-use super::{MessageRow, MessageTable};
 use crate::net::Fate;
 
 /// The maximum number of messages to draw. Browsers open a diagram of this size quickly. To see all messages, users can

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use eddy_harness::trace::MessageTable;
 use maud::{Markup, html};
 
 use crate::check::references::{Part, parts};
 use crate::history::History;
-use crate::report::MessageTable;
 
 /// When the user clicks a time, `messages.html` shows a window around that time. The window extends this many seconds
 /// in each direction.

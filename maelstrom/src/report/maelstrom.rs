@@ -4,9 +4,10 @@
 use std::fs;
 
 use anyhow::{Context, Result, anyhow};
+use eddy_harness::store::{RunDirectory, RunState, RunSummary};
 
-use super::{RunDirectory, RunState, RunSummary, write_pages};
-use crate::results::{Analysis, read_record};
+use super::write_pages;
+use crate::stored::{Analysis, read_record};
 use crate::workload::Workload;
 
 /// Both Maelstrom and Eddy write files with these names. To avoid overwriting Maelstrom's files, Eddy first renames

@@ -34,7 +34,6 @@ pub(crate) mod modules;
 pub(crate) mod page;
 mod plot;
 mod rate;
-mod runs;
 mod timeline;
 
 use std::collections::BTreeSet;
@@ -46,25 +45,20 @@ use anyhow::{Context, Result};
 
 pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
-pub use builds::{BuildComparison, Measurement, Subject, append_to_metrics_log};
+pub use builds::BuildComparison;
 pub use compare::Comparison;
 use eddy_harness::explanation::Explanation;
-use eddy_harness::store::NET_JOURNAL;
-pub use eddy_harness::store::{
-    LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunState, RunSummary,
-};
+use eddy_harness::store::{NET_JOURNAL, RunDirectory, RunSummary};
 use eddy_harness::trace::{FaultInterval, Phase, fault_intervals};
-pub use eddy_harness::trace::{MessageRow, MessageTable};
 use eddy_inspect::recording::Recording;
 pub use maelstrom::write_maelstrom_report;
 pub(crate) use messages::render_player_page;
-pub use runs::{find_runs, runs_within};
 
 use self::latency::Timings;
 use self::links::Links;
 use crate::check::Results;
 use crate::edn::Value;
-pub use crate::results::{read_message_log, read_messages, read_trace};
+use crate::stored::read_trace;
 use eddy_harness::evaluation::RunTrace;
 
 /// The data from which all pages of a run are rendered.

@@ -1,11 +1,10 @@
 //! Adds the explanation of a run to its result.
 
-use eddy_harness::ending::proofs;
 use eddy_harness::explanation::{Evidence, Explanation};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::warning::Warning;
 
-use super::{Analysis, RunResult};
+use super::RunResult;
 use crate::check::{Results, Verdict};
 use crate::history::History;
 
@@ -54,48 +53,6 @@ impl RunResult {
             evidence,
             stacks: stack_lines,
             ..RunResult::from_results(results, history, warnings)
-        }
-    }
-
-    /// Adds Eddy's analysis to the result of a Maelstrom run. The verdict and the metrics remain Maelstrom's.
-    pub fn explained_by(self, analysis: &Analysis) -> RunResult {
-        let Analysis {
-            results,
-            history,
-            warnings,
-            disagreement,
-            ..
-        } = analysis;
-        let Some(verdict) = self.verdict() else {
-            return self;
-        };
-        let mut result = RunResult::with_evidence(results, history, warnings, &Stacks::default());
-        let mut remarks = Vec::new();
-        // The reason for a failed run begins with the breach anyway.
-        if verdict == Verdict::Valid && proofs(warnings).next().is_none() {
-            remarks.extend(results.breach().map(|breach| breach.headline.clone()));
-            remarks.extend(result.aside.take());
-        }
-        if let Some(disagreement) = disagreement {
-            remarks.push(disagreement.to_string());
-            if verdict == Verdict::Valid && !results.is_explained_by_breach() {
-                remarks.extend(result.problem());
-            }
-            // Eddy's findings must not overrule Maelstrom's verdict.
-            (result.anomalies, result.is_valid_in_eddy) = (self.anomalies, false);
-            if verdict == Verdict::Valid || results.verdict() == Verdict::Valid {
-                (result.explanation, result.main_reason) = (self.explanation, self.main_reason);
-                result.summary = None;
-            }
-        }
-        remarks.extend(analysis.problems.iter().map(|it| format!("Note: {it}.")));
-        RunResult {
-            metrics: self.metrics,
-            operations: self.operations,
-            replay_command: self.replay_command,
-            directory: self.directory,
-            aside: (!remarks.is_empty()).then(|| remarks.join(" ")),
-            ..result
         }
     }
 }

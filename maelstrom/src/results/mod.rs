@@ -7,40 +7,27 @@
 //! a requirement of one of Fly.io's challenges. A *goal* is set by the suite's author. An assessment considers only the
 //! limits. A [`SuiteResult`], which holds the runs of one suite, also checks the goals.
 
-mod analysis;
 mod assessment;
 mod bench;
 mod bytes;
-mod disagreement;
 mod evidence;
 mod handler_problems;
 mod load;
-mod messages;
 mod recovery;
 mod reference;
 mod run;
-mod stored;
-mod stored_text;
 mod suite;
 mod targets;
 
-pub use analysis::{Analysis, Source};
 pub use assessment::Assessment;
 pub use bench::Bench;
 pub use bytes::{MISSING_BYTES_NOTE, bytes_per_op, measure_bytes_per_op};
-pub use disagreement::Disagreement;
 pub use eddy_harness::metrics::{Metric, Metrics};
-pub use eddy_harness::store::INTERRUPTED_REASON;
 pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
-pub use messages::{read_message_log, read_messages, read_trace};
 pub use reference::{Reference, ReferenceRun};
 pub use run::{RunResult, count_mismatches, first_statement, is_valid_in_eddy};
-pub use stored::{
-    MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status, read_record,
-};
-pub use stored_text::description_without_seed;
 pub use suite::{SuiteResult, low_rate};
 pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,

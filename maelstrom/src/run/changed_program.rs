@@ -17,13 +17,14 @@ use std::path::Path;
 use anyhow::Result;
 use eddy_harness::host::Interrupts;
 use eddy_harness::progress::print_above;
+use eddy_harness::store::RunDirectory;
 
 use super::run_in_memory;
-use crate::report::{RunDirectory, find_runs};
-use crate::results::{RunResult, StoredRun};
+use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::simulation::{Reduction, find_on_all_cores};
 use crate::spec::{TestSpec, command_line};
+use crate::stored::{StoredRun, find_runs};
 
 /// The number of variations to try. A variation is a run with the same requests and faults, in which the nodes get
 /// different random numbers. If a bug affects one run in ten, this many variations find it with 99% probability.

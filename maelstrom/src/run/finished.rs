@@ -6,13 +6,15 @@ use super::console::Console;
 use crate::check::Results;
 use crate::history::History;
 use crate::net::Journal;
-use crate::report::{self, RunDirectory, RunRecord, RunSummary};
+use crate::report;
 use crate::spec::own_program_name;
+use crate::stored::read_trace;
 use crate::workload::AnyWorkload;
 use eddy_harness::evaluation::{DrawPages, RunTrace, RunWriter};
 use eddy_harness::host::{CancelReason, Cancellation};
 use eddy_harness::phases::Recovery;
 use eddy_harness::stacks::Stacks;
+use eddy_harness::store::{RunDirectory, RunRecord, RunSummary};
 use eddy_harness::warning::Warning;
 
 /// After a signal, the explanation and the report of a run with more messages than this are left out. Reading and
@@ -129,7 +131,7 @@ impl FinishedRun {
             record: Some(&self.record),
             draw_pages: Some(report::write_pages),
         };
-        let read_trace = |problems: &mut Vec<String>| match self.trace.take() {
+        let take_trace = |problems: &mut Vec<String>| match self.trace.take() {
             Some(trace) => trace,
             None if skips_messages => {
                 let path = directory.path().display();
@@ -139,10 +141,10 @@ impl FinishedRun {
                 ));
                 RunTrace::read(directory, Ok(None), None, problems)
             }
-            None => report::read_trace(directory.path(), &run, problems),
+            None => read_trace(directory.path(), &run, problems),
         };
         let (trace, write_errors) =
-            writer.write_history_and_report_keeping_trace(read_trace, &mut self.results);
+            writer.write_history_and_report_keeping_trace(take_trace, &mut self.results);
         self.write_errors.extend(write_errors);
         // After a write error, the messages may be incomplete.
         self.trace = self.write_errors.is_empty().then_some(trace);

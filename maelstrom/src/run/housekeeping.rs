@@ -10,9 +10,8 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
 use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::RunDirectory;
 use walkdir::WalkDir;
-
-use crate::report::RunDirectory;
 
 const STORE: &str = "store";
 

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use eddy_harness::store::warnings_for_failed_writes;
+use eddy_harness::store::{RunDirectory, RunRecord, RunSummary, warnings_for_failed_writes};
 
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
@@ -13,7 +13,7 @@ use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_r
 use super::{Discarded, FinishedRun, Unfinished, housekeeping, is_fatal_to_all_runs};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
-use crate::report::{self, RunDirectory, RunRecord, RunSummary};
+use crate::report;
 use crate::results::{MachineLoad, Metrics, RunResult, first_statement, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{

@@ -5,13 +5,12 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use eddy_harness::store::warnings_for_failed_writes;
+use eddy_harness::store::{LineStream, MESSAGES_FILE, RunDirectory, warnings_for_failed_writes};
 
 use super::console::Console;
 use crate::history::Operation;
 use crate::live::Reporter;
 use crate::net::MessageLog;
-use crate::report::{LineStream, MESSAGES_FILE, RunDirectory};
 use crate::spec::{TestSpec, Verbosity};
 use crate::steering::ScheduledCommand;
 use eddy_harness::observer::{Event, Observer, Transit};

@@ -7,14 +7,15 @@ use anyhow::{Error, Result};
 use super::console::Console;
 use super::{FinishedRun, is_fatal_to_all_runs};
 use crate::check::{Results, Verdict};
-use crate::report::{MESSAGES_FILE, RunSummary, read_trace};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
 use crate::spec::{RunPlan, TestSpec};
+use crate::stored::read_trace;
 use eddy_harness::ending::Ending;
 use eddy_harness::explanation::Replayer;
 use eddy_harness::host::Interrupted;
 use eddy_harness::observer::{Event, Observer};
+use eddy_harness::store::{MESSAGES_FILE, RunSummary};
 
 /// The number of messages that a replay must reproduce. This covers a typical run of challenge 3c, and about three
 /// seconds of challenges 5 and 6. A program that is not deterministic usually differs much earlier, and a complete

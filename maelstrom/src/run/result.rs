@@ -8,6 +8,7 @@ use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
+use eddy_harness::trace::MessageTable;
 use eddy_supervised_host::CannotSimulate;
 
 use super::replay::{fails_only_by_warning, find_replay_difference, replay_differs_warning};
@@ -15,11 +16,12 @@ use super::warnings::summarize_by_kind;
 use super::{Crashed, FinishedRun, perform_run};
 use crate::check::{Results, Verdict};
 use crate::history::History;
-use crate::report::{self, MessageTable};
+use crate::report;
 use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, build_record, command_line, with_flag};
+use crate::stored::read_messages;
 use crate::table::wrap_text;
 
 /// Performs a run and writes it to the store.
@@ -42,9 +44,7 @@ pub fn run_and_store(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     }
     Ok(with_bytes_if_assessed(result, spec, || {
         let messages = finished_run.trace.and_then(|trace| trace.messages);
-        messages.or_else(|| {
-            report::read_messages(&finished_run.directory, &finished_run.history).ok()?
-        })
+        messages.or_else(|| read_messages(&finished_run.directory, &finished_run.history).ok()?)
     }))
 }
 

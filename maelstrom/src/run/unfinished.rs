@@ -4,13 +4,13 @@ use std::fs;
 use std::path::PathBuf;
 
 use eddy_harness::host::Interrupts;
+use eddy_harness::store::{RunDirectory, RunRecord};
 use serde_json::Value as Json;
 
 use super::console::print;
 use super::summary::verdict_line;
 use crate::check::Verdict;
 use crate::exit::EXIT_CRASH;
-use crate::report::{RunDirectory, RunRecord};
 use crate::spec::{Output, own_program_name};
 
 /// A run in the store whose verdict has not been printed.

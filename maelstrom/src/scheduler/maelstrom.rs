@@ -32,18 +32,18 @@ use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{
-    MAELSTROM_STORE, MaelstromFailure, RunDirectory, RunState, create_in_store,
+    INTERRUPTED_REASON, MAELSTROM_STORE, MaelstromFailure, RunDirectory, RunState, create_in_store,
     warnings_for_failed_writes,
 };
 
 use crate::history::History;
-use crate::report::{find_runs, write_maelstrom_report};
-use crate::results::{
-    Analysis, INTERRUPTED_REASON, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, MachineLoad,
-    RunResult, Source, StoredRun,
-};
+use crate::report::write_maelstrom_report;
+use crate::results::{MachineLoad, RunResult};
 use crate::run::housekeeping;
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
+use crate::stored::{
+    Analysis, MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, Source, StoredRun, find_runs,
+};
 
 pub(super) use data_dir::DataDir;
 pub(super) use estimate::Estimate;

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use eddy_harness::host::CancelReason;
+use eddy_harness::store::RunRecord;
 
 use super::{Job, Purpose, Storage};
-use crate::report::{Measurement, RunRecord, append_to_metrics_log};
 use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 use crate::session::{Monitor, Session};
 use crate::spec::{RunPlan, TestSpec, build_record};
+use crate::stored::{Measurement, append_to_metrics_log};
 
 /// The runs of one test, one per seed. Several jobs share a series if they run the same test and differ only in their
 /// performance targets.

@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use eddy_harness::store::RunRecord;
 use serde_json::{Value as Json, json};
 
-use crate::report::RunRecord;
-use crate::results::{Metric, StoredRun, exported_status, format_metric_or_dash};
+use crate::results::{Metric, format_metric_or_dash};
 use crate::spec::SuiteTag;
+use crate::stored::{StoredRun, exported_status};
 use crate::table::Table;
 
 /// Formats the runs as a table with one row per run. A failed run's row is followed by the cause of the failure.

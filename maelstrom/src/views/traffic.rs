@@ -3,11 +3,11 @@
 //! If the workload spreads values through the cluster, as `broadcast` does, the report also shows how they spread. The
 //! *slowest value* is the value that took longest to spread, and the *slowest path* is the route that it took.
 
+use eddy_harness::store::RunRecord;
 use eddy_harness::text::{counted, shortened};
 use eddy_inspect::traffic::{Advice, Path as ValuePath, Traffic, Untraceable, ValueStats, advise};
 use serde_json::{Value as Json, json};
 
-use crate::report::RunRecord;
 use crate::results::{MachineLoad, Metric, Reference};
 use crate::spec::SuiteTag;
 use crate::suite::{HARDENED_STRATEGY, Suite};

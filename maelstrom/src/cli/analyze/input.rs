@@ -1,14 +1,14 @@
 //! Resolves the input of `eddy analyze`, which is either a stored run or a history file.
 
+use eddy_harness::store::{INTERRUPTED_REASON, RunDirectory, RunRecord, RunState};
 use std::path::{Path, PathBuf};
 
 use super::AnalyzeOptions;
 use crate::Workbench;
 use crate::cli::console::missing_store_message;
 use crate::cli::run_argument;
-use crate::report::{RunDirectory, RunRecord, RunState, find_runs};
-use crate::results::{INTERRUPTED_REASON, Source, read_record};
 use crate::scheduler::with_installed_launcher;
+use crate::stored::{Source, find_runs, read_record};
 use crate::workload::{AnyWorkload, Settings};
 
 /// The files in a run directory that users may mistake for a history file. `eddy analyze` cannot read any of them.

@@ -19,15 +19,17 @@ use super::usage_error;
 use crate::Workbench;
 use crate::check::Availability;
 use crate::history;
-use crate::report::{self, MESSAGES_FILE, RunDirectory, RunSummary};
-use crate::results::{Analysis, MachineLoad};
+use crate::report;
+use crate::results::MachineLoad;
 use crate::run::ConsoleSummary;
 use crate::spec::{Output, SuiteTag};
+use crate::stored::Analysis;
 use crate::workload::Decoder;
 use eddy_harness::evaluation::RunWriter;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{
-    LOGS_FILE, RECOVERY_FILE, STACKS_FILE, STATES_FILE, warnings_for_failed_writes,
+    LOGS_FILE, MESSAGES_FILE, RECOVERY_FILE, RunDirectory, RunSummary, STACKS_FILE, STATES_FILE,
+    warnings_for_failed_writes,
 };
 
 #[derive(Args)]

@@ -6,12 +6,13 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use eddy_harness::store::{MESSAGES_FILE, RunDirectory};
 use eddy_harness::trace::fault_intervals;
 use eddy_inspect::recording::Recording;
 
 use crate::report::links::Links;
-use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timeline};
-use crate::report::{modules, nodes_with_logs, read_message_log};
+use crate::report::{contradictions, messages, modules, nodes_with_logs, timeline};
+use crate::stored::read_message_log;
 use crate::workload::Workloads;
 
 /// Returns the regenerated HTML for a stored page, or `None` if the page is up to date or cannot be regenerated.

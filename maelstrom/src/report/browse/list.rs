@@ -1,10 +1,10 @@
 //! Renders the web page that lists the stored runs.
 
+use eddy_harness::store::RunRecord;
 use eddy_harness::text::rounded;
 use maud::{Markup, html};
 
 use super::run::ListedRun;
-use crate::report::RunRecord;
 use crate::report::modules::{self, Module};
 use crate::report::page::badge;
 use crate::results::{Metric, format_metric_value};

@@ -10,11 +10,9 @@ use std::time::SystemTime;
 
 use jiff::civil::DateTime;
 
-use eddy_harness::store::MAELSTROM_STORE;
+use eddy_harness::store::{MAELSTROM_STORE, RunDirectory};
 
-use crate::report::RunDirectory;
-use crate::report::runs::{find_runs, is_run};
-use crate::results::{StoredRun, description_without_seed};
+use crate::stored::{StoredRun, description_without_seed, find_runs, is_run};
 
 /// A stored run and its path.
 #[derive(Clone, Debug)]

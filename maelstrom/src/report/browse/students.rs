@@ -14,8 +14,9 @@ use maud::{Markup, html};
 
 use super::run::ListedRun;
 use crate::report::page::{badge, percent_encode};
-use crate::results::{Bench, SuiteResult, exported_status};
+use crate::results::{Bench, SuiteResult};
 use crate::spec::{Conditions, OfficialTest};
+use crate::stored::exported_status;
 use crate::suite::Suite;
 use crate::table::Table;
 
@@ -264,8 +265,9 @@ pub(super) fn to_csv(runs: &[ListedRun], tests: &[OfficialTest]) -> String {
 mod tests {
     use super::*;
     use crate::history::History;
-    use crate::report::RunRecord;
-    use crate::results::{Metrics, RunResult, StoredRun};
+    use crate::results::{Metrics, RunResult};
+    use crate::stored::StoredRun;
+    use eddy_harness::store::RunRecord;
     use eddy_harness::warning::{Warning, WarningKind};
 
     fn record(label: &str, node_count: usize) -> RunRecord {

@@ -4,11 +4,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::measurement::{Measurement, Status, test_options};
-use crate::report::RunRecord;
+use eddy_harness::store::RunRecord;
+
 use crate::results::{Bench, MachineLoad, Metric, low_rate};
 use crate::session::Files;
 use crate::spec::{SuiteTag, displayed_options, own_program_name, shell_quote};
+use crate::stored::{Measurement, Status, test_options};
 use crate::suite::Suite;
 
 /// The options that change a run although its record has them only in the command.

@@ -3,8 +3,6 @@
 
 mod build;
 mod contrast;
-mod log;
-mod measurement;
 mod output;
 mod plot;
 mod statistics;
@@ -15,14 +13,13 @@ mod wording;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-pub use log::{Subject, append_to_metrics_log};
-pub use measurement::Measurement;
+use eddy_harness::store::RunRecord;
 
 use self::build::{Build, conditions_of};
 use self::contrast::{Change, Contrast, Doubt, Finding};
-use crate::report::RunRecord;
 use crate::results::{Bench, Metric, SuiteResult, bytes_per_op};
 use crate::spec::SuiteTag;
+use crate::stored::{Measurement, Subject, finished_runs};
 use crate::suite::Suite;
 
 const PREVIOUS: &str = "previous";
@@ -79,7 +76,7 @@ impl BuildComparison {
     pub fn of_tests<'a>(store: &Path, names: &[&'a str]) -> Result<BuildComparison, &'a str> {
         let latest_build = |name: &&'a str| {
             let subject = Subject::Test((*name).to_owned());
-            let runs = log::finished_runs(store, &|_, record, tags| subject.includes(record, tags));
+            let runs = finished_runs(store, &|_, record, tags| subject.includes(record, tags));
             let build = Build::group(runs).into_iter().next().ok_or(*name)?;
             Ok(Build {
                 label: (*name).to_owned(),
@@ -276,11 +273,11 @@ fn candidate_builds(
     store: &Path,
     is_member: impl Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
 ) -> Vec<Build> {
-    let Some(newest) = log::finished_runs(store, &is_member).into_iter().next() else {
+    let Some(newest) = finished_runs(store, &is_member).into_iter().next() else {
         return Vec::new();
     };
     let conditions = conditions_of(&newest.record);
-    let runs = log::finished_runs(store, &|bench, record, tags| {
+    let runs = finished_runs(store, &|bench, record, tags| {
         is_member(bench, record, tags)
             || bench == newest.bench && conditions_of(record) == conditions
     });

@@ -8,13 +8,13 @@ use broadcast::{Broadcast, Windows};
 use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
-use super::measurement::Status;
 use super::*;
 use crate::results::{MachineLoad, Metrics, RunResult};
 use crate::scheduler::reference_seeds;
 use crate::seed::Seed;
 use crate::simulation::Run;
 use crate::spec::{RunPlan, TestSpec};
+use crate::stored::{Status, append_to_metrics_log};
 
 /// Returns a run of the build `stamp`, in a broadcast test with 2,000 operations.
 fn measurement(result: &RunResult, bench: Bench, stamp: &str, seed: u64) -> Measurement {

@@ -7,9 +7,9 @@ use eddy_harness::text::{counted, list, rounded};
 use super::BuildComparison;
 use super::build::Build;
 use super::contrast::{Change, Contrast, Doubt, Finding, is_latency, ratio};
-use super::measurement::Status;
 use super::statistics::mean;
 use crate::results::{Bench, MISSING_BYTES_NOTE, Metric, bytes_per_op, format_metric_value};
+use crate::stored::Status;
 
 /// Request rates are mentioned if they differ by more than this factor, which is the threshold for messages.
 const NOTABLE_RATE_RATIO: f64 = 1.03;

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use eddy_harness::ending::Ending;
-use eddy_harness::store::NET_JOURNAL;
+use eddy_harness::store::{NET_JOURNAL, RunDirectory, RunSummary};
 use maud::{Markup, html};
 
 use crate::check::Results;
-use crate::report::{RunDirectory, RunSummary, page};
+use crate::report::page;
 use crate::results::{
     Bench, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult, format_bound,
     format_metric_or_dash, is_valid_in_eddy, lost_value_count,

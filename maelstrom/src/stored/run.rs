@@ -1,4 +1,4 @@
-//! Reads the stored results of runs that Eddy or Maelstrom performed.
+//! Reads the parameters, the state and the result of one stored run.
 
 use std::fs;
 use std::path::Path;
@@ -9,11 +9,10 @@ use eddy_harness::store::{
     value_at,
 };
 
-use super::{
-    Analysis, Metric, Metrics, RunResult, Source, count_mismatches, is_valid_in_eddy, stored_text,
-};
+use super::{Analysis, Source, text};
 use crate::edn::Value;
 use crate::history::History;
+use crate::results::{Metric, Metrics, RunResult, count_mismatches, is_valid_in_eddy};
 use crate::spec::SuiteTag;
 use crate::workload::{Settings, Workloads};
 
@@ -110,7 +109,7 @@ impl StoredRun {
             is_interrupted: lookup("interrupted").is_some()
                 || state == RunState::Aborted(INTERRUPTED_REASON.to_owned()),
             result: result.map(|result| RunResult {
-                main_reason: result.explanation.as_deref().map(stored_text::main_reason),
+                main_reason: result.explanation.as_deref().map(text::main_reason),
                 seed: record.as_ref().and_then(RunRecord::known_seed),
                 replay_command: record.as_ref().and_then(|record| record.command.clone()),
                 directory: Some(directory.path().to_owned()),

@@ -1,11 +1,9 @@
-//! Finds the runs in a store. A *store* is the directory where Eddy saves runs, each in a subdirectory `WORKLOAD/TIME`.
+//! Finds the runs in a store. Each run is in a subdirectory `WORKLOAD/TIME`.
 
 use std::path::{Path, PathBuf};
 
-use eddy_harness::store::{MAELSTROM_STORE, is_copied_link};
+use eddy_harness::store::{MAELSTROM_STORE, RunDirectory, is_copied_link};
 use walkdir::{DirEntry, WalkDir};
-
-use super::RunDirectory;
 
 /// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns an empty list if `store` is
 /// itself the directory of a run.
@@ -53,7 +51,7 @@ pub fn runs_within(directory: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns whether a directory contains a run.
-pub(super) fn is_run(path: &Path) -> bool {
+pub fn is_run(path: &Path) -> bool {
     let marker_files = ["test.json", "eddy.log", "jepsen.log"];
     RunDirectory::open(path).has_history()
         || marker_files.iter().any(|name| path.join(name).is_file())

@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use eddy_harness::ending::Ending;
-use eddy_harness::store::MaelstromFailure;
+use eddy_harness::store::{MaelstromFailure, RunDirectory, RunRecord};
 use jiff::ZonedDateTime;
 use serde::{Deserialize, Serialize};
 
-use crate::report::{RunDirectory, RunRecord, read_messages};
+use super::{StoredRun, read_messages};
 use crate::results::{
-    Bench, MachineLoad, Metric, RunResult, StoredRun, bytes_per_op, lost_value_count,
-    measure_bytes_per_op,
+    Bench, MachineLoad, Metric, RunResult, bytes_per_op, lost_value_count, measure_bytes_per_op,
 };
 use crate::spec::SuiteTag;
 
@@ -32,22 +31,22 @@ pub enum Status {
 #[serde(rename_all = "kebab-case")]
 pub struct Measurement {
     /// The time of the run, in the format of the name of a run's directory.
-    pub(super) time: String,
-    pub(super) bench: Bench,
-    pub(super) status: Status,
+    pub time: String,
+    pub bench: Bench,
+    pub status: Status,
     /// The value of each metric, by its name.
-    pub(super) metrics: BTreeMap<String, f64>,
+    pub metrics: BTreeMap<String, f64>,
     /// Why the run failed, in the words of its own result.
-    pub(super) reason: Option<String>,
+    pub reason: Option<String>,
     /// What else went wrong; see [`RunResult::aside`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) aside: Option<String>,
-    pub(super) operations: usize,
-    pub(super) load: Option<MachineLoad>,
+    pub aside: Option<String>,
+    pub operations: usize,
+    pub load: Option<MachineLoad>,
     /// The directory of the run, if it was stored. It may have been deleted since.
-    pub(super) directory: Option<PathBuf>,
-    pub(super) tags: Vec<SuiteTag>,
-    pub(super) record: RunRecord,
+    pub directory: Option<PathBuf>,
+    pub tags: Vec<SuiteTag>,
+    pub record: RunRecord,
 }
 
 impl Measurement {
@@ -91,7 +90,7 @@ impl Measurement {
     }
 
     /// Describes a stored run, except for its [bytes](Measurement::read_stored_messages).
-    pub(in crate::report) fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
+    pub fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
         let path = directory.path();
         let record = run.record.clone().unwrap_or_default();
         let bench = bench_of(directory, &record);
@@ -113,7 +112,7 @@ impl Measurement {
     }
 
     /// Adds the bytes per operation, if they are missing. This reads every stored message.
-    pub(super) fn read_stored_messages(&mut self) {
+    pub fn read_stored_messages(&mut self) {
         if self.status == Status::Counted
             && self.value(&bytes_per_op()).is_none()
             && let Some(directory) = &self.directory
@@ -126,15 +125,15 @@ impl Measurement {
         }
     }
 
-    pub(super) fn has_failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         matches!(self.status, Status::Failed | Status::LostValues)
     }
 
-    pub(super) fn overload(&self) -> Option<MachineLoad> {
+    pub fn overload(&self) -> Option<MachineLoad> {
         self.load.filter(|load| load.is_overloaded())
     }
 
-    pub(super) fn value(&self, metric: &Metric) -> Option<f64> {
+    pub fn value(&self, metric: &Metric) -> Option<f64> {
         self.metrics.get(metric.name()).copied()
     }
 }
@@ -153,7 +152,7 @@ pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
 }
 
 /// Returns the words of a run's command between `test` and the arguments of the node.
-pub(super) fn test_options(record: &RunRecord) -> Vec<String> {
+pub fn test_options(record: &RunRecord) -> Vec<String> {
     shlex::split(record.command.as_deref().unwrap_or_default())
         .unwrap_or_default()
         .into_iter()

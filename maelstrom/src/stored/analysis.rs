@@ -2,15 +2,18 @@
 //! from here, and so does `eddy analyze` for any history.
 
 use eddy_harness::audits::audit_history;
+use eddy_harness::ending::proofs;
 use eddy_harness::evaluation::{RunTrace, add_observations};
 use eddy_harness::maelstrom_run::MaelstromRun;
+use eddy_harness::stacks::Stacks;
 use eddy_harness::store::{RunDirectory, RunState, RunSummary};
 use eddy_harness::warning::Warning;
 
 use super::disagreement::Disagreement;
 use super::messages::read_trace;
-use crate::check::{self, Results};
+use crate::check::{self, Results, Verdict};
 use crate::history::History;
+use crate::results::RunResult;
 use crate::workload::{AnyWorkload, Decoder, Settings};
 
 /// Where a history comes from.
@@ -68,6 +71,50 @@ impl Analysis {
         match source.directory().filter(|it| it.has_maelstrom_files()) {
             Some(directory) => checker.analyze_maelstrom_run(directory, history),
             None => checker.analyze_own_run(history),
+        }
+    }
+}
+
+impl RunResult {
+    /// Adds Eddy's analysis to the result of a Maelstrom run. The verdict and the metrics remain Maelstrom's.
+    pub fn explained_by(self, analysis: &Analysis) -> RunResult {
+        let Analysis {
+            results,
+            history,
+            warnings,
+            disagreement,
+            ..
+        } = analysis;
+        let Some(verdict) = self.verdict() else {
+            return self;
+        };
+        let mut result = RunResult::with_evidence(results, history, warnings, &Stacks::default());
+        let mut remarks = Vec::new();
+        // The reason for a failed run begins with the breach anyway.
+        if verdict == Verdict::Valid && proofs(warnings).next().is_none() {
+            remarks.extend(results.breach().map(|breach| breach.headline.clone()));
+            remarks.extend(result.aside.take());
+        }
+        if let Some(disagreement) = disagreement {
+            remarks.push(disagreement.to_string());
+            if verdict == Verdict::Valid && !results.is_explained_by_breach() {
+                remarks.extend(result.problem());
+            }
+            // Eddy's findings must not overrule Maelstrom's verdict.
+            (result.anomalies, result.is_valid_in_eddy) = (self.anomalies, false);
+            if verdict == Verdict::Valid || results.verdict() == Verdict::Valid {
+                (result.explanation, result.main_reason) = (self.explanation, self.main_reason);
+                result.summary = None;
+            }
+        }
+        remarks.extend(analysis.problems.iter().map(|it| format!("Note: {it}.")));
+        RunResult {
+            metrics: self.metrics,
+            operations: self.operations,
+            replay_command: self.replay_command,
+            directory: self.directory,
+            aside: (!remarks.is_empty()).then(|| remarks.join(" ")),
+            ..result
         }
     }
 }

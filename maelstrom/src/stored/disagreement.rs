@@ -5,8 +5,8 @@ use std::fmt;
 use eddy_harness::store::{RunDirectory, failed_checkers};
 use eddy_harness::text::cut_off;
 
-use super::first_statement;
 use crate::check::{Results, Verdict};
+use crate::results::first_statement;
 
 /// The explanation that follows has Eddy's finding in full.
 const FINDING_CHARS_MAX: usize = 120;

@@ -6,11 +6,11 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::Path;
 
-use eddy_harness::store::create_in_store;
+use eddy_harness::store::{RunDirectory, RunRecord, create_in_store};
 
 use super::measurement::{Measurement, Status, bench_of, test_options};
-use crate::report::{RunDirectory, RunRecord, find_runs};
-use crate::results::{Bench, StoredRun};
+use super::{StoredRun, find_runs};
+use crate::results::Bench;
 use crate::spec::SuiteTag;
 
 const FILE_NAME: &str = "metrics.jsonl";
@@ -25,7 +25,7 @@ pub enum Subject {
 }
 
 impl Subject {
-    pub(super) fn includes(&self, record: &RunRecord, tags: &[SuiteTag]) -> bool {
+    pub fn includes(&self, record: &RunRecord, tags: &[SuiteTag]) -> bool {
         match self {
             Subject::Test(name) => tags.iter().any(|tag| tag.suite.has_name(name)),
             Subject::Workload(name) => tags.is_empty() && record.workload == *name,
@@ -51,7 +51,7 @@ pub fn append_to_metrics_log(store: &Path, measurement: &Measurement) -> io::Res
 
 /// Returns the finished runs that `selects` accepts, newest first: those in the log, and the stored runs that the log
 /// lacks. Shrunk runs are left out.
-pub(super) fn finished_runs(
+pub fn finished_runs(
     store: &Path,
     selects: &dyn Fn(Bench, &RunRecord, &[SuiteTag]) -> bool,
 ) -> Vec<Measurement> {

@@ -1,0 +1,21 @@
+//! Reads the runs that Eddy or Maelstrom has left in the *store*, the directory in which Eddy saves runs.
+
+mod analysis;
+mod disagreement;
+mod find;
+mod measurement;
+mod messages;
+mod metrics_log;
+mod run;
+mod text;
+
+pub use analysis::{Analysis, Source};
+pub use disagreement::Disagreement;
+pub use find::{find_runs, is_run, runs_within};
+pub use measurement::{Measurement, Status, test_options};
+pub use messages::{read_message_log, read_messages, read_trace};
+pub use metrics_log::{Subject, append_to_metrics_log, finished_runs};
+pub use run::{
+    MAELSTROM_COMMAND_FILE, MAELSTROM_STAMP_FILE, StoredRun, exported_status, read_record,
+};
+pub use text::description_without_seed;
