@@ -1,8 +1,5 @@
 //! Defines `Workbench`, the entry point for extending Eddy with custom workloads and faults.
 
-use std::process::ExitCode;
-
-use crate::cli;
 use crate::nemesis::{FaultSpec, Faults};
 use crate::session::Session;
 use crate::workload::{Workload, Workloads};
@@ -49,8 +46,16 @@ impl Workbench {
         self
     }
 
-    /// Parses the command-line arguments, runs the requested subcommand, and returns its exit code.
-    pub fn main(self) -> ExitCode {
-        cli::run(&self)
+    /// Runs `command` with a copy of this `Workbench` that belongs to `session`.
+    pub(crate) fn in_session<T>(
+        &self,
+        session: &Session,
+        command: impl FnOnce(&Workbench) -> T,
+    ) -> T {
+        let workbench = Workbench {
+            session: session.clone(),
+            ..self.clone()
+        };
+        session.run(|| command(&workbench))
     }
 }

@@ -133,30 +133,32 @@ enum Command {
     Man,
 }
 
-/// Executes this process's command line. `workbench` holds the registered workloads and faults.
-pub(crate) fn run(workbench: &Workbench) -> ExitCode {
-    let arguments: Vec<OsString> = std::env::args_os().collect();
-    // When started under the name `maelstrom`, Eddy imitates Maelstrom's output.
-    let is_named_maelstrom = arguments
-        .first()
-        .is_some_and(|name| as_maelstrom::is_maelstrom_name(name));
-    let exit_code = match parse(&arguments, workbench) {
-        Ok(mut cli) => {
-            if is_named_maelstrom {
-                enable_maelstrom_output(&mut cli.command);
+impl Workbench {
+    /// Parses the command-line arguments, runs the requested subcommand, and returns its exit code.
+    pub fn main(self) -> ExitCode {
+        let arguments: Vec<OsString> = std::env::args_os().collect();
+        // When started under the name `maelstrom`, Eddy imitates Maelstrom's output.
+        let is_named_maelstrom = arguments
+            .first()
+            .is_some_and(|name| as_maelstrom::is_maelstrom_name(name));
+        let exit_code = match parse(&arguments, &self) {
+            Ok(mut cli) => {
+                if is_named_maelstrom {
+                    enable_maelstrom_output(&mut cli.command);
+                }
+                execute(cli, &self)
             }
-            execute(cli, workbench)
-        }
-        Err(error) => print_help_or_error(&error),
-    };
-    // A command keeps running if a write to standard output fails, so report any such failure now.
-    match terminal::failure() {
-        None => exit_code,
-        Some(error) => {
-            eprint_line(format_args!(
-                "eddy: cannot write to standard output: {error}"
-            ));
-            ExitCode::from(EXIT_CRASH)
+            Err(error) => print_help_or_error(&error),
+        };
+        // A command keeps running if a write to standard output fails, so report any such failure now.
+        match terminal::failure() {
+            None => exit_code,
+            Some(error) => {
+                eprint_line(format_args!(
+                    "eddy: cannot write to standard output: {error}"
+                ));
+                ExitCode::from(EXIT_CRASH)
+            }
         }
     }
 }
@@ -190,11 +192,15 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
     let outcome = match cli.command {
         Command::Test(options) => test::run(*options, workbench),
         Command::Live(options) => live::run(*options, workbench),
-        Command::Suite(options) => Session::new().run(workbench, |it| suite::run(&options, it)),
-        Command::Scorecard(options) => {
-            Session::new().run(workbench, |it| scorecard::run(&options, it))
+        Command::Suite(options) => {
+            workbench.in_session(&Session::new(), |it| suite::run(&options, it))
         }
-        Command::Rank(options) => Session::new().run(workbench, |it| rank::run(&options, it)),
+        Command::Scorecard(options) => {
+            workbench.in_session(&Session::new(), |it| scorecard::run(&options, it))
+        }
+        Command::Rank(options) => {
+            workbench.in_session(&Session::new(), |it| rank::run(&options, it))
+        }
         Command::Traffic(options) => traffic::run(&options, workbench),
         Command::Analyze(options) => analyze::run(&options, workbench),
         Command::Check(options) => check::run(&options),

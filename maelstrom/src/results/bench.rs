@@ -3,8 +3,6 @@
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use crate::spec::{own_program_name, shell_quote};
-
 /// A test harness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -24,22 +22,6 @@ impl Bench {
             Bench::Simulated => "simulated",
             Bench::Eddy => "eddy",
             Bench::Maelstrom => "maelstrom",
-        }
-    }
-
-    /// Returns a command of Eddy's, such as `test 3d`, in the form that runs it on this harness. Simulation needs no option.
-    pub fn command(self, command: &str) -> String {
-        let command = format!("{} {command}", own_program_name());
-        match (self, std::env::var("MAELSTROM")) {
-            (Bench::Simulated, _) => command,
-            // Make passes its own variables on, so the user's shell may not have this one.
-            (Bench::Maelstrom, Ok(path)) if !path.is_empty() => {
-                format!(
-                    "MAELSTROM={} {command} --bench maelstrom",
-                    shell_quote(&path)
-                )
-            }
-            _ => format!("{command} --bench {}", self.name()),
         }
     }
 

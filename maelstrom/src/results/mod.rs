@@ -27,7 +27,9 @@ pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
 pub use reference::{Reference, ReferenceRun};
-pub use run::{RunResult, count_mismatches, first_statement, is_valid_in_eddy};
+pub use run::{
+    RunResult, count_mismatches, first_statement, is_fatal_to_all_runs, is_valid_in_eddy,
+};
 pub use suite::{SuiteResult, low_rate};
 pub use targets::{
     Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,

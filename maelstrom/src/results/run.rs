@@ -8,10 +8,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use eddy_harness::ending::{self, Conclusion, Ending, Observations};
-use eddy_harness::host::Hang;
+use eddy_harness::host::{Hang, Interrupted};
 use eddy_harness::phases::Recovery;
 use eddy_harness::text::cut_off;
 use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
+use eddy_supervised_host::CannotSimulate;
+use rustix::io::Errno;
 
 use super::targets::without_misleading_latencies;
 use super::{MachineLoad, Metrics};
@@ -313,6 +315,17 @@ impl RunResult {
         let page = directory.join("index.html");
         Some(if page.is_file() { page } else { directory })
     }
+}
+
+/// Returns whether a failure makes further runs pointless. That is the case if the test was canceled, the
+/// program cannot be simulated, or the machine has run out of resources.
+pub fn is_fatal_to_all_runs(failure: &anyhow::Error) -> bool {
+    let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
+    let lacks_resources = failure
+        .chain()
+        .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
+        .any(|errno| resource_errors.contains(&errno));
+    failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
 }
 
 /// Counts the operations of a key-value workload that failed because a compare-and-set found another value, or because

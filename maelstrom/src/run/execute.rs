@@ -10,12 +10,11 @@ use eddy_harness::host::{CancelReason, Host, Interrupted, ProcessHost, scratch_d
 use eddy_harness::observer::{NoopObserver, Observer};
 use eddy_harness::phases::{self, Outcome, Plan, Progress};
 use eddy_harness::progress::print_above;
-use eddy_supervised_host::{CannotSimulate, SupervisedHost};
-use rustix::io::Errno;
+use eddy_supervised_host::SupervisedHost;
 
 use crate::check::{Results, check};
 use crate::history::History;
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Bench, RunResult, SuiteResult, is_fatal_to_all_runs};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec};
@@ -210,17 +209,6 @@ impl RunPlan<'_> {
         )?;
         Ok(host.watch_states(self.settings.rate <= MAX_RATE_FOR_STATE_REPORTING))
     }
-}
-
-/// Returns whether a failure makes further runs pointless. That is the case if the test was canceled, the
-/// program cannot be simulated, or the machine has run out of resources.
-pub fn is_fatal_to_all_runs(failure: &Error) -> bool {
-    let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
-    let lacks_resources = failure
-        .chain()
-        .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
-        .any(|errno| resource_errors.contains(&errno));
-    failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ mod unfinished;
 mod warnings;
 
 pub use changed_program::find_failing_variation;
-pub use execute::{Discarded, is_fatal_to_all_runs};
+pub use execute::Discarded;
 pub use finished::FinishedRun;
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::{explain_simulation_only_failure, simulator_symptom};
@@ -30,4 +30,3 @@ pub use result::{
 };
 pub use shown::run_and_print;
 pub use summary::{ConsoleSummary, bug_line, last_line};
-pub use unfinished::Unfinished;

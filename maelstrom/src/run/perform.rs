@@ -10,12 +10,15 @@ use eddy_harness::store::{RunDirectory, RunRecord, RunSummary, warnings_for_fail
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
-use super::{Discarded, FinishedRun, Unfinished, housekeeping, is_fatal_to_all_runs};
+use super::{Discarded, FinishedRun, housekeeping};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report;
-use crate::results::{MachineLoad, Metrics, RunResult, first_statement, format_against_limits};
+use crate::results::{
+    MachineLoad, Metrics, RunResult, first_statement, format_against_limits, is_fatal_to_all_runs,
+};
 use crate::seed::Seed;
+use crate::session::Unfinished;
 use crate::spec::{
     Output, RunPlan, SuiteTag, TestSpec, Verbosity, build_record, own_program_name, with_flag,
 };
@@ -187,9 +190,10 @@ impl StartedRun<'_> {
             directory: self.directory.path().to_owned(),
             record: self.record.clone(),
             is_interrupted,
-            output: self.output,
         };
-        unfinished.clone().conclude_on_exit(&self.interrupts);
+        unfinished
+            .clone()
+            .conclude_on_exit(&self.interrupts, self.output);
         self.spec.monitor.status().unfinished = Some(unfinished.clone());
         unfinished
     }

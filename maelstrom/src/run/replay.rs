@@ -4,9 +4,10 @@ use std::path::Path;
 
 use anyhow::{Error, Result};
 
+use super::FinishedRun;
 use super::console::Console;
-use super::{FinishedRun, is_fatal_to_all_runs};
 use crate::check::{Results, Verdict};
+use crate::results::is_fatal_to_all_runs;
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning, WarningKind, first_differing_message};
 use crate::spec::{RunPlan, TestSpec};

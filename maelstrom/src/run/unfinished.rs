@@ -1,27 +1,17 @@
 //! Concludes a run that the user does not want to wait for. Unless its verdict is already stored, it is `unknown`.
 
 use std::fs;
-use std::path::PathBuf;
 
 use eddy_harness::host::Interrupts;
-use eddy_harness::store::{RunDirectory, RunRecord};
+use eddy_harness::store::RunDirectory;
 use serde_json::Value as Json;
 
 use super::console::print;
 use super::summary::verdict_line;
 use crate::check::Verdict;
 use crate::exit::EXIT_CRASH;
+use crate::session::Unfinished;
 use crate::spec::{Output, own_program_name};
-
-/// A run in the store whose verdict has not been printed.
-#[derive(Clone, Debug)]
-pub struct Unfinished {
-    pub directory: PathBuf,
-    pub(super) record: RunRecord,
-    /// Whether the history is incomplete too.
-    pub(super) is_interrupted: bool,
-    pub(super) output: Output,
-}
 
 impl Unfinished {
     /// Stores the verdict `unknown` unless there is a verdict, and returns the content of `results.json`.
@@ -37,11 +27,11 @@ impl Unfinished {
     }
 
     /// Stores and prints the verdict, as the end of a run of `eddy test -w` would.
-    pub fn conclude(&self) {
+    pub fn conclude(&self, output: Output) {
         let json = self.store();
         // Ignore any warnings, because the process is about to exit.
         RunDirectory::open(&self.directory).link_latest();
-        if self.output == Output::Json {
+        if output == Output::Json {
             return print(&format!("{json:#}"));
         }
         let verdict = [Verdict::Valid, Verdict::Invalid]
@@ -62,9 +52,9 @@ impl Unfinished {
     }
 
     /// Arranges to conclude the run if a second Ctrl-C ends this process.
-    pub(super) fn conclude_on_exit(self, interrupts: &Interrupts) {
+    pub(super) fn conclude_on_exit(self, interrupts: &Interrupts, output: Output) {
         interrupts.set_exit_hook(move || {
-            self.conclude();
+            self.conclude(output);
             std::process::exit(EXIT_CRASH.into());
         });
     }

@@ -69,8 +69,8 @@ impl Job {
             line += &format!(" Finish it with: {eddy} analyze {path} --report {path}");
         }
         print_above(line);
-        if let (Purpose::Show(..), Some(run)) = (&self.purpose, &unfinished) {
-            run.conclude();
+        if let (Purpose::Show(reporting, _), Some(run)) = (&self.purpose, &unfinished) {
+            run.conclude(reporting.output());
         }
         Some(RunResult {
             seed: Some(seed.0),

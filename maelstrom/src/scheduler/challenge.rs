@@ -93,3 +93,57 @@ impl Challenge {
         )?])
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scheduler::Job;
+    use crate::seed::Seed;
+    use crate::spec::{RunPlan, TestSpec, command_line};
+
+    #[test]
+    fn replay_command_of_every_suite_and_strategy_is_accepted_and_plans_the_same_run() {
+        let workbench = Workbench::new();
+        let describe_run = |spec: &TestSpec, seed| {
+            let run = RunPlan::new(spec, seed).unwrap();
+            let outages = run.runner_plan().outages;
+            let TestConfig { bin, node_args, .. } = &spec.config;
+            format!(
+                "{:?}",
+                (run.summary(), &run.settings, outages, bin, node_args)
+            )
+        };
+        for (suite, swarm) in Suite::built_in()
+            .into_iter()
+            .flat_map(|suite| [(suite.clone(), false), (suite, true)])
+        {
+            let challenge = Challenge {
+                name: suite.name.clone(),
+                suites: vec![suite],
+            };
+            let config = TestConfig {
+                bin: Some("/bin/sh".into()),
+                swarm,
+                ..TestConfig::default()
+            };
+            let task = challenge.tasks(&config, &workbench).unwrap().remove(0);
+            let job = Job::simulated(&task).unwrap();
+            assert!(job.seeds().next().is_some(), "{}", job.suite.name);
+            assert_eq!(job.spec.ineffective_options(), [""; 0]);
+            // The longest rotation of strategies has 15 seeds.
+            for seed in (1..=16).map(Seed) {
+                let spec = job.test_for_seed(seed);
+                let command = command_line(&spec, seed);
+                let words = shlex::split(command.split_once(" test ").unwrap().1).unwrap();
+                let replayed =
+                    TestSpec::parse(words.into_iter().map(Into::into), &workbench).expect(&command);
+                assert_eq!(replayed.config.check_interval(), Ok(()), "{command}");
+                assert_eq!(
+                    describe_run(&replayed, seed),
+                    describe_run(&spec, seed),
+                    "{command}"
+                );
+            }
+        }
+    }
+}

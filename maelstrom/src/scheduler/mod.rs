@@ -22,6 +22,7 @@ mod seeds;
 mod series;
 mod shard;
 mod strategies;
+mod swarm;
 mod task;
 mod worker;
 
@@ -33,4 +34,5 @@ pub use purpose::{Purpose, Storage};
 pub use reference::{reference_run, reference_seeds};
 use seeds::SeedList;
 pub use strategies::Strategies;
+pub use swarm::Strategy;
 pub use task::Task;

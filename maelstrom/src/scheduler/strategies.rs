@@ -13,6 +13,7 @@ use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::host::{CancelReason, Interrupted};
 use eddy_harness::stderr::eprint_line;
 
+use super::swarm::{Requirements, Strategy};
 use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;
 use crate::results::{Bench, RunResult};
@@ -20,7 +21,6 @@ use crate::run;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
-use crate::suite::{Requirements, Strategy};
 
 /// A simulated run uses `--preempt` if its seed is a multiple of this number, or if it uses the high-load strategy.
 /// Preemption pauses a node's threads to expose races. It makes a run about twice as slow.

@@ -1,7 +1,7 @@
 //! Owns the life of a command that tests programs: which build of each program it tests, and why it stops early.
 //!
-//! A command gets its [`Session`] from the [`Workbench`], and passes it on in each [`TestSpec`](crate::spec::TestSpec).
-//! The [`Monitor`] beside it tells other threads how far one run has come.
+//! A command gets its [`Session`] from the [`Workbench`](crate::Workbench), and passes it on in each
+//! [`TestSpec`](crate::spec::TestSpec). The [`Monitor`] beside it tells other threads how far one run has come.
 
 mod files;
 mod monitor;
@@ -19,10 +19,8 @@ use eddy_harness::host::{Build, CancelReason, Cancellation, Command, Snapshot};
 use eddy_harness::progress::print_above;
 
 pub use files::{Files, is_code, is_source};
-pub use monitor::Monitor;
+pub use monitor::{Monitor, Unfinished};
 pub use program::Program;
-
-use crate::Workbench;
 
 /// How often the files of the programs are checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -78,19 +76,15 @@ impl Session {
         }
     }
 
-    /// Runs `command` in this session. Meanwhile, another thread looks for changes of the programs.
-    pub fn run<T>(&self, workbench: &Workbench, command: impl FnOnce(&Workbench) -> T) -> T {
-        let workbench = Workbench {
-            session: self.clone(),
-            ..workbench.clone()
-        };
+    /// Runs `command`, while another thread looks for changes of the programs.
+    pub fn run<T>(&self, command: impl FnOnce() -> T) -> T {
         thread::scope(|threads| {
             // The thread ends when this closure drops the sender.
             let (_sender, end) = mpsc::channel();
             if let Some(builds) = &self.builds {
                 threads.spawn(move || builds.poll_until(&end));
             }
-            command(&workbench)
+            command()
         })
     }
 

@@ -5,13 +5,14 @@
     reason = "progress is shown in real time, and affects no result"
 )]
 
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use eddy_harness::observer::Position;
+use eddy_harness::store::RunRecord;
 
 use crate::results::RunResult;
-use crate::run::Unfinished;
 
 /// The real time between two searches for a repeating message.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,6 +45,15 @@ pub struct Status {
     pub unfinished: Option<Unfinished>,
     /// Whether the run and all its steps are over.
     pub has_ended: bool,
+}
+
+/// A run in the store whose verdict has not been printed.
+#[derive(Clone, Debug)]
+pub struct Unfinished {
+    pub directory: PathBuf,
+    pub record: RunRecord,
+    /// Whether the history is incomplete too.
+    pub is_interrupted: bool,
 }
 
 /// A message that repeats.

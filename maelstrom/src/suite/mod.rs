@@ -18,7 +18,6 @@
 //! arguments that a built-in suite passes to our hardened solution, such as `--profile frugal` in 3e.
 
 mod programs;
-mod swarm;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -32,7 +31,6 @@ pub use programs::{
     BUNDLED_PROGRAMS_ADVICE, HARDENED_STRATEGY, SIMPLE_STRATEGY_ARGS, directory_of_eddy,
     selects_step,
 };
-pub use swarm::{Requirements, Strategy};
 
 /// The built-in suites.
 const SUITES: &str = include_str!("../../suites.toml");

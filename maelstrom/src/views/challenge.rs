@@ -12,7 +12,7 @@ use super::recovery::Recoveries;
 use super::scorecard::{Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
 use super::warnings::warning_lines;
-use super::{describe_conditions, headline_status};
+use super::{command_on, describe_conditions, headline_status};
 use crate::report::BuildComparison;
 use crate::results::{Assessment, Bench, RunResult, SuiteResult};
 use crate::scheduler::{Challenge, Job, Purpose};
@@ -156,7 +156,7 @@ impl ChallengeReport<'_> {
     ) -> Vec<String> {
         let (eddy, suite) = (own_program_name(), &result.suite);
         let program = program_options(&spec.config);
-        let on_same_harness = |command: &str| result.bench.command(command);
+        let on_same_harness = |command: &str| command_on(result.bench, command);
         let directory = featured_run.and_then(|run| run.directory.as_ref());
         let directory = directory.map(|path| shell_quote(&path.to_string_lossy()));
         let command_for_run = |command: &str, purpose: &str| {

@@ -22,7 +22,7 @@ use eddy_harness::terminal::Color;
 use eddy_harness::text::{counted, list};
 
 use crate::results::{Assessment, Bench, SuiteResult};
-use crate::spec::TestSpec;
+use crate::spec::{TestSpec, own_program_name, shell_quote};
 use crate::table::Table;
 
 /// Returns the color and the words of an assessment in a headline. `solved_label` stands for [`Assessment::Solved`].
@@ -77,6 +77,22 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     }
     if let Some(report) = run.report_path() {
         table.push_unwrapped_note(&format!("report: {}", report.display()));
+    }
+}
+
+/// Returns a command of Eddy's, such as `test 3d`, in the form that runs it on `bench`. Simulation needs no option.
+fn command_on(bench: Bench, command: &str) -> String {
+    let command = format!("{} {command}", own_program_name());
+    match (bench, std::env::var("MAELSTROM")) {
+        (Bench::Simulated, _) => command,
+        // Make passes its own variables on, so the user's shell may not have this one.
+        (Bench::Maelstrom, Ok(path)) if !path.is_empty() => {
+            format!(
+                "MAELSTROM={} {command} --bench maelstrom",
+                shell_quote(&path)
+            )
+        }
+        _ => format!("{command} --bench {}", bench.name()),
     }
 }
 

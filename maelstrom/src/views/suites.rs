@@ -15,9 +15,9 @@ use std::path::Path;
 
 use eddy_harness::text::counted;
 
-use super::add_assessment_notes;
 use super::challenge::build_error;
 use super::warnings::warning_lines;
+use super::{add_assessment_notes, command_on};
 use crate::check::Verdict;
 use crate::results::{
     Bench, Metric, Reference, RunResult, SuiteResult, format_bound, format_metric_or_dash,
@@ -104,7 +104,7 @@ pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<Str
         format!("{} {value}", metric.name())
     });
     let name = stored.suite.short_name();
-    let mut command = bench.command(&format!("suite {name}"));
+    let mut command = command_on(bench, &format!("suite {name}"));
     // `eddy suite` prefers an installed Maelstrom to a simulation.
     if names_harness && bench == Bench::Simulated {
         command += " --bench simulated";

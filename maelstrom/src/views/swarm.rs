@@ -15,10 +15,9 @@ use super::headline_status;
 use super::recovery::Recoveries;
 use super::warnings::warning_lines;
 use crate::results::{Bench, RunResult, SuiteResult, is_handler_problem};
-use crate::scheduler::Strategies;
+use crate::scheduler::{Strategies, Strategy};
 use crate::seed::Seed;
 use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
-use crate::suite::Strategy;
 use crate::table::{Table, align_columns, wrap_text};
 
 /// If a swarm finds no bug, the report suggests a longer search, in which the number of runs is multiplied by this

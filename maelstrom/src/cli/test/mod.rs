@@ -118,6 +118,6 @@ pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8>
     if command.watch {
         watch::run_on_every_change(&config, workbench, run_once)
     } else {
-        Session::new().run(workbench, run_once)
+        workbench.in_session(&Session::new(), run_once)
     }
 }

@@ -37,7 +37,7 @@ pub(super) fn run_on_every_change(
     let mut is_first_test = true;
     loop {
         let session = Session::until_new_build(files.stamps.keys().cloned().collect());
-        let result = session.run(workbench, &run_test);
+        let result = workbench.in_session(&session, &run_test);
         let is_canceled = result.is_err()
             && (session.cancellation.reason() == Some(CancelReason::NewBuild)
                 || files.is_one_missing());

@@ -9,8 +9,7 @@ use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
 use super::*;
-use crate::results::{MachineLoad, Metrics, RunResult};
-use crate::scheduler::reference_seeds;
+use crate::results::{MachineLoad, Metrics, Reference, RunResult};
 use crate::seed::Seed;
 use crate::simulation::Run;
 use crate::spec::{RunPlan, TestSpec};
@@ -78,7 +77,8 @@ fn simulate_build<M: IntoNode + 'static>(
     version: u64,
     make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> Vec<Measurement> {
-    let options = Suite::named(challenge).unwrap()[0]
+    let suite = Suite::named(challenge).unwrap().remove(0);
+    let options = suite
         .options
         .join(" ")
         .replace("--time-limit 20", &format!("--time-limit {seconds}"));
@@ -86,7 +86,13 @@ fn simulate_build<M: IntoNode + 'static>(
         let result = simulate(&options, [seed, 1000 * version + seed], make_node.clone());
         measurement(&result, Bench::Simulated, &version.to_string(), seed)
     };
-    reference_seeds(challenge).into_iter().map(run).collect()
+    let reference = Reference::for_suite(&suite)[0].to_result(&suite, usize::MAX);
+    reference
+        .runs
+        .iter()
+        .filter_map(|it| it.seed)
+        .map(run)
+        .collect()
 }
 
 fn main_findings(builds: &[Vec<Measurement>]) -> [Finding; 3] {

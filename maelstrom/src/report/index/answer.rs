@@ -11,9 +11,8 @@ use crate::check::Results;
 use crate::report::page;
 use crate::results::{
     Bench, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult, format_bound,
-    format_metric_or_dash, is_valid_in_eddy, lost_value_count,
+    format_metric_or_dash, is_fatal_to_all_runs, is_valid_in_eddy, lost_value_count,
 };
-use crate::run::is_fatal_to_all_runs;
 use crate::spec::SuiteTag;
 use crate::table::Table;
 

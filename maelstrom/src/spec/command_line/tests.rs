@@ -8,9 +8,7 @@ use proptest::sample::{select, subsequence};
 
 use super::*;
 use crate::Workbench;
-use crate::scheduler::{Challenge, Job};
 use crate::spec::{RunPlan, Seeds, TestArgs};
-use crate::suite::Suite;
 
 fn parse(line: &str) -> TestConfig {
     let words = shlex::split(line).unwrap().into_iter().map(Into::into);
@@ -148,51 +146,6 @@ proptest! {
         };
         prop_assert_eq!(reparsed.config.seed, Some(7));
         prop_assert_eq!(describe_run(&reparsed), describe_run(&spec), "{}", command);
-    }
-}
-
-#[test]
-fn replay_command_of_every_suite_and_strategy_is_accepted_and_plans_the_same_run() {
-    let workbench = Workbench::new();
-    let describe_run = |spec: &TestSpec, seed| {
-        let run = RunPlan::new(spec, seed).unwrap();
-        let outages = run.runner_plan().outages;
-        let TestConfig { bin, node_args, .. } = &spec.config;
-        format!(
-            "{:?}",
-            (run.summary(), &run.settings, outages, bin, node_args)
-        )
-    };
-    for (suite, swarm) in Suite::built_in()
-        .into_iter()
-        .flat_map(|suite| [(suite.clone(), false), (suite, true)])
-    {
-        let challenge = Challenge {
-            name: suite.name.clone(),
-            suites: vec![suite],
-        };
-        let config = TestConfig {
-            bin: Some("/bin/sh".into()),
-            swarm,
-            ..TestConfig::default()
-        };
-        let task = challenge.tasks(&config, &workbench).unwrap().remove(0);
-        let job = Job::simulated(&task).unwrap();
-        assert!(job.seeds().next().is_some(), "{}", job.suite.name);
-        assert_eq!(job.spec.ineffective_options(), [""; 0]);
-        // The longest rotation of strategies has 15 seeds.
-        for seed in (1..=16).map(Seed) {
-            let spec = job.test_for_seed(seed);
-            let command = command_line(&spec, seed);
-            let config = parse(command.split_once(" test ").unwrap().1);
-            assert_eq!(config.check_interval(), Ok(()), "{command}");
-            let replayed = config.resolve(&workbench).expect(&command);
-            assert_eq!(
-                describe_run(&replayed, seed),
-                describe_run(&spec, seed),
-                "{command}"
-            );
-        }
     }
 }
 

@@ -17,10 +17,10 @@
 //! search is inconclusive if fewer than a quarter of its runs have a verdict, or if a recovery check ends unfinished.
 //! With `--nemesis kill` or `pause`, total availability is not required.
 
-use super::Suite;
 use crate::nemesis::Adversary;
 use crate::spec::values::Concurrency;
 use crate::spec::{TestConfig, official_tests};
+use crate::suite::Suite;
 use crate::workload::Scale;
 
 /// The faults that a partition-tolerant solution must survive: any message between nodes may be lost or delayed.
