@@ -11,6 +11,7 @@ mod console;
 mod documented_commands;
 mod executable;
 mod interruption;
+mod layers;
 mod lesson_tables;
 mod limited;
 mod limits;
