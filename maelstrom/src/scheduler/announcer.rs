@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::board::RunKey;
+use crate::seed::Seed;
 
 /// How long a failure waits for the checks of earlier seeds. The report describes the earliest seed that fails, so the
 /// announcement should name that seed too.
@@ -17,21 +18,32 @@ const WAIT_FOR_EARLIER_SEEDS: Duration = Duration::from_secs(1);
 /// The failures that are known so far. Only one is ever announced.
 #[derive(Default)]
 pub(super) struct Announcer {
-    /// The announcement of each failed run, and when the failure became known.
-    failures: BTreeMap<RunKey, (String, Instant)>,
-    pub has_announced: bool,
+    failures: BTreeMap<RunKey, Failure>,
+    /// The run whose failure has been announced, and its seed.
+    pub announced: Option<(RunKey, Seed)>,
+}
+
+struct Failure {
+    seed: Seed,
+    line: String,
+    known_at: Instant,
 }
 
 impl Announcer {
-    pub fn add(&mut self, key: RunKey, line: String) {
-        self.failures.entry(key).or_insert((line, Instant::now()));
+    pub fn add(&mut self, key: RunKey, seed: Seed, line: String) {
+        self.failures.entry(key).or_insert(Failure {
+            seed,
+            line,
+            known_at: Instant::now(),
+        });
     }
 
     /// Returns the line to print, if it is due. `unchecked` is the earliest run that may yet fail.
     pub fn take_due(&mut self, unchecked: Option<RunKey>) -> Option<&str> {
-        let (key, (line, known_at)) = self.failures.first_key_value()?;
-        self.has_announced = unchecked.is_none_or(|unchecked| unchecked > *key)
-            || known_at.elapsed() >= WAIT_FOR_EARLIER_SEEDS;
-        self.has_announced.then_some(line)
+        let (key, failure) = self.failures.first_key_value()?;
+        let is_due = unchecked.is_none_or(|unchecked| unchecked > *key)
+            || failure.known_at.elapsed() >= WAIT_FOR_EARLIER_SEEDS;
+        self.announced = is_due.then_some((*key, failure.seed));
+        is_due.then_some(&failure.line)
     }
 }

@@ -137,6 +137,12 @@ impl<'a> Board<'a> {
         self.state().update();
     }
 
+    /// Returns the seed whose failure has been announced, if it belongs to the series with this index.
+    pub fn announced_seed(&self, series_index: usize) -> Option<Seed> {
+        let ((index, _), seed) = self.state().announcer.announced?;
+        (index == series_index).then_some(seed)
+    }
+
     /// Prints a line in place of the bar, if there is no terminal.
     pub fn print_if_hidden(&self, line: &str) {
         let state = self.state();
@@ -158,7 +164,7 @@ impl State<'_> {
         // A run publishes its result before it ends, so none of these results can be missed.
         let ended = self.active.iter().filter(|(_, run)| has_ended(run));
         let ended = Vec::from_iter(ended.map(|(key, _)| *key));
-        if !self.announcer.has_announced {
+        if self.announcer.announced.is_none() {
             self.announce_failure();
         }
         for run in ended.iter().filter_map(|key| self.active.remove(key)) {
@@ -178,7 +184,7 @@ impl State<'_> {
                     if let Some(line) =
                         jobs.find_map(|job| failure_line(job, run.seed, result, self.preferences))
                     {
-                        self.announcer.add(*key, line);
+                        self.announcer.add(*key, run.seed, line);
                     }
                 }
                 None if !status.has_ended => unchecked = unchecked.or(Some(*key)),

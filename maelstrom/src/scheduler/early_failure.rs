@@ -6,7 +6,7 @@ use eddy_harness::ending::Ending;
 use eddy_harness::warning::WarningKind;
 
 use super::{Job, Purpose, RunPreferences, Storage};
-use crate::results::{Assessment, Bench, RunResult};
+use crate::results::{Assessment, Bench, RunResult, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
 
@@ -43,6 +43,27 @@ pub(super) fn failure_line(
     };
     let name = &job.suite.name;
     Some(format!("{name}{conclusion}: {run} failed. {reason}"))
+}
+
+/// Returns a line that leads from the `announced` seed to the run that the report describes, if that is another one.
+///
+/// The announcement is of the first failure that became known. The report prefers an earlier seed that took longer to
+/// fail, and a bug to a missed limit.
+pub(super) fn other_failure_line(
+    job: &Job,
+    result: &SuiteResult,
+    announced: Seed,
+) -> Option<String> {
+    // The report of a survey lists every seed that failed.
+    if !matches!(job.purpose, Purpose::Assess(_) | Purpose::Search(_)) {
+        return None;
+    }
+    let (name, seed) = (
+        &job.suite.name,
+        result.runs[result.failing_run_index()?].seed?,
+    );
+    (seed != announced.0)
+        .then(|| format!("{name}: seed {seed} failed too, and the report describes that run."))
 }
 
 /// Describes the bug that a run has shown, if any, with totals for the whole run. Its cause is left to the explanation.

@@ -15,9 +15,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use eddy_harness::host::{CancelReason, Interrupted, Interrupts, raise_file_limit};
+use eddy_harness::progress::print_above;
 
 use super::board::{Board, RunKey};
 use super::capacity::{estimate_needed_cores, nodes_max};
+use super::early_failure::other_failure_line;
 use super::maelstrom::Estimate;
 use super::overload::LoadGauge;
 use super::series::Series;
@@ -87,12 +89,17 @@ impl HarnessChoice {
             .reason()
             .is_none_or(CancelReason::wants_report);
         let mut results = BTreeMap::new();
-        for series in &scheduler.series {
+        for (series_index, series) in scheduler.series.iter().enumerate() {
             series.log_metrics(is_reported);
             for &job_index in series.job_indices.iter().filter(|_| is_reported) {
                 let mut result = series.result(&self.jobs[job_index]);
                 result.wall_time = start_time.elapsed();
                 self.jobs[job_index].record_shard_result(&result)?;
+                if let Some(seed) = board.announced_seed(series_index)
+                    && let Some(line) = other_failure_line(&self.jobs[job_index], &result, seed)
+                {
+                    print_above(line);
+                }
                 results.insert(job_index, result);
             }
         }

@@ -50,6 +50,49 @@ fn failure_is_printed_once_before_the_other_seeds_finish() {
     assert_eq!(output.text.matches("is NOT SOLVED").count(), 1);
 }
 
+/// An echo node that answers the first request of seed 1 late, and that of seed 2 wrongly.
+const SEED_DEPENDENT_NODE: &str = r#"
+import json, sys, time
+for count, message in enumerate(map(json.loads, sys.stdin)):
+    request = message["body"]
+    body = {"type": "echo_ok", "echo": request["echo"]} if count else {"type": "init_ok"}
+    if count == 1 and request["echo"] == "Please echo 71":
+        time.sleep(1)
+    if count == 1 and request["echo"] == "Please echo 68":
+        body["echo"] = "wrong"
+    body["in_reply_to"] = request["msg_id"]
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+
+#[test]
+fn report_of_another_seed_than_the_announced_one_is_pointed_out() {
+    let Some(python) = python_path() else {
+        return eddy_harness::skip::skipped("python3");
+    };
+    if !can_simulate() {
+        return;
+    }
+    let eddy = Eddy::new();
+    fs::write(eddy.path("node.py"), SEED_DEPENDENT_NODE).unwrap();
+    let suite = format!(
+        "[[suite]]\nname = 'mine'\nbin = '{python}'\nargs = 'node.py'\n\
+         options = '-w echo --node-count 1 --time-limit 2'\nfly = {{ max = 100 }}"
+    );
+    fs::write(eddy.path("mine.toml"), suite).unwrap();
+    let run = |seeds| eddy.run(&format!("suite --file mine.toml --jobs 1 --seeds {seeds}"));
+    run("1..2").expect(
+        1,
+        &[
+            "seed 1 failed. It missed a limit",
+            "mine: seed 2 failed too",
+            "--seed 2",
+        ],
+    );
+    let output = run("2..3");
+    output.expect(1, &["seed 2 failed.", "--seed 2"]);
+    assert!(!output.text.contains("failed too"), "{}", output.text);
+}
+
 /// A counter whose `add_ok` lacks `in_reply_to`, so that it seems to ignore additions.
 const UNMATCHED_COUNTER: &str = r#"
 import json, sys
