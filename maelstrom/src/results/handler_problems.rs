@@ -1,10 +1,12 @@
-//! Summarizes the warnings that suggest a handler that now and then hangs, panics or sends a broken reply.
+//! Summarizes the signs of a handler that refuses most requests, or now and then hangs, panics or sends a broken reply.
 //!
-//! A challenge tolerates some failed requests, so these warnings alone never fail a program. They are rarely intended,
-//! so the first line of a result mentions them.
+//! A challenge tolerates failed requests, so these signs alone never fail a program. They are rarely intended, so the
+//! first line of a result mentions them.
 
 use eddy_harness::text::list;
 use eddy_harness::warning::{Warning, WarningKind};
+
+use super::Refusals;
 
 const KINDS: [WarningKind; 5] = [
     WarningKind::MalformedReply,
@@ -14,15 +16,16 @@ const KINDS: [WarningKind; 5] = [
     WarningKind::StackTrace,
 ];
 
-/// Returns whether a warning suggests such a handler.
+/// Returns whether a warning suggests a handler that hangs, panics or sends a broken reply.
 pub fn is_handler_problem(warning: &Warning) -> bool {
     KINDS.contains(&warning.kind)
 }
 
-/// Counts the handler problems among `warnings`, as in `8 unanswered requests and 2 stack traces on stderr`. Returns
+/// Counts the handler problems of one or more runs, as in `8 unanswered requests and 2 stack traces on stderr`. Returns
 /// `None` if there are none.
 pub fn format_handler_problems<'a>(
     warnings: impl IntoIterator<Item = &'a Warning> + Clone,
+    refusals: &[Refusals],
 ) -> Option<String> {
     let format_total = |kind: WarningKind| {
         let total: u64 = warnings
@@ -33,6 +36,7 @@ pub fn format_handler_problems<'a>(
             .sum();
         (total > 0).then(|| kind.counted(total))
     };
-    let text = list(KINDS.into_iter().filter_map(format_total));
+    let totals = KINDS.into_iter().filter_map(format_total);
+    let text = list(totals.chain(Refusals::describe(refusals)));
     (!text.is_empty()).then_some(text)
 }

@@ -15,6 +15,7 @@ mod handler_problems;
 mod load;
 mod recovery;
 mod reference;
+mod refusals;
 mod run;
 mod suite;
 mod targets;
@@ -27,6 +28,7 @@ pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
 pub use reference::{Reference, ReferenceRun};
+pub use refusals::Refusals;
 pub use run::{
     RunResult, count_mismatches, first_statement, is_fatal_to_all_runs, is_valid_in_eddy,
 };

@@ -16,7 +16,7 @@ use eddy_supervised_host::CannotSimulate;
 use rustix::io::Errno;
 
 use super::targets::without_misleading_latencies;
-use super::{MachineLoad, Metrics};
+use super::{MachineLoad, Metrics, Refusals};
 use crate::check::{Breach, Results, VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -72,6 +72,8 @@ pub struct RunResult {
     pub operations: usize,
     /// The number of failed operations that are correct answers of a key-value store; see [`count_mismatches`].
     pub mismatches: usize,
+    /// How many requests the nodes refused.
+    pub refusals: Refusals,
     /// Whether Maelstrom gave up because a node did not start or did not answer `init`.
     pub has_failed_to_start: bool,
     /// How much virtual time the run took. This is set only for runs that were simulated in memory.
@@ -118,6 +120,7 @@ impl RunResult {
             is_valid_in_eddy: is_valid_in_eddy(&edn),
             recovery_observation: results.recovery_observation(),
             mismatches: count_mismatches(history),
+            refusals: Refusals::count(history),
             explanation: results.explanation(),
             main_reason: results.main_reason(),
             anomalies: results.failures(),

@@ -174,7 +174,10 @@ impl SuiteResult {
         let is_inconclusive = |run: &RunResult| {
             run.verdict().is_some() && run.conclusion() == Conclusion::Inconclusive
         };
-        let has_handler_problem = |run: &RunResult| run.warnings.iter().any(is_handler_problem);
+        let has_handler_problem = |run: &RunResult| {
+            run.warnings.iter().any(is_handler_problem)
+                || !run.is_swarm_run && run.refusals.are_majority()
+        };
         self.failing_run_index()
             .or_else(|| self.runs.iter().position(is_inconclusive))
             .or_else(|| {
@@ -254,14 +257,17 @@ impl SuiteResult {
         })
     }
 
-    /// Counts the unanswered requests and the panics in all runs of a solved suite. Returns `None` if there are none, or
-    /// if the suite is not solved.
+    /// Counts the unanswered requests, the panics and the refusals in all runs of a solved suite. Returns `None` if there
+    /// are none worth a mention, or if the suite is not solved.
     pub fn handler_problems(&self) -> Option<String> {
-        format_handler_problems(self.runs.iter().flat_map(|run| &run.warnings))
+        // A swarm's faults are so frequent that a correct node may refuse most requests.
+        let regular_runs = self.runs.iter().filter(|run| !run.is_swarm_run);
+        let refusals = Vec::from_iter(regular_runs.map(|run| run.refusals));
+        format_handler_problems(self.runs.iter().flat_map(|run| &run.warnings), &refusals)
             .filter(|_| self.assessment() == Assessment::Solved)
     }
 
-    /// Returns a note for the user if the suite is solved although handlers hung or panicked.
+    /// Returns a note for the user if the suite is solved although handlers hung, panicked or refused most requests.
     pub fn handler_caveat(&self) -> Option<String> {
         let problems = self.handler_problems()?;
         let runs = counted(self.runs.len(), "run");

@@ -7,7 +7,7 @@ use super::as_maelstrom;
 use super::console::print;
 use super::warnings::summarize_by_kind;
 use crate::check::{Availability, Breach, Results, Verdict};
-use crate::results::{RunResult, evidence_lines, format_handler_problems};
+use crate::results::{Refusals, RunResult, evidence_lines, format_handler_problems};
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
 use crate::stored::Disagreement;
@@ -129,8 +129,9 @@ impl ConsoleSummary<'_> {
         ];
         lines.extend(self.results.targets().iter().cloned().map(Line::plain));
         let name = verdict.name().to_uppercase();
+        let refusals = [Refusals::count(self.run.history)];
         lines.push(
-            match format_handler_problems(&self.warnings_without(Breach::causes)) {
+            match format_handler_problems(&self.warnings_without(Breach::causes), &refusals) {
                 Some(problems) if verdict == Verdict::Valid => {
                     Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
                 }

@@ -12,7 +12,7 @@ use eddy_harness::store::{
 use super::{Analysis, Source, text};
 use crate::edn::Value;
 use crate::history::History;
-use crate::results::{Metric, Metrics, RunResult, count_mismatches, is_valid_in_eddy};
+use crate::results::{Metric, Metrics, Refusals, RunResult, count_mismatches, is_valid_in_eddy};
 use crate::spec::SuiteTag;
 use crate::workload::{Settings, Workloads};
 
@@ -88,6 +88,7 @@ impl StoredRun {
                 is_valid_in_eddy: is_valid_in_eddy(results),
                 recovery_observation: directory.recovery_observation(),
                 mismatches: count_mismatches(history),
+                refusals: Refusals::count(history),
                 ..RunResult::from_metrics(read_metrics(directory, results, history))
             }),
             (None, RunState::Aborted(reason)) => Some(RunResult {

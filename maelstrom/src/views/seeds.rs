@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 use super::json::metrics_by_name;
 use crate::check::Verdict;
-use crate::results::{Metric, RunResult, Spread, SuiteResult};
+use crate::results::{Metric, Refusals, RunResult, Spread, SuiteResult};
 use crate::run::{WHY_REPLAYS_DIFFER, bug_line, last_line};
 use crate::scheduler::Job;
 use crate::seed::Seed;
@@ -209,7 +209,17 @@ impl Report<'_> {
                 lines.extend(report.map(|path| format!("  report: {}", path.display())));
             }
         }
+        lines.extend(self.refusal_line());
         lines.join("\n")
+    }
+
+    /// Returns a warning about the valid runs in which most requests were refused. A swarm's faults excuse that.
+    fn refusal_line(&self) -> Option<String> {
+        let runs = Vec::from_iter(self.result.runs.iter().filter(|run| {
+            !self.job.spec.config.swarm && !run.has_failed() && run.refusals.are_majority()
+        }));
+        let totals = Refusals::describe(&Vec::from_iter(runs.iter().map(|run| run.refusals)))?;
+        Some(format!("warning: {totals}: {}", seed_list(&runs)))
     }
 
     /// Describes the runs that behaved differently when they were replayed with the same seed. Returns an empty string

@@ -25,6 +25,7 @@ mod progress;
 mod recorded_runs;
 mod recovery;
 mod reference;
+mod refusals;
 mod replays;
 mod reports;
 mod requests;

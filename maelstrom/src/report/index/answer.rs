@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use crate::check::Results;
 use crate::report::page;
 use crate::results::{
-    Bench, MachineLoad, Metric, Metrics, Reference, RunResult, SuiteResult, format_bound,
+    Bench, MachineLoad, Metric, Metrics, Reference, Refusals, RunResult, SuiteResult, format_bound,
     format_metric_or_dash, is_fatal_to_all_runs, is_valid_in_eddy, lost_value_count,
 };
 use crate::spec::SuiteTag;
@@ -110,6 +110,7 @@ fn run_result(
             BTreeSet::new()
         },
         recovery_observation: results.recovery_observation(),
+        refusals: Refusals::count(summary.history),
         is_valid_in_eddy: is_valid_in_eddy(&edn),
         ..RunResult::from_metrics(metrics)
     }
