@@ -8,12 +8,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use eddy_harness::ending::{self, Conclusion, Ending, Observations};
+use eddy_harness::host::{Hang, Interrupted};
 use eddy_harness::phases::Recovery;
 use eddy_harness::text::cut_off;
 use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
+use eddy_supervised_host::CannotSimulate;
+use rustix::io::Errno;
 
 use super::targets::without_misleading_latencies;
-use super::{MachineLoad, Metrics};
+use super::{MachineLoad, Metrics, Refusals};
 use crate::check::{Breach, Results, VALID_IN_EDDY, Verdict};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
@@ -28,8 +31,10 @@ const QUOTE_CHARS_MAX: usize = 600;
 pub struct RunResult {
     /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
-    /// How the run ended.
-    pub termination: RunTermination,
+    /// The verdict and the metrics, or `None` if the run aborted or was [excused](RunResult::excuse).
+    pub metrics: Option<Metrics>,
+    /// The ending of a run for which the program is not to blame; see [`RunResult::excuse`].
+    pub excused_as: Option<Ending>,
     /// The reason why the verdict is invalid, unknown or missing.
     pub explanation: Option<String>,
     /// The most important of the reasons in `explanation`, if the checkers gave them. Without this, the start of
@@ -67,6 +72,8 @@ pub struct RunResult {
     pub operations: usize,
     /// The number of failed operations that are correct answers of a key-value store; see [`count_mismatches`].
     pub mismatches: usize,
+    /// How many requests the nodes refused.
+    pub refusals: Refusals,
     /// Whether Maelstrom gave up because a node did not start or did not answer `init`.
     pub has_failed_to_start: bool,
     /// How much virtual time the run took. This is set only for runs that were simulated in memory.
@@ -86,53 +93,12 @@ pub struct RunResult {
     pub load: Option<MachineLoad>,
 }
 
-/// How a run ended.
-#[derive(Clone, Debug, Default)]
-pub enum RunTermination {
-    /// The checkers produced a verdict.
-    Checked(Metrics),
-    /// A node crashed or did not start.
-    #[default]
-    Aborted,
-    /// The simulator could not run the program. This does not mean that the program is incorrect.
-    NotSimulated,
-    /// The harness could not complete the run, for example because the store is not writable.
-    HarnessError,
-    /// The machine was overloaded during a run that did not pass. The overload may be to blame, so the result is discarded. This
-    /// applies only to the real-time runs of a swarm.
-    Overloaded,
-}
-
-/// The conclusion that one run supports about a program. Every variant except `Passed` contains a one-line reason.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// The verdict is valid, and no warning proves a bug or leaves a doubt. A run in a swarm also passes if its only
-    /// problem is slow delivery: the final reads missed some values, but those values arrived later.
-    Passed,
-    /// The verdict is not valid, a node crashed, or one of the warnings proves a bug.
-    Bug(String),
-    /// The run proves nothing. The possible causes are:
-    ///
-    /// - Too few requests succeeded under a swarm's faults.
-    /// - Maelstrom's checker crashes on a valid history.
-    /// - The simulator could not run the program.
-    /// - The machine was overloaded during the run.
-    /// - The recovery check ended before it saw the cluster work or fail.
-    /// - No recovery check settled a suspicion.
-    /// - A node lost the race with Maelstrom's start.
-    /// - A build tool may have written to the node's stdout or prevented its start.
-    /// - The run did not follow its schedule.
-    Inconclusive(String),
-    /// The harness failed. This does not mean that the program is incorrect.
-    HarnessError(String),
-}
-
 impl RunResult {
     /// Creates a result that has only a verdict and metrics.
     pub fn from_metrics(metrics: Metrics) -> RunResult {
         RunResult {
             operations: metrics.operations,
-            termination: RunTermination::Checked(without_misleading_latencies(metrics)),
+            metrics: Some(without_misleading_latencies(metrics)),
             ..RunResult::default()
         }
     }
@@ -154,6 +120,7 @@ impl RunResult {
             is_valid_in_eddy: is_valid_in_eddy(&edn),
             recovery_observation: results.recovery_observation(),
             mismatches: count_mismatches(history),
+            refusals: Refusals::count(history),
             explanation: results.explanation(),
             main_reason: results.main_reason(),
             anomalies: results.failures(),
@@ -166,7 +133,6 @@ impl RunResult {
     pub fn aborted(reason: String) -> RunResult {
         RunResult {
             explanation: Some(reason),
-            termination: RunTermination::Aborted,
             ..RunResult::default()
         }
     }
@@ -175,16 +141,24 @@ impl RunResult {
     pub fn from_failure(error: &anyhow::Error) -> RunResult {
         RunResult {
             breach: error.downcast_ref().cloned(),
+            has_hung: error.is::<Hang>(),
             ..RunResult::aborted(format!("{error:#}"))
+        }
+    }
+
+    /// Replaces the run's verdict with an ending that does not blame the program: `NotSimulated`, `HarnessError` or
+    /// `Overloaded`.
+    pub fn excuse(self, ending: Ending) -> RunResult {
+        RunResult {
+            metrics: None,
+            excused_as: Some(ending),
+            ..self
         }
     }
 
     /// Returns the metrics, or `None` if the run ended without a verdict.
     pub fn metrics(&self) -> Option<&Metrics> {
-        match &self.termination {
-            RunTermination::Checked(metrics) => Some(metrics),
-            _ => None,
-        }
+        self.metrics.as_ref()
     }
 
     /// Returns one line that says why the verdict is invalid, unknown or missing.
@@ -194,7 +168,7 @@ impl RunResult {
 
     /// Returns whether the run is ignored because the machine was overloaded.
     pub fn is_discarded(&self) -> bool {
-        matches!(self.termination, RunTermination::Overloaded)
+        self.ending() == Ending::Overloaded
     }
 
     /// Returns the checkers' verdict, if the run has one.
@@ -239,7 +213,7 @@ impl RunResult {
 
     /// Returns the first warning that is proof of a bug, such as a warning about two leaders.
     pub fn bug_warning(&self) -> Option<&Warning> {
-        if self.ending().conclusion() != Conclusion::Failed {
+        if !self.has_bug() {
             return None;
         }
         // If a stall is explained, its warning goes with that explanation.
@@ -276,8 +250,10 @@ impl RunResult {
 
     /// Returns how the run ended.
     pub(crate) fn ending(&self) -> Ending {
-        match &self.termination {
-            RunTermination::Checked(metrics) => Observations {
+        match (self.excused_as, &self.metrics) {
+            (Some(ending), _) => ending,
+            (None, None) => Ending::of_aborted_run(&self.warnings, self.breach.as_ref()),
+            (None, Some(metrics)) => Observations {
                 verdict: metrics.verdict,
                 failures: &self.anomalies,
                 warnings: &self.warnings,
@@ -287,43 +263,37 @@ impl RunResult {
                 has_denied_warnings: self.denied_warnings.is_some(),
             }
             .ending(),
-            RunTermination::Aborted => Ending::of_aborted_run(&self.warnings, self.breach.as_ref()),
-            RunTermination::NotSimulated => Ending::NotSimulated,
-            RunTermination::HarnessError => Ending::HarnessError,
-            RunTermination::Overloaded => Ending::Overloaded,
         }
     }
 
-    /// Classifies the run as passed, buggy, inconclusive, or a harness error. All of Eddy's commands use this
-    /// classification.
-    pub fn outcome(&self) -> Outcome {
-        let ending = self.ending();
-        let reason = self.describe(ending);
-        match ending.conclusion() {
-            Conclusion::Passed => Outcome::Passed,
-            Conclusion::Failed => Outcome::Bug(match &self.breach {
-                Some(breach) if ending != Ending::DeniedWarning => breach.introduce(&reason),
-                _ => reason,
-            }),
-            Conclusion::Inconclusive if ending == Ending::HarnessError => {
-                Outcome::HarnessError(reason)
-            }
-            Conclusion::Inconclusive | Conclusion::NotCounted => Outcome::Inconclusive(reason),
-        }
+    /// Returns what the run says about the program.
+    pub fn conclusion(&self) -> Conclusion {
+        self.ending().conclusion()
+    }
+
+    /// Returns whether the run revealed a bug.
+    pub fn has_bug(&self) -> bool {
+        self.conclusion() == Conclusion::Failed
+    }
+
+    /// Returns whether the run neither passed nor revealed a bug.
+    pub fn is_inconclusive(&self) -> bool {
+        !matches!(self.conclusion(), Conclusion::Passed | Conclusion::Failed)
     }
 
     /// Says in one line what went wrong, if anything did: the reason for the verdict, a bug in a valid run, or a doubt.
     /// The [aside](RunResult::aside) follows.
     pub fn cause(&self) -> Option<String> {
-        let cause = match self.outcome() {
-            Outcome::Passed => None,
-            Outcome::Inconclusive(reason) => Some(format!("Inconclusive. {reason}")),
-            Outcome::Bug(reason)
+        let cause = match self.conclusion() {
+            Conclusion::Passed => None,
+            Conclusion::Failed
                 if self.verdict() == Some(Verdict::Valid) || self.breach.is_some() =>
             {
-                Some(reason)
+                self.bug_reason()
             }
-            Outcome::Bug(_) | Outcome::HarnessError(_) => self.problem(),
+            Conclusion::Failed => self.problem(),
+            _ if self.ending() == Ending::HarnessError => self.problem(),
+            _ => Some(format!("Inconclusive. {}", self.reason())),
         };
         match (cause, &self.aside) {
             (Some(cause), Some(aside)) => Some(format!("{}. {aside}", cause.trim_end_matches('.'))),
@@ -333,10 +303,12 @@ impl RunResult {
 
     /// Returns a one-line description of the bug that this run revealed, if any.
     pub fn bug_reason(&self) -> Option<String> {
-        match self.outcome() {
-            Outcome::Bug(reason) => Some(reason),
-            _ => None,
-        }
+        self.has_bug().then(|| match &self.breach {
+            Some(breach) if self.ending() != Ending::DeniedWarning => {
+                breach.introduce(&self.reason())
+            }
+            _ => self.reason(),
+        })
     }
 
     /// Returns the path of the run's `index.html`. If that page does not exist, returns the run's directory instead.
@@ -346,6 +318,17 @@ impl RunResult {
         let page = directory.join("index.html");
         Some(if page.is_file() { page } else { directory })
     }
+}
+
+/// Returns whether a failure makes further runs pointless. That is the case if the test was canceled, the
+/// program cannot be simulated, or the machine has run out of resources.
+pub fn is_fatal_to_all_runs(failure: &anyhow::Error) -> bool {
+    let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
+    let lacks_resources = failure
+        .chain()
+        .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
+        .any(|errno| resource_errors.contains(&errno));
+    failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
 }
 
 /// Counts the operations of a key-value workload that failed because a compare-and-set found another value, or because
@@ -414,7 +397,7 @@ mod tests {
                 is_valid_in_eddy: is_valid_in_eddy(&results),
                 ..RunResult::from_metrics(Metrics::read(&results, &Default::default()))
             };
-            assert_eq!(run.bug_reason().is_some(), is_bug, "{:?}", run.outcome());
+            assert_eq!(run.has_bug(), is_bug, "{:?}", run.ending());
         }
     }
 

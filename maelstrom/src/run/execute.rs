@@ -10,12 +10,11 @@ use eddy_harness::host::{CancelReason, Host, Interrupted, ProcessHost, scratch_d
 use eddy_harness::observer::{NoopObserver, Observer};
 use eddy_harness::phases::{self, Outcome, Plan, Progress};
 use eddy_harness::progress::print_above;
-use eddy_supervised_host::{CannotSimulate, SupervisedHost};
-use rustix::io::Errno;
+use eddy_supervised_host::SupervisedHost;
 
 use crate::check::{Results, check};
 use crate::history::History;
-use crate::results::{Bench, RunResult, SuiteResult};
+use crate::results::{Bench, RunResult, SuiteResult, is_fatal_to_all_runs};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec};
@@ -152,7 +151,7 @@ impl RunPlan<'_> {
             is_swarm_run: config.swarm,
             ..RunResult::from_results(&results, &outcome.history, outcome.warnings.clone())
         };
-        run.bug_reason().is_some()
+        run.has_bug()
             || self.test.suite_tags.iter().any(|tag| {
                 let suite = SuiteResult::new(tag.suite.clone(), Bench::Eddy, Vec::new());
                 suite.failure_reason(&run).is_some()
@@ -212,17 +211,6 @@ impl RunPlan<'_> {
     }
 }
 
-/// Returns whether a failure makes further runs pointless. That is the case if the test was canceled, the
-/// program cannot be simulated, or the machine has run out of resources.
-pub fn is_fatal_to_all_runs(failure: &Error) -> bool {
-    let resource_errors = [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::AGAIN];
-    let lacks_resources = failure
-        .chain()
-        .filter_map(|cause| Errno::from_io_error(cause.downcast_ref()?))
-        .any(|errno| resource_errors.contains(&errno));
-    failure.is::<Interrupted>() || failure.is::<CannotSimulate>() || lacks_resources
-}
-
 #[cfg(test)]
 mod tests {
     use broadcast::Variant;
@@ -245,7 +233,7 @@ mod tests {
 
     #[test]
     fn lost_values_are_published_during_the_recovery_check() {
-        assert!(early_result(Variant::Flood).unwrap().bug_reason().is_some());
+        assert!(early_result(Variant::Flood).unwrap().has_bug());
         assert!(early_result(Variant::Simple).is_none());
     }
 }

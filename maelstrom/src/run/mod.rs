@@ -19,8 +19,8 @@ mod unfinished;
 mod warnings;
 
 pub use changed_program::find_failing_variation;
-pub use execute::{Discarded, is_fatal_to_all_runs};
-pub use finished::{CheckedRun, FinishedRun};
+pub use execute::Discarded;
+pub use finished::FinishedRun;
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::{explain_simulation_only_failure, simulator_symptom};
 pub use replay::{WHY_REPLAYS_DIFFER, replay_differs_warning};
@@ -30,4 +30,3 @@ pub use result::{
 };
 pub use shown::run_and_print;
 pub use summary::{ConsoleSummary, bug_line, last_line};
-pub use unfinished::Unfinished;

@@ -2,20 +2,20 @@
 
 use std::path::{Path, PathBuf};
 
+use super::FinishedRun;
 use super::as_maelstrom;
 use super::console::print;
 use super::warnings::summarize_by_kind;
-use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Breach, Results, Verdict};
-use crate::report::{MESSAGES_FILE, RunSummary};
-use crate::results::{Disagreement, RunResult, evidence_lines, format_handler_problems};
+use crate::results::{Refusals, RunResult, evidence_lines, format_handler_problems};
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
+use crate::stored::Disagreement;
 use eddy_harness::ending::{Conclusion, Ending, proofs};
 use eddy_harness::explanation::Explanation;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
-use eddy_harness::store::{NET_JOURNAL, stable_latency, value_at};
+use eddy_harness::store::{MESSAGES_FILE, NET_JOURNAL, RunSummary, stable_latency, value_at};
 use eddy_harness::terminal::{Color, print_in};
 use eddy_harness::text::{self, counted, cut_off};
 use serde_json::Value as Json;
@@ -92,27 +92,6 @@ impl FinishedRun {
     }
 }
 
-impl CheckedRun {
-    /// Prints the results of the run and writes its files. With `Output::Summary`, printing comes first, because
-    /// writing the files of a large run takes a while. With the other output formats, the files come first, because
-    /// writing them adds data to the results.
-    pub fn print_and_write_files(self, output: Output) -> FinishedRun {
-        if output != Output::Summary {
-            let finished = self.write_files();
-            finished.print(output);
-            return finished;
-        }
-        self.finished_run().print(output);
-        self.monitor.status().unfinished = None;
-        let printed_error_count = self.finished_run().write_errors.len();
-        let finished = self.write_files();
-        for problem in &finished.write_errors[printed_error_count..] {
-            print(&format!("warning: {problem}"));
-        }
-        finished
-    }
-}
-
 impl ConsoleSummary<'_> {
     /// Prints the results in the format `output`. `json` is called only for `Output::Json`. A summary has at most 25
     /// lines, and is colored if standard output is a terminal.
@@ -150,8 +129,9 @@ impl ConsoleSummary<'_> {
         ];
         lines.extend(self.results.targets().iter().cloned().map(Line::plain));
         let name = verdict.name().to_uppercase();
+        let refusals = [Refusals::count(self.run.history)];
         lines.push(
-            match format_handler_problems(&self.warnings_without(Breach::causes)) {
+            match format_handler_problems(&self.warnings_without(Breach::causes), &refusals) {
                 Some(problems) if verdict == Verdict::Valid => {
                     Line::colored(Color::Yellow, format!("{name}, but with {problems}"))
                 }

@@ -11,7 +11,7 @@ use eddy_harness::progress::print_above;
 use super::board::Board;
 use super::maelstrom::Maelstrom;
 use super::{Job, Purpose, RunPreferences};
-use crate::results::{Assessment, Bench, MachineLoad, RunResult, RunTermination};
+use crate::results::{Assessment, Bench, MachineLoad, RunResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::session::Monitor;
@@ -33,10 +33,9 @@ impl Job {
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
-            Err(error) if self.bench == Bench::Maelstrom => RunResult {
-                termination: RunTermination::HarnessError,
-                ..RunResult::aborted(format!("{error:#}"))
-            },
+            Err(error) if self.bench == Bench::Maelstrom => {
+                RunResult::from_failure(&error).excuse(Ending::HarnessError)
+            }
             attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
@@ -53,7 +52,7 @@ impl Job {
             let explanation = result.explanation.unwrap_or_default();
             result.explanation = Some(format!("{caveat}\n{explanation}"));
             result.main_reason = None;
-            result.termination = RunTermination::NotSimulated;
+            result = result.excuse(Ending::NotSimulated);
         }
         Some(result)
     }
@@ -70,8 +69,8 @@ impl Job {
             line += &format!(" Finish it with: {eddy} analyze {path} --report {path}");
         }
         print_above(line);
-        if let (Purpose::Show(..), Some(run)) = (&self.purpose, &unfinished) {
-            run.conclude();
+        if let (Purpose::Show(reporting, _), Some(run)) = (&self.purpose, &unfinished) {
+            run.conclude(reporting.output());
         }
         Some(RunResult {
             seed: Some(seed.0),
@@ -85,7 +84,7 @@ impl Job {
         // A run that is shown has already printed its result, and the exit code must agree with that output. In a
         // real-time search, the run that has canceled the others may be the last to end.
         if matches!(self.purpose, Purpose::Show(..))
-            || reason == CancelReason::EnoughFailures && result.bug_reason().is_some()
+            || reason == CancelReason::EnoughFailures && result.has_bug()
         {
             return true;
         }
@@ -138,7 +137,7 @@ impl Job {
         if self.bench == Bench::Simulated
             && !may_have_flooded
             && run.directory.is_none()
-            && run.bug_reason().is_some()
+            && run.has_bug()
             && let Some(command) = &mut run.replay_command
         {
             *command = with_flag(command, "--vary");

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use eddy_harness::store::MaelstromFailure;
+use eddy_harness::ending::Ending;
+use eddy_harness::store::{MaelstromFailure, RunDirectory, RunRecord};
 use jiff::ZonedDateTime;
 use serde::{Deserialize, Serialize};
 
-use crate::report::{RunDirectory, RunRecord, read_messages};
+use super::{StoredRun, read_messages};
 use crate::results::{
-    Bench, MachineLoad, Metric, RunResult, RunTermination, StoredRun, bytes_per_op,
-    lost_value_count, measure_bytes_per_op,
+    Bench, MachineLoad, Metric, RunResult, bytes_per_op, lost_value_count, measure_bytes_per_op,
 };
 use crate::spec::SuiteTag;
 
@@ -31,22 +31,22 @@ pub enum Status {
 #[serde(rename_all = "kebab-case")]
 pub struct Measurement {
     /// The time of the run, in the format of the name of a run's directory.
-    pub(super) time: String,
-    pub(super) bench: Bench,
-    pub(super) status: Status,
+    pub time: String,
+    pub bench: Bench,
+    pub status: Status,
     /// The value of each metric, by its name.
-    pub(super) metrics: BTreeMap<String, f64>,
+    pub metrics: BTreeMap<String, f64>,
     /// Why the run failed, in the words of its own result.
-    pub(super) reason: Option<String>,
+    pub reason: Option<String>,
     /// What else went wrong; see [`RunResult::aside`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) aside: Option<String>,
-    pub(super) operations: usize,
-    pub(super) load: Option<MachineLoad>,
+    pub aside: Option<String>,
+    pub operations: usize,
+    pub load: Option<MachineLoad>,
     /// The directory of the run, if it was stored. It may have been deleted since.
-    pub(super) directory: Option<PathBuf>,
-    pub(super) tags: Vec<SuiteTag>,
-    pub(super) record: RunRecord,
+    pub directory: Option<PathBuf>,
+    pub tags: Vec<SuiteTag>,
+    pub record: RunRecord,
 }
 
 impl Measurement {
@@ -57,11 +57,11 @@ impl Measurement {
         record: RunRecord,
         tags: Vec<SuiteTag>,
     ) -> Measurement {
-        let status = match &result.termination {
-            RunTermination::Checked(metrics) if lost_value_count(metrics) > 0 => Status::LostValues,
-            _ if result.bug_reason().is_some() => Status::Failed,
-            RunTermination::Checked(_) => Status::Counted,
-            _ => Status::Unfinished,
+        let status = match result.metrics() {
+            Some(metrics) if lost_value_count(metrics) > 0 => Status::LostValues,
+            _ if result.has_bug() => Status::Failed,
+            Some(_) => Status::Counted,
+            None => Status::Unfinished,
         };
         let values = result.metrics().into_iter().flat_map(|it| &it.values);
         Measurement {
@@ -90,7 +90,7 @@ impl Measurement {
     }
 
     /// Describes a stored run, except for its [bytes](Measurement::read_stored_messages).
-    pub(in crate::report) fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
+    pub fn from_stored(directory: &RunDirectory, run: &StoredRun) -> Measurement {
         let path = directory.path();
         let record = run.record.clone().unwrap_or_default();
         let bench = bench_of(directory, &record);
@@ -100,10 +100,7 @@ impl Measurement {
                 Some(MaelstromFailure::Harness(_))
             );
         let result = run.result.clone().filter(|_| !is_unfinished);
-        let result = result.unwrap_or(RunResult {
-            termination: RunTermination::HarnessError,
-            ..RunResult::default()
-        });
+        let result = result.unwrap_or(RunResult::default().excuse(Ending::HarnessError));
         let name = path.file_name().unwrap_or_default();
         Measurement {
             time: name.to_string_lossy().into_owned(),
@@ -115,7 +112,7 @@ impl Measurement {
     }
 
     /// Adds the bytes per operation, if they are missing. This reads every stored message.
-    pub(super) fn read_stored_messages(&mut self) {
+    pub fn read_stored_messages(&mut self) {
         if self.status == Status::Counted
             && self.value(&bytes_per_op()).is_none()
             && let Some(directory) = &self.directory
@@ -128,15 +125,15 @@ impl Measurement {
         }
     }
 
-    pub(super) fn has_failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         matches!(self.status, Status::Failed | Status::LostValues)
     }
 
-    pub(super) fn overload(&self) -> Option<MachineLoad> {
+    pub fn overload(&self) -> Option<MachineLoad> {
         self.load.filter(|load| load.is_overloaded())
     }
 
-    pub(super) fn value(&self, metric: &Metric) -> Option<f64> {
+    pub fn value(&self, metric: &Metric) -> Option<f64> {
         self.metrics.get(metric.name()).copied()
     }
 }
@@ -155,7 +152,7 @@ pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
 }
 
 /// Returns the words of a run's command between `test` and the arguments of the node.
-pub(super) fn test_options(record: &RunRecord) -> Vec<String> {
+pub fn test_options(record: &RunRecord) -> Vec<String> {
     shlex::split(record.command.as_deref().unwrap_or_default())
         .unwrap_or_default()
         .into_iter()
