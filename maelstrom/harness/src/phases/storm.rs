@@ -33,7 +33,7 @@ const MESSAGES_PER_REQUEST: u64 = 100;
 /// The explanation examines the latest messages, up to this total size.
 const RECENT_BYTES_MAX: usize = 1 << 20;
 
-/// A note on a run in progress examines this many of the latest messages.
+/// The line about an interrupted run examines this many of the latest messages.
 const SAMPLE_MESSAGES: usize = 1_000;
 
 /// A flow is said to repeat if it has at least this many messages in the sample, per second and per client request.
