@@ -1,5 +1,6 @@
 //! Adds the explanation of a run to its result.
 
+use eddy_harness::ending::proofs;
 use eddy_harness::explanation::{Evidence, Explanation};
 use eddy_harness::stacks::Stacks;
 use eddy_harness::warning::Warning;
@@ -7,6 +8,7 @@ use eddy_harness::warning::Warning;
 use super::RunResult;
 use crate::check::{Results, Verdict};
 use crate::history::History;
+use crate::table::wrap_text;
 
 /// If the stacks, the events and the log lines are longer than this, only the report has the log lines. The headline and
 /// the warnings take the rest of a screen of 25 lines.
@@ -46,6 +48,11 @@ impl RunResult {
             evidence.extend(log_lines);
         }
         evidence.extend(stacks.note());
+        // A warning that proves a bug may say the same as a checker's remark, and matters more.
+        if proofs(&warnings).next().is_none() {
+            let remarks = results.remarks().into_iter();
+            evidence.extend(remarks.map(|remark| wrap_text(&format!("warning: {remark}"), "")));
+        }
         RunResult {
             stall_headline: stall.map(Explanation::headline),
             has_known_cause,
