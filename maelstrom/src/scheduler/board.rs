@@ -1,4 +1,4 @@
-//! Tells the user about runs that are under way: their progress, an endless exchange, and the first failure.
+//! Tells the user about runs that are under way: their progress and the first failure.
 //!
 //! All of this goes to stderr, depends on real time, and decides nothing.
 
@@ -31,9 +31,6 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between two lines of progress, which replace the bar if stderr is not a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// How long a message must repeat to get a note. A shorter burst costs the user little time.
-const REPETITION_TIME_MIN: Duration = Duration::from_secs(8);
-
 /// The resolution of the bar.
 const STEPS_PER_RUN: u64 = 100;
 
@@ -51,7 +48,6 @@ struct State<'a> {
     finished_count: u64,
     active: BTreeMap<RunKey, ActiveRun<'a>>,
     announcer: Announcer,
-    has_noted_repetition: bool,
     start_time: Instant,
     next_line_at: Instant,
 }
@@ -75,7 +71,6 @@ impl<'a> Board<'a> {
             finished_count: 0,
             active: BTreeMap::new(),
             announcer: Announcer::default(),
-            has_noted_repetition: false,
             start_time: Instant::now(),
             next_line_at: Instant::now() + LINE_INTERVAL,
         }))
@@ -92,7 +87,6 @@ impl<'a> Board<'a> {
             while end.recv_timeout(REFRESH_INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 let mut state = self.state();
                 state.update();
-                state.note_repetition();
                 state.show_progress();
             }
         };
@@ -193,28 +187,6 @@ impl State<'_> {
         }
         if let Some(line) = self.announcer.take_due(unchecked) {
             progress::print_above(line);
-        }
-    }
-
-    /// Prints a note on the first run in which a message keeps repeating.
-    fn note_repetition(&mut self) {
-        if self.has_noted_repetition {
-            return;
-        }
-        let note = self.visible_runs().find_map(|run| {
-            let status = run.monitor.status();
-            let (name, repetition) = (status.name.as_ref()?, status.repetition.as_ref()?);
-            (repetition.since.elapsed() >= REPETITION_TIME_MIN).then(|| {
-                format!(
-                    "note: {name} may be in an endless exchange ({}). {}",
-                    status.activity(),
-                    repetition.description
-                )
-            })
-        });
-        if let Some(note) = note {
-            progress::print_above(note);
-            self.has_noted_repetition = true;
         }
     }
 

@@ -32,8 +32,8 @@ pub struct Status {
     position: Option<Position>,
     /// When a real-time run reported its position. An idle cluster causes no further reports.
     reported_at: Option<Instant>,
-    /// The message that dominates the latest traffic of the run.
-    pub repetition: Option<Repetition>,
+    /// The sender, the receiver, the rate and the body of a message that dominates the latest traffic of the run.
+    repetition: Option<String>,
     sampled_at: Option<Instant>,
     /// Whether someone waits for `checked`.
     pub wants_check: bool,
@@ -54,15 +54,6 @@ pub struct Unfinished {
     pub record: RunRecord,
     /// Whether the history is incomplete too.
     pub is_interrupted: bool,
-}
-
-/// A message that repeats.
-#[derive(Debug)]
-pub struct Repetition {
-    /// The sender, the receiver, the rate and the body.
-    pub description: String,
-    /// Since when every sample has had a repeating message.
-    pub since: Instant,
 }
 
 impl Monitor {
@@ -111,9 +102,7 @@ impl Status {
         self.reported_at = is_real_time.then_some(now);
         if self.step.is_none() && now - *self.sampled_at.get_or_insert(now) >= SAMPLE_INTERVAL {
             self.sampled_at = Some(now);
-            let since = self.repetition.as_ref().map_or(now, |it| it.since);
-            self.repetition =
-                repeating_message().map(|description| Repetition { description, since });
+            self.repetition = repeating_message();
         }
     }
 
@@ -121,7 +110,7 @@ impl Status {
     pub fn interruption(&self) -> Option<String> {
         let line = format!("Interrupted {} ({}).", self.name.as_ref()?, self.activity());
         Some(match &self.repetition {
-            Some(repetition) => format!("{line} {}", repetition.description),
+            Some(repetition) => format!("{line} {repetition}"),
             None => line,
         })
     }

@@ -167,21 +167,19 @@ fn interrupted_run_without_answers_is_inconclusive() {
 
 #[test]
 #[ignore = "takes ten seconds of CPU time; `make ci` runs it"]
-fn endless_exchange_is_named_in_a_note_and_after_an_interrupt() {
+fn repeating_message_is_named_after_an_interrupt() {
     let eddy = Eddy::new();
     let Some(mut process) = start_python_node(&eddy, "1 --seed 1", "reread") else {
         return;
     };
-    wait_for_output(&eddy, "note: echo, seed 1 may be in an endless exchange");
     wait_for_output(&eddy, " of 80000 s); 0 of 1 run finished.");
     process.send_signal("-INT");
     let output = process.wait();
-    for start in ["note: ", "Interrupted echo, seed 1"] {
-        let line = output.text.lines().find(|line| line.starts_with(start));
-        assert!(
-            line.is_some_and(|line| line.contains("n0 sent seq-kv") && line.contains("\"sum\"")),
-            "{}",
-            output.text
-        );
-    }
+    let mut lines = output.text.lines();
+    let line = lines.find(|line| line.starts_with("Interrupted echo, seed 1"));
+    assert!(
+        line.is_some_and(|line| line.contains("n0 sent seq-kv") && line.contains("\"sum\"")),
+        "{}",
+        output.text
+    );
 }
