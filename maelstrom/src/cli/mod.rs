@@ -61,7 +61,7 @@ const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
     name = "eddy",
     version = crate::VERSION,
     about = "A Maelstrom-compatible test harness for distributed systems",
-    after_help = "To begin:\n  eddy new --lang python my-node\n  eddy test 1 --bin my-node/node.py\n\nEach command's --help lists its exit codes."
+    after_help = "To begin:\n  eddy new --lang python my-node\n  eddy test 1 --bin my-node/node.py\n\nThe --help of test, suite, scorecard and check lists their exit codes."
 )]
 struct Cli {
     #[command(subcommand)]
