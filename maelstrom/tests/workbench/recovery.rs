@@ -276,7 +276,7 @@ fn storm_is_the_nodes_bug_and_has_a_replay() {
     );
     for text in [
         "NOT SOLVED",
-        "n0 sent itself the same message",
+        "n0 sent itself",
         "n0 → n0",
         "replay:",
         "report:",

@@ -448,6 +448,8 @@ impl<'a> Draft<'a> {
                 _ => "The request".to_owned(),
             };
             self.add_sentence(event, &format!("{subject} was passed on to {server}"));
+            // The log of that node is the one to quote.
+            self.events[event].place = server;
         }
     }
 

@@ -3,7 +3,7 @@
 //!
 //! - a `msg_id`, which links a request to its reply ([`MessageRow::answer`](crate::trace::MessageRow::answer)),
 //! - a value that only one operation of the run sent, or
-//! - a message that a node sent while it had no other request open, or none for the message's key.
+//! - a message that a node sent while it had no other request open, or none with the message's key or content.
 //!
 //! Without a link, an explanation may list the events, but it claims no connection between them.
 
@@ -47,6 +47,30 @@ impl Records<'_> {
             .filter(|&row| self.is_open(row, message))
             .filter(|&row| self.table.body(&self.table.rows[row]).contains(&key))
             .eq([request])
+    }
+
+    /// Returns whether a node sent `message`, which repeats `request`, while no equal request was open.
+    pub fn is_copy_of(&self, message: Row, request: Row) -> bool {
+        let content = |row: Row| {
+            (
+                self.table.rows[row].kind,
+                self.table.data(&self.table.rows[row]),
+            )
+        };
+        (0..message)
+            .rev()
+            .filter(|&row| self.is_open(row, message) && content(row) == content(request))
+            .eq([request])
+    }
+
+    /// Returns whether a node sent two messages for different requests: some were open at the first, and none of those
+    /// was still open at the second.
+    pub fn are_unrelated(&self, [first, second]: [Row; 2]) -> bool {
+        let mut open = (0..first)
+            .rev()
+            .filter(|&row| self.is_open(row, first))
+            .peekable();
+        open.peek().is_some() && open.all(|request| !self.is_open(request, second))
     }
 
     /// Returns whether the sender of `message` had received `request`, and had not answered it yet. A client's request

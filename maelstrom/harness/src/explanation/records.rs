@@ -19,7 +19,7 @@ use crate::net::Fate;
 use crate::service::NAMES as SERVICE_NAMES;
 use crate::trace::{FaultInterval, MessageRow, MessageTable, fault_intervals};
 use crate::values::{ValueFields, ValueKind};
-use crate::workload::Decoder;
+use crate::workload::{Decoder, Effect};
 
 /// The index of a message in the message table.
 pub(super) type Row = usize;
@@ -212,14 +212,19 @@ impl<'a> Records<'a> {
 
     /// Returns the node whose reply an operation got. That is the node which was asked, unless it passed the request on.
     pub fn serving_node(&self, operation: &Operation) -> String {
-        let replier = || {
-            let request = &self.table.rows[self.request_row(operation)?];
-            Some(self.table.ends(self.answer(request)?)[0].to_owned())
+        let Some(request) = self.request_row(operation).map(|row| &self.table.rows[row]) else {
+            return self.node(operation);
         };
-        execution_on_last_node(self, operation)
-            .map(|execution| execution.node)
-            .or_else(replier)
-            .unwrap_or_else(|| self.node(operation))
+        let effects = self.workload.effects(operation);
+        let only_reads = !effects.is_empty() && effects.iter().all(Effect::is_read);
+        // A write inside a message of another type may be on its way to a backup.
+        let execution = execution_on_last_node(self, operation)
+            .filter(|it| only_reads || self.table.rows[it.request].kind == request.kind);
+        match (execution, self.answer(request)) {
+            (Some(execution), _) => execution.node,
+            (None, Some(reply)) => self.table.ends(reply)[0].to_owned(),
+            (None, None) => self.node(operation),
+        }
     }
 
     /// Returns the sender and the receiver of an operation's request, or `None` if the request was not recorded.

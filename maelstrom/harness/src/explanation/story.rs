@@ -85,10 +85,18 @@ impl<'a> Story<'a> {
         is_lost.then_some((read, twin))
     }
 
+    /// Like `race`, but returns `None` if the node made that read for another request than the overwrite. This is too slow
+    /// for a search.
+    fn linked_race(&self, records: &Records<'_>) -> Option<(&'a Access, Option<&'a Access>)> {
+        let write = self.overwrite?;
+        self.race(records)
+            .filter(|(read, _)| !records.are_unrelated([read.request, write.request]))
+    }
+
     /// Returns a copy of `draft` with the story's events.
     pub fn events<'d>(&self, draft: &Draft<'d>) -> Draft<'d> {
         let mut draft = draft.clone();
-        let (base, twin) = self.race(draft.records).unzip();
+        let (base, twin) = self.linked_race(draft.records).unzip();
         for (access, tone) in [
             (twin.flatten(), Tone::Past),
             (base, Tone::Past),
@@ -129,7 +137,7 @@ impl<'a> Story<'a> {
             );
             return draft.blame(Cause::StaleServiceRead, clause);
         }
-        if let Some((read, twin)) = self.race(records) {
+        if let Some((read, twin)) = self.linked_race(records) {
             let old = value_or(read, "the same state");
             let reads = match twin {
                 _ if stored.received_us < table.rows[read.request].received_us => {

@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use crate::limits::Limit;
-use crate::net::{Body, EndpointId, Role};
+use crate::net::{Body, EndpointId, Role, body_text, is_reply};
 use crate::observer::{Endpoint, Event, Observer};
 use crate::runner::{Alarm, AlarmSlot};
 use crate::text::shortened_body;
@@ -67,7 +67,11 @@ pub struct Storm {
 
 impl fmt::Display for Storm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\nThe most frequent messages:", self.statement)?;
+        write!(
+            f,
+            "{}\nThe most frequent messages, without msg_id and in_reply_to:",
+            self.statement
+        )?;
         self.flows
             .iter()
             .try_for_each(|flow| write!(f, "\n  {flow}"))
@@ -210,8 +214,8 @@ impl StormWatch {
 
     fn raise_alarm(&mut self, at: Duration) {
         let statement = format!(
-            "A message storm: at {}, the nodes had used up their budget of {} messages plus {} per second and \
-             {MESSAGES_PER_REQUEST} per request.",
+            "A message storm: at {}, the nodes had used up their budget, which holds at most {} messages, and refills by \
+             {} per second and {MESSAGES_PER_REQUEST} per request.",
             format_seconds(at),
             Limit::Count(self.capacity()),
             Limit::Count(self.refill_per_second)
@@ -238,7 +242,7 @@ impl StormWatch {
             "{statement} Among the last {}, {sender} sent {receiver} {what}.",
             Limit::Count(self.recent.len() as u64),
         );
-        let describe = |flow: &Flow<'_>| {
+        let describe = |flow: &Flow| {
             let [from, to] = flow.link.map(|id| self.name(id));
             format!("{from} → {to}, {}", flow.describe())
         };
@@ -248,17 +252,20 @@ impl StormWatch {
 }
 
 /// The messages of one type on one link.
-struct Flow<'a> {
+struct Flow {
     link: Link,
     count: u64,
     /// The number of copies of each body. Copies differ only in `msg_id` and `in_reply_to`.
     copies: BTreeMap<String, u64>,
-    latest: &'a Body,
+    /// The latest body, without its IDs.
+    latest: String,
+    is_reply: bool,
 }
 
-impl<'a> Flow<'a> {
-    /// Returns the largest flows first. Omits bystanders, which have less than half of the average size.
-    fn most_frequent(messages: vec_deque::Iter<'a, Written>) -> Vec<Flow<'a>> {
+impl Flow {
+    /// Returns the largest flows first, but replies after the requests that cause them. Omits bystanders, which have less
+    /// than half of the average size.
+    fn most_frequent(messages: vec_deque::Iter<'_, Written>) -> Vec<Flow> {
         let mut flows = BTreeMap::new();
         for Written { link, body, .. } in messages.clone().rev() {
             let mut content: Json = body.parse().unwrap_or_default();
@@ -270,7 +277,8 @@ impl<'a> Flow<'a> {
                 link: *link,
                 count: 0,
                 copies: BTreeMap::new(),
-                latest: body,
+                latest: body_text(&content).to_string(),
+                is_reply: is_reply(body),
             });
             flow.count += 1;
             *flow.copies.entry(content.to_string()).or_default() += 1;
@@ -278,7 +286,7 @@ impl<'a> Flow<'a> {
         let average_count = (messages.len() / flows.len().max(1)) as u64;
         let mut flows = Vec::from_iter(flows.into_values());
         flows.retain(|flow| 2 * flow.count >= average_count);
-        flows.sort_by_key(|flow| Reverse(flow.count));
+        flows.sort_by_key(|flow| (flow.is_reply, Reverse(flow.count)));
         flows.truncate(LISTED_FLOWS_MAX);
         flows
     }
@@ -287,7 +295,7 @@ impl<'a> Flow<'a> {
     fn describe(&self) -> String {
         let (count, body) = (
             Limit::Count(self.count),
-            shortened_body(self.latest, BODY_CHARS_MAX),
+            shortened_body(&self.latest, BODY_CHARS_MAX),
         );
         match self.copies.len() as u64 {
             1 => format!("this message {count} times: {body}"),

@@ -184,8 +184,6 @@ pub(super) enum Purpose {
     Recorded {
         /// The history index of the operation's invocation.
         invocation: usize,
-        /// The name of the operation.
-        f: Cow<'static, str>,
     },
 }
 
@@ -293,7 +291,7 @@ impl Runner<'_> {
                 Some(self.workers.invocation_index(worker)),
                 self.workers.timeout(worker),
             ),
-            Purpose::Recorded { invocation, .. } => (Some(invocation), self.request_timeout()),
+            Purpose::Recorded { invocation } => (Some(invocation), self.request_timeout()),
             Purpose::Init => (None, self.nodes.init_timeout),
             Purpose::Request { timeout, .. } => (None, timeout),
             Purpose::Setup(_) | Purpose::Notification => (None, self.request_timeout()),
@@ -492,8 +490,10 @@ impl Runner<'_> {
                 self.replies.record(&call, is_reply, self.now());
                 result
             }
-            Purpose::Recorded { f, .. } => {
-                if let Some(text) = error_warning(&outcome, &f, &self.workers.rules) {
+            Purpose::Recorded { .. } => {
+                if let Some(text) =
+                    error_warning(&outcome, call.request_type(), &self.workers.rules)
+                {
                     self.warn_about(EndpointId::of_node(node), WarningKind::ErrorReply, &text);
                 }
                 self.replies.record(&call, is_reply, self.now());

@@ -74,7 +74,6 @@ impl<'r, 'a> Recorded<'r, 'a> {
             runner.time_out_call(writer).expect(CANNOT_ABORT);
             let purpose = Purpose::Recorded {
                 invocation: invocation.index,
-                f: invocation.f.clone(),
             };
             runner.call_encoded(writer, dest.index(), body, msg_id, purpose);
         } else {

@@ -202,7 +202,7 @@ impl Runner<'_> {
             .invocation
             .as_ref()
             .expect("an answer belongs to an operation");
-        let error_warning = error_warning(&outcome, &invocation.f, rules);
+        let error_warning = error_warning(&outcome, call.request_type(), rules);
         // After a timeout or an indefinite error, the outcome is normally unknown (`info`). But `rules.idempotent`
         // lists the operations that have no side effects, such as reads. They can safely be recorded as failed.
         let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
@@ -376,8 +376,12 @@ impl Completion {
 }
 
 /// Returns a warning about an error reply, or `None` if a correct node could also send this error. For example,
-/// `temporarily-unavailable` causes no warning. `f` is the name of the operation.
-pub(super) fn error_warning(outcome: &CallOutcome, f: &str, rules: &Rules) -> Option<String> {
+/// `temporarily-unavailable` causes no warning.
+pub(super) fn error_warning(
+    outcome: &CallOutcome,
+    request_type: &str,
+    rules: &Rules,
+) -> Option<String> {
     let CallOutcome::Error(code, text) = outcome else {
         return None;
     };
@@ -393,7 +397,7 @@ pub(super) fn error_warning(outcome: &CallOutcome, f: &str, rules: &Rules) -> Op
     };
     let name = error_name(error_code);
     let text = excerpt(text);
-    (!is_expected).then(|| format!("error {code} ({name}) in answer to {f}: {text}"))
+    (!is_expected).then(|| format!("error {code} ({name}) in answer to {request_type}: {text}"))
 }
 
 /// Returns the name under which an error code appears in a history, such as `key-does-not-exist`.

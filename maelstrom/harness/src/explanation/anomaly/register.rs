@@ -215,7 +215,7 @@ impl<'a> Register<'a> {
             witness: failed_write,
             detail: Some(match failed_write {
                 Some(_) => "every operation that wrote it had failed",
-                None => "no client had written it",
+                None => "no client had written it to that key",
             }),
             ..Pattern::default()
         })

@@ -152,7 +152,9 @@ impl<'a> WrongRead<'a> {
                 && self.may_hold_count(write)
         });
         let losses = Vec::from_iter([example].iter().chain(&others).map(loss));
-        Some(self.with_extent(example.tell(&self.draft), &losses, "overwrites"))
+        let finding = example.tell(&self.draft);
+        (finding.cause == Some(Cause::LostUpdate))
+            .then(|| self.with_extent(finding, &losses, "overwrites"))
     }
 
     /// Detects additions that were acknowledged although a service had refused them.
@@ -272,7 +274,8 @@ impl<'a> WrongRead<'a> {
                 let may_be_repaired = write.node == story.stored.node
                     && total(read) >= total(story.stored)
                     && finding.cause != Some(Cause::OverwroteAfterRestart);
-                let loss = difference(story.stored, write);
+                // A later write may have made up for a part of it, so only an exact match says anything.
+                let loss = difference(story.stored, write).filter(|loss| *loss == -self.error);
                 (!may_be_repaired).then(|| self.with_extent(finding, &[loss], "overwrites"))
             })
     }

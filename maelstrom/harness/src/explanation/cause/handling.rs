@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use serde_json::Value as Json;
+use serde_json::{Map, Value as Json};
 
 use super::{Cause, Draft, Finding, Row};
 use crate::edn::Value;
@@ -155,17 +155,18 @@ fn find_forwarded_request(
                 && repeats(table, answer, reply)
         });
         rows[copy].answer == Some(reply)
-            || is_relayed && (has_unique_write || records.is_sent_for(copy, &[request]))
+            || is_relayed && (has_unique_write || records.is_copy_of(copy, request))
     })
 }
 
-/// Returns whether `message` has all fields of `original`, either in its body or in an object within it.
+/// Returns whether `message` has all fields of `original`, either in its body or in an object at any depth within it.
 fn repeats(table: &MessageTable, message: Row, original: Row) -> bool {
+    fn has_fields(object: &Map<String, Json>, fields: &Map<String, Json>) -> bool {
+        (fields.iter()).all(|(name, value)| object.get(name) == Some(value))
+            || (object.values().filter_map(Json::as_object)).any(|it| has_fields(it, fields))
+    }
     let [body, fields] = [message, original].map(|row| table.data(&table.rows[row]));
-    let nested = body.values().filter_map(Json::as_object);
-    nested
-        .chain([&body])
-        .any(|object| (fields.iter()).all(|(name, value)| object.get(name) == Some(value)))
+    has_fields(&body, &fields)
 }
 
 /// Returns the rows of the messages that a node sent to other servers while it handled `request`. Handling lasts from

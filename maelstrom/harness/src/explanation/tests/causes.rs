@@ -110,7 +110,7 @@ fn lost_update_within_one_node_is_detected() {
     };
     assert_eq!(
         cause("4").unwrap(),
-        "n0 read 0 from lin-kv twice, and its second write overwrote its first"
+        "n0 read 0 from lin-kv twice, and its second write overwrote its first; that accounts for 3 of the difference of 6"
     );
     assert_eq!(cause("7"), None);
 }
@@ -155,7 +155,7 @@ fn rejected_cas_is_blamed_unless_retried() {
     };
     assert_eq!(
         cause("").unwrap(),
-        "lin-kv refused a compare-and-set of n0, which still acknowledged the add"
+        "lin-kv refused a compare-and-set of n0, which still acknowledged the add; that accounts for 3 of the difference of 6"
     );
     assert_eq!(cause("\n3 n0 lin-kv cas\n4 lin-kv n0 cas_ok"), None);
 }

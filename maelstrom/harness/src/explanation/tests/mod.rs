@@ -248,7 +248,8 @@ fn explanation_refers_to_clients_if_nodes_are_unknown() {
         headline_and_events(&LinKv, register_history),
         [
             "Client 2 still found value 7 for key 3, 10 ms after value 8 had been written.",
-            "Client 0 wrote value 7 to key 3. Client 1 wrote value 8 to key 3. Client 2 read value 7 from key 3."
+            "Client 0 wrote value 7 to key 3. Client 1 wrote value 8 to key 3. The reply came at 0.030 s. \
+             Client 2 read value 7 from key 3. The request was sent at 0.040 s."
         ]
     );
 }
@@ -258,7 +259,7 @@ fn read_of_an_unwritten_value_is_not_a_stale_read() {
     let explanation = explain_run(&LinKv, "2 invoke read [3 nil]\n2 ok read [3 9]", &[]);
     assert_eq!(
         explanation.headline(),
-        "n2 returned value 9 for key 3: no client had written it."
+        "n2 returned value 9 for key 3: no client had written it to that key."
     );
 }
 
