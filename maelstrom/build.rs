@@ -1,22 +1,25 @@
-//! Determines the commit hash that `eddy --version` prints.
+//! Determines what `eddy --version` prints after the version.
 
+use std::env;
 use std::path::Path;
 use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!(
-        "cargo::rustc-env=EDDY_COMMIT={}",
-        commit_suffix().unwrap_or_default()
-    );
+    let mut suffix = String::new();
+    // In a debug build, the hash would force a rebuild after every commit.
+    if env::var("PROFILE").as_deref() == Ok("release") {
+        suffix.extend(commit_suffix());
+        // `scripts/quick-cargo` looks for these words.
+        if env::var("OPT_LEVEL").as_deref() == Ok("0") {
+            suffix += ", a quick build without optimization";
+        }
+    }
+    println!("cargo::rustc-env=EDDY_BUILD={suffix}");
 }
 
-/// Returns the short commit hash, formatted as ` (HASH)`. Returns `None` outside a Git checkout. Also returns `None` in
-/// debug builds, because embedding the hash would force a rebuild after every commit.
+/// Returns the short commit hash, formatted as ` (HASH)`. Returns `None` outside a Git checkout.
 fn commit_suffix() -> Option<String> {
-    if std::env::var("PROFILE").as_deref() != Ok("release") {
-        return None;
-    }
     let commit = run_git(&["rev-parse", "--short=10", "HEAD"])?;
     // Git updates the reflog of HEAD on every commit and checkout, so watch that file to keep the hash current.
     let reflog_path = run_git(&["rev-parse", "--git-path", "logs/HEAD"])?;

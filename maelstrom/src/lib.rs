@@ -67,5 +67,5 @@ pub use live::play;
 pub use report::write_report;
 pub use workbench::Workbench;
 
-/// The version of Eddy, followed by its Git commit if known.
-pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), env!("EDDY_COMMIT"));
+/// The version of Eddy, followed by its Git commit if known, and by a remark if it is the quick build of `make test-NAME`.
+pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), env!("EDDY_BUILD"));
