@@ -23,20 +23,31 @@ BIN_OPTIONS = $(if $(shell test -f "$(BIN)" && echo yes),--bin "$(BIN)",$(BIN:%=
 
 .DEFAULT_GOAL := help
 
+LEARNER_TARGETS := test-% lesson-% compare-% maelstrom test
+# Prints a line for each target that has a description, except for LEARNER_TARGETS, or after `learner=1` only for those.
+DESCRIBE = awk -F ':.*\#\# ' -v order='$(LEARNER_TARGETS)' '\
+	function show(name, text) { sub(/%/, "NAME", name); printf "  %-18s %s\n", name, text } \
+	BEGIN { count = split(order, names, " "); for (i in names) texts[names[i]] = "" } \
+	/^[a-z0-9%-]+:.*\#\# / { if ($$1 in texts) texts[$$1] = $$2; else if (!learner) show($$1, $$2) } \
+	END { if (learner) for (i = 1; i <= count; i++) show(names[i], texts[names[i]]) }'
+
 .PHONY: help
-help: ## Lists the targets
-	@echo 'Targets:'
-	@grep -hE '^[a-z0-9%-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /|/' | \
-		awk -F'|' '{ printf "  %-20s %s\n", $$1, $$2 }'
+help:
+	@echo 'To learn:'
+	@$(DESCRIBE) learner=1 $(MAKEFILE_LIST)
 	@echo
-	@echo 'NAME of test-NAME is a suite, or the first words of several (test-broadcast, test-txn):'
-	@sed -nE 's/^name = "(.*)"/\1/p' maelstrom/suites.toml | paste -sd ' ' - | fold -sw 76 | sed 's/^/  /'
-	@echo 'NAME of sim-NAME and check-NAME is a package in challenges/; check-NAME also takes eddy and glomers.'
+	@echo 'NAME is a challenge:'
+	@sed -nE 's/^bin = "(.*)"/\1/p' maelstrom/suites.toml | uniq | paste -sd ' ' - | fold -sw 96 | sed 's/^/  /'
 	@echo
-	@echo 'For test:      SEEDS_PERCENT=100 runs all seeds of the simulated scenarios instead of a third'
-	@echo 'For test-NAME:  BENCH=simulated|eddy|maelstrom|both  REPEAT=10  ARGS="--seed 7 --nemesis partition"'
-	@echo 'For sim:       SEEDS=1000, or SEED=7 for a single seed'
-	@echo '               SHARD=3/16 RESULTS=FILE for one of sixteen machines, see scripts/shards/'
+	@echo 'More about test-NAME:'
+	@echo '  make test-broadcast-3d                        one part, or any suite of maelstrom/suites.toml'
+	@echo '  make test-broadcast MAELSTROM=./maelstrom     on a Maelstrom that you already have'
+	@echo '  make test-broadcast BENCH=simulated           on one harness: simulated, eddy, maelstrom or both'
+	@echo "  make test-broadcast ARGS='--strategy flood'   one step of the lesson, or other test options"
+	@echo '  make test-broadcast REPEAT=10                 ten runs of each test'
+	@echo
+	@echo 'To maintain the project (see CONTRIBUTING.md):'
+	@$(DESCRIBE) $(MAKEFILE_LIST)
 
 TESTS := $(CARGO) test --locked --workspace --test
 # The ignored tests whose reason ends with "`make ci` runs it". They are slow, or need a browser, WebAssembly or a linter.
@@ -61,7 +72,7 @@ TEST_OTHERS := $(CARGO_TEST) --workspace $(addprefix --exclude ,$(CI_PACKAGES) $
 LONG_SEARCHES := adversary:: every_order:: exhaustive:: invariants:: swarm::
 
 .PHONY: test
-test: ## Tests the runtime, the solutions and Eddy; with NO_SKIPS=1 a missing tool is a failure
+test: ## Runs the project's own tests of the runtime, the solutions and Eddy
 	@mkdir -p target && : > $(SKIPS)
 	status=0; \
 	$(TEST_OTHERS) -- $(LONG_SEARCHES:%=--skip %) || status=$$?; \
@@ -92,7 +103,7 @@ verify: ## Runs everything that CI runs, with all seeds; with NO_SKIPS=1 a missi
 	$(MAKE) doc
 	scripts/test-outside
 
-check-%: ## Checks one package after an edit: format, lints and tests, such as check-broadcast
+check-%: ## Checks format, lints and tests of one package, such as broadcast or eddy
 	$(CARGO) fmt -p $* --check
 	$(CARGO) clippy -p $* --all-targets --locked -- -D warnings
 	$(CARGO) test -p $* --no-fail-fast --locked
@@ -124,20 +135,20 @@ api: ## Checks that no library breaks the API of a release (needs cargo-semver-c
 	@CARGO="$(CARGO)" scripts/check-api
 
 .PHONY: build
-build: ## Builds eddy and every challenge
+build: ## Builds an optimized Eddy and every challenge
 	$(CARGO) build --workspace --bins --release --locked
 
 # test-broadcast runs 3a to 3e and more, test-broadcast-3d one of them, test-txn all transactions, test-all
 # everything. Only the programs that take part are compiled.
-test-%: ## Runs one challenge, such as test-broadcast or test-broadcast-3d; test-all runs all
+test-%: ## Tests and compares both solutions of a challenge: make test-broadcast
 	@scripts/check-bench $(BENCH)
 	@CARGO="$(CARGO)" scripts/build-suite $* "$(BENCH)" $(ARGS)
-	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(ARGS),-- $(ARGS)))
+	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(ARGS),-- $(ARGS),--both-solutions))
 
 # Our stored results are simulated. On another harness, only BIN runs, or our steps if there is no BIN or ARGS has --measure.
 COMPARE_BENCH = $(or $(BENCH),$(if $(MAELSTROM),maelstrom))
 MEASURE = $(if $(BIN)$(filter --measure,$(ARGS)),,$(if $(filter-out simulated,$(COMPARE_BENCH)),--measure))
-compare-%: ## Ranks the steps of a lesson with a chart, such as compare-broadcast; BIN=./mine adds yours
+compare-%: ## Ranks a lesson's steps by their messages and latency; BIN=./mine adds your node
 	$(if $(filter both,$(BENCH)),$(error A ranking has one harness: use BENCH=simulated, BENCH=eddy or BENCH=maelstrom))
 	@scripts/check-bench $(COMPARE_BENCH)
 	@CARGO="$(CARGO)" scripts/build-suite $* "$(COMPARE_BENCH)" $(ARGS)
@@ -154,11 +165,11 @@ reference: ## Regenerates the results of our steps that ship with eddy, and docs
 .PHONY: test-list-append
 test-list-append: test-txn-list-append ## The same as test-txn-list-append
 
-lesson-%: ## Replays a simulated run of a lesson, such as lesson-broadcast RUN=flood; without RUN, lists them
-	@$(CARGO) run --release --locked -p glomers-book --bin glomers-lesson -- challenges/$* $(RUN) $(if $(STEP),--step $(STEP))
+lesson-%: ## Replays a run that a lesson shows: make lesson-broadcast RUN=flood
+	@CARGO="$(CARGO)" scripts/quick-cargo run -p glomers-book --bin glomers-lesson -- challenges/$* $(RUN) $(if $(STEP),--step $(STEP))
 
 .PHONY: sim
-sim: ## Runs every simulated scenario over SEEDS seeds
+sim: ## Runs every simulated scenario; SEEDS=1000, SEED=7, or SHARD=3/16 RESULTS=FILE
 	@EDDY_SEEDS=$(SEEDS) $(if $(SEED),EDDY_SEED=$(SEED)) $(SHARDED) scripts/simulate
 
 sim-%: ## Runs the simulated scenarios of one challenge, such as sim-broadcast
@@ -222,5 +233,5 @@ new-challenge: ## Creates the package challenges/NAME with a working node
 	@scripts/new-challenge "$(NAME)"
 
 .PHONY: maelstrom
-maelstrom: ## Installs Maelstrom, which test-NAME then uses
+maelstrom: ## Installs Maelstrom, which test-NAME then uses instead of our harness, Eddy
 	maelstrom/install-upstream

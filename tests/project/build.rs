@@ -239,7 +239,7 @@ fn optimizes_eddy(arguments: &str, system: &str, eddy_status: u8, maelstrom: &st
         .args(["-c", &script])
         .current_dir(&clone)
         .output();
-    !stdout(output.unwrap()).contains("eddy-harness.opt-level=0")
+    !stdout(output.unwrap()).contains("quick-build.toml")
 }
 
 #[test]
@@ -269,5 +269,66 @@ fn eddy_is_not_optimized_for_a_test_that_maelstrom_runs() {
     for (arguments, expected) in [("kafka", false), ("kafka eddy", true), ("jobs", true)] {
         let actual = optimizes_eddy(arguments, "Darwin", 254, "/usr/bin/true");
         assert_eq!(actual, expected, "{arguments}");
+    }
+}
+
+#[test]
+fn quick_build_never_replaces_an_optimized_eddy() {
+    let clone = tempfile::tempdir().unwrap();
+    create_stub_project(clone.path());
+    for (version, is_quick) in [
+        ("", true),
+        ("eddy 1.0.0 (abc), a quick build without optimization", true),
+        ("eddy 1.0.0 (abc)", false),
+    ] {
+        let script = format!(
+            r#"
+            mock_cargo() {{ if [ "$1" = metadata ]; then cargo "$@"; else echo "$*"; fi; }}
+            export -f mock_cargo
+            mkdir -p built/release
+            echo 'echo "{version}"' >built/release/eddy
+            chmod +x built/release/eddy
+            CARGO=mock_cargo CARGO_TARGET_DIR=built scripts/quick-cargo build"#
+        );
+        let output = Command::new("bash")
+            .args(["-c", &script])
+            .current_dir(&clone)
+            .output();
+        let command = stdout(output.unwrap());
+        assert!(command.starts_with("build --release"), "{command}");
+        assert_eq!(command.contains("quick-build.toml"), is_quick, "{version}");
+    }
+}
+
+#[test]
+fn lessons_reuse_the_libraries_that_eddy_was_built_with() {
+    let of_eddy =
+        packages_with_features(&["--package=eddy", "--package=broadcast", "--edges=no-dev"]);
+    let of_lessons = packages_with_features(&["--package=glomers-book", "--edges=no-dev"]);
+    let harness = packages_with_features(&["--package=eddy-harness", "--edges=no-dev"]);
+    assert!(harness.is_subset(&of_eddy) && harness.is_subset(&of_lessons));
+}
+
+#[test]
+fn help_starts_with_the_targets_of_a_learner_and_lists_each_target_once() {
+    let help = Command::new("make")
+        .args(["--no-print-directory", "help"])
+        .env_remove("MAKEFLAGS")
+        .current_dir(root())
+        .output();
+    let help = stdout(help.unwrap());
+    let names: Vec<&str> = (help.lines().filter(|line| line.starts_with("  ")))
+        .filter_map(|line| line.split_whitespace().next())
+        .collect();
+    let first = [
+        "test-NAME",
+        "lesson-NAME",
+        "compare-NAME",
+        "maelstrom",
+        "test",
+    ];
+    assert_eq!(names[..5], first);
+    for name in first.into_iter().chain(["ci", "sim-NAME"]) {
+        assert_eq!(names.iter().filter(|it| **it == name).count(), 1, "{name}");
     }
 }

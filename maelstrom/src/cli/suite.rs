@@ -9,7 +9,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use eddy_harness::host::Command;
 use eddy_harness::stderr::eprint_line;
@@ -26,6 +26,7 @@ use crate::results::{Bench, SuiteResult};
 use crate::scheduler::{HarnessChoice, Purpose, RunPreferences, Storage, Task};
 use crate::spec::TestConfig;
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy, selects_step};
+use crate::views::suites::both_solutions;
 use crate::views::{json, junit, suites};
 
 const EXAMPLES: &str = "\
@@ -33,6 +34,7 @@ Examples:
   eddy suite 3d --bin ./my-node            an official test on your program
   eddy suite broadcast --bin ./my-node     3a to 3e
   eddy suite 3d --strategy star            a step of our lesson
+  eddy suite broadcast --both-solutions    what `make test-broadcast` runs
   eddy suite broadcast --seeds 20 --junit report.xml
   eddy suite all --bench both -- --time-limit 10
   eddy suite --file my-suites.toml
@@ -53,6 +55,10 @@ pub(super) struct SuiteOptions {
     /// Test this step of our lesson, such as `star`. Only the official tests and Fly.io's limits apply
     #[arg(long, value_name = "STEP")]
     strategy: Option<String>,
+
+    /// Run our one-file solution on the official tests first, and compare it with the hardened solution
+    #[arg(long, conflicts_with_all = ["bin", "strategy", "file"])]
+    both_solutions: bool,
 
     /// Select only the suite with exactly this name, such as lin-kv but not lin-kv-partition
     #[arg(long, requires = "name")]
@@ -138,9 +144,10 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, workbench).map_err(usage_error)?;
     let benches = options.bench.map_or_else(Vec::new, BenchOption::benches);
+    let has_both_solutions = tasks.iter().any(|task| task.suite.is_beside_hardened);
     let preferences = RunPreferences {
         may_take_minutes: true,
-        prints_each_result: true,
+        prints_each_result: !has_both_solutions,
         ..options.harness.run_preferences(benches)
     };
     let mut harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
@@ -148,10 +155,17 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
+    if let Some(duration) = harness.maelstrom_duration().filter(|_| has_both_solutions) {
+        harness.announcement += &format!(" {duration}");
+    }
     print(&format!("{}\n", harness.announcement));
     let start_time = ZonedDateTime::now();
     harness.vary_replays()?;
-    let results = run_and_print(&harness)?;
+    let results = if has_both_solutions {
+        run_and_compare(&harness)?
+    } else {
+        run_and_print(&harness)?
+    };
     let json_path = json::write(options.json.as_deref(), &results)?;
     junit::write(
         options.junit.as_deref(),
@@ -191,6 +205,20 @@ fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
     Ok(results)
 }
 
+/// Runs both solutions and prints the tables. On Maelstrom, each suite also gets a line as soon as it finishes.
+fn run_and_compare(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
+    let results = harness.run_each(|_, result| {
+        if result.bench == Bench::Maelstrom {
+            print(&both_solutions::progress_line(result));
+        }
+    })?;
+    if harness.jobs.iter().any(|job| job.bench == Bench::Maelstrom) {
+        print("");
+    }
+    print(&both_solutions::to_text(&harness.jobs, &results));
+    Ok(results)
+}
+
 /// Returns one task per selected suite. A task combines the suite, the program to test, and the overrides from the
 /// command line.
 fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
@@ -207,6 +235,14 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
             options.bin_dir.as_deref(),
             &node_args,
         );
+    }
+    if options.both_solutions {
+        ensure!(
+            node_args.is_empty(),
+            "--both-solutions chooses the nodes' arguments itself: omit it, or omit `{}`",
+            node_args.join(" ")
+        );
+        suites = Suite::with_one_file_solution(suites);
     }
     let mut overrides = TestConfig::from_suite_options(&extra_options, workbench)?;
     overrides.node_args.append(&mut node_args);
@@ -331,6 +367,26 @@ mod tests {
                 .suite
                 .is_final_or_simple_solution
         );
+    }
+
+    #[test]
+    fn one_file_solution_runs_first_and_only_the_official_or_basic_suites() {
+        let labels = |name: &str| {
+            let tasks = tasks_of(&format!("{name} --both-solutions"));
+            Vec::from_iter(tasks.iter().map(|task| task.suite.label())).join(", ")
+        };
+        assert_eq!(
+            labels("g-counter"),
+            "one-file g-counter-4, g-counter-4, g-counter-local"
+        );
+        assert_eq!(
+            labels("lin-kv"),
+            "one-file lin-kv, lin-kv, lin-kv-partition, lin-kv-kill"
+        );
+        assert_eq!(labels("kafka-kill"), "kafka-kill");
+        let tasks = tasks_of("3e --both-solutions");
+        assert_eq!(tasks[0].config.node_args, SIMPLE_STRATEGY_ARGS);
+        assert_eq!(tasks[1].config.node_args, ["--profile", "frugal"]);
     }
 
     #[test]

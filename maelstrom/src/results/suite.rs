@@ -283,6 +283,11 @@ impl SuiteResult {
         runs.find_map(|run| run.aside.as_deref())
     }
 
+    /// Returns whether both results are of one suite on one harness. The programs may differ.
+    pub fn is_same_test(&self, other: &SuiteResult) -> bool {
+        self.suite.name == other.suite.name && self.bench == other.bench
+    }
+
     /// Returns whether the test ran with the suite's own options, so that our stored results are comparable.
     pub fn has_own_options(&self) -> bool {
         self.custom_options_caveat().is_none()

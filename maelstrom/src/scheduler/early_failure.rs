@@ -41,7 +41,7 @@ pub(super) fn failure_line(
         }
         Purpose::Assess(_) => (" is NOT SOLVED", why_not_solved(job, result)?),
     };
-    let name = &job.suite.name;
+    let name = job.suite.label();
     Some(format!("{name}{conclusion}: {run} failed. {reason}"))
 }
 
@@ -59,7 +59,7 @@ pub(super) fn other_failure_line(
         return None;
     }
     let (name, seed) = (
-        &job.suite.name,
+        job.suite.label(),
         result.runs[result.failing_run_index()?].seed?,
     );
     (seed != announced.0)

@@ -170,7 +170,7 @@ impl Job {
 
     /// Returns a name such as `broadcast-3c, seed 6`.
     pub(super) fn run_name(&self, seed: Seed) -> String {
-        format!("{}, seed {seed}", self.suite.name)
+        format!("{}, seed {seed}", self.suite.label())
     }
 
     /// Returns `true` if the suite is an official challenge or is built in, and the user has overridden some of its options.

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use eddy_harness::host::{CancelReason, Interrupted, Interrupts, raise_file_limit};
 use eddy_harness::progress::print_above;
+use eddy_harness::text::counted;
 
 use super::board::{Board, RunKey};
 use super::capacity::{estimate_needed_cores, nodes_max};
@@ -36,6 +37,20 @@ use crate::spec::TestSpec;
 const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
 impl HarnessChoice {
+    /// Says how long the runs on Maelstrom will take, if there are any.
+    pub fn maelstrom_duration(&self) -> Option<String> {
+        let jobs: Vec<&Job> = Series::of(&self.jobs)
+            .iter()
+            .map(|series| series.job)
+            .filter(|job| job.bench == Bench::Maelstrom && job.skip_reason.is_none())
+            .collect();
+        let runs = counted(
+            jobs.iter().map(|job| job.seeds.count() as usize).sum(),
+            "run",
+        );
+        (!jobs.is_empty()).then(|| format!("That takes {} for {runs}.", Estimate::total(&jobs)))
+    }
+
     /// Performs all runs, and returns one result per job, in job order. After a cancellation, the results contain only
     /// the runs that had finished or failed.
     ///
@@ -215,7 +230,12 @@ impl Scheduler<'_, '_> {
             .iter()
             .filter(|earlier| job.extends_command_of(earlier.job))
             .find(|earlier| earlier.runs.iter().any(|run| run.has_failed_to_start))
-            .map(|earlier| format!("The program did not start in {}.", earlier.job.suite.name));
+            .map(|earlier| {
+                format!(
+                    "The program did not start in {}.",
+                    earlier.job.suite.label()
+                )
+            });
         self.series[series_index].skip_reason = reason;
         self.series[series_index].skip_reason.is_some()
     }
@@ -233,7 +253,7 @@ impl Scheduler<'_, '_> {
             let time_left = self
                 .time_estimate
                 .record_run_start(&jobs, run_index, Instant::now());
-            name = format!("{}, {time_left}", series.job.suite.name);
+            name = format!("{}, {time_left}", series.job.suite.label());
             self.board.print_if_hidden(&format!("Running {name}."));
         }
         let jobs = series.job_indices.iter();

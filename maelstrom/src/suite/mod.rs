@@ -68,6 +68,9 @@ pub struct Suite {
     /// the simple one-file solution.
     #[serde(skip)]
     pub is_final_or_simple_solution: bool,
+    /// Whether the one-file solution runs this suite for comparison, while the hardened solution runs it too.
+    #[serde(skip)]
+    pub is_beside_hardened: bool,
     /// Whether targets were removed because the user added faults.
     #[serde(skip)]
     pub has_lifted_targets: bool,
@@ -259,6 +262,15 @@ impl Suite {
     /// Returns the challenge number if there is one, and the suite's name otherwise.
     pub fn short_name(&self) -> &str {
         self.challenge.as_deref().unwrap_or(&self.name)
+    }
+
+    /// Returns the suite's name, and also the solution's if the name alone would be ambiguous.
+    pub fn label(&self) -> String {
+        if self.is_beside_hardened {
+            format!("one-file {}", self.name)
+        } else {
+            self.name.clone()
+        }
     }
 
     /// Returns the path of a built-in suite's lesson, which is the challenge's README. The path is relative to the

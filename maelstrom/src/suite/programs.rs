@@ -75,6 +75,19 @@ impl Suite {
         }
         suites
     }
+
+    /// Returns the suites in which the one-file solution is compared with the hardened one, followed by `suites`. Those are
+    /// Fly.io's parts, or else the suite that has its program's name. Other suites may need more than one file can do.
+    pub fn with_one_file_solution(suites: Vec<Suite>) -> Vec<Suite> {
+        let one_file = suites
+            .iter()
+            .filter(|suite| suite.challenge.is_some() || suite.name == suite.bin)
+            .map(|suite| Suite {
+                is_beside_hardened: true,
+                ..suite.adapt_to_program(&SIMPLE_STRATEGY_ARGS.map(str::to_owned))
+            });
+        one_file.chain(suites.iter().cloned()).collect()
+    }
 }
 
 /// Returns the directory of this executable. The bundled programs are in the same directory, both in a release archive

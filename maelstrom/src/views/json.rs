@@ -25,7 +25,18 @@ pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
         .strftime("%Y%m%dT%H%M%S.%3f%z.json")
         .to_string();
     let path = path.map_or_else(|| Path::new("store/suites").join(name), Path::to_owned);
-    let json: Json = results.iter().map(suite_to_json).collect();
+    // Scripts expect one object per suite and harness, so a second solution goes inside the first one's object.
+    let (one_file, others): (Vec<&SuiteResult>, Vec<&SuiteResult>) = results
+        .iter()
+        .partition(|result| result.suite.is_beside_hardened);
+    let to_json = |result: &SuiteResult| {
+        let mut json = suite_to_json(result);
+        if let Some(one_file) = one_file.iter().find(|it| it.is_same_test(result)) {
+            json["one-file"] = suite_to_json(one_file);
+        }
+        json
+    };
+    let json: Json = others.into_iter().map(to_json).collect();
     write_file(&path, &format!("{json:#}\n"))?;
     Ok(path)
 }

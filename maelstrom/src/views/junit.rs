@@ -100,7 +100,7 @@ pub fn suite_cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
         // `bench` is the test harness that ran the suite, such as Eddy or Maelstrom.
-        let name = format!("{} on {}", result.suite.name, result.bench.name());
+        let name = format!("{} on {}", result.suite.label(), result.bench.name());
         // If a suite's result is inconclusive, report all its runs as failed. The exception is a suite that was merely
         // slow because the machine was overloaded.
         let inconclusive_reason = match Assessment::from_runs(&result.suite, &result.runs) {

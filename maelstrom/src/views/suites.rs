@@ -8,9 +8,10 @@
 //! A suite counts as *solved* if every run is correct and within the limits. A solved suite counts as *met* if its runs
 //! also reach all enforced goals.
 
+pub mod both_solutions;
 mod rows;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use eddy_harness::text::counted;
@@ -22,7 +23,7 @@ use crate::check::Verdict;
 use crate::results::{
     Bench, Metric, Reference, RunResult, SuiteResult, format_bound, format_metric_or_dash,
 };
-use crate::spec::own_program_name;
+use crate::spec::{own_program_name, shell_quote};
 use crate::suite::{GoalPolicy, SIMPLE_STRATEGY_ARGS, Suite};
 use crate::table::{LINE_WIDTH, Table, wrap_text};
 
@@ -30,26 +31,26 @@ pub use rows::RowPrinter;
 
 /// Returns a table for each program, followed by a legend and the overall outcome.
 pub fn to_text(results: &[SuiteResult]) -> String {
-    let mut programs: Vec<&str> = Vec::new();
-    for result in results {
-        if !programs.contains(&&*result.suite.bin) {
-            programs.push(&result.suite.bin);
-        }
-    }
     let mut parts = Vec::new();
-    for program in programs {
-        let group: Vec<&SuiteResult> = results
-            .iter()
-            .filter(|result| result.suite.bin == program)
-            .collect();
-        parts.push(
-            Columns::fit_to_line(&group, results)
-                .table(&group)
-                .to_text(),
-        );
+    for group in group_by_program(results) {
+        let columns = Columns::fit_to_line(&group, results, TargetStyle::InCell);
+        parts.push(columns.table(&group).to_text());
     }
     parts.push(format_footer(results));
     parts.join("\n")
+}
+
+/// Returns the results of each program, in the order in which the programs first appear.
+fn group_by_program(results: &[SuiteResult]) -> Vec<Vec<&SuiteResult>> {
+    let mut groups: Vec<Vec<&SuiteResult>> = Vec::new();
+    for result in results {
+        let bin = &result.suite.bin;
+        match groups.iter_mut().find(|group| group[0].suite.bin == *bin) {
+            Some(group) => group.push(result),
+            None => groups.push(vec![result]),
+        }
+    }
+    groups
 }
 
 /// Returns the text that follows the tables: the legend, a note if the machine was overloaded, and the overall outcome.
@@ -130,7 +131,7 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
         Some(format!(
             "Report: {} ({})",
             path.display(),
-            result.suite.name
+            result.suite.label()
         ))
     };
     lines.extend([featured].into_iter().chain(results).find_map(report));
@@ -139,6 +140,10 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
             .iter()
             .all(|result| result.suite.bin == featured.suite.bin)
     {
+        if featured.suite.is_beside_hardened {
+            let program = &featured.suite.bin;
+            lines.push(format!("Read:   challenges/{program}/src/simple.rs"));
+        }
         lines.push(format!("Lesson: {}", featured.suite.lesson()));
         if featured
             .runs
@@ -146,10 +151,15 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
             .any(|run| run.directory.is_some() && run.metrics().is_some())
         {
             let (eddy, name) = (own_program_name(), featured.suite.short_name());
-            // A path that exists would take precedence over the name.
-            if !Path::new(name).exists() {
+            let run = featured.runs.iter().find_map(|run| run.directory.as_ref());
+            // The name would select the hardened solution's run, and a path that exists would take precedence over it.
+            let argument = match run.filter(|_| featured.suite.is_beside_hardened) {
+                Some(run) => Some(shell_quote(&run.to_string_lossy())),
+                None => (!Path::new(name).exists()).then(|| name.to_owned()),
+            };
+            if let Some(argument) = argument {
                 lines.push(format!(
-                    "Next:   {eddy} traffic {name}  # where the messages go"
+                    "Next:   {eddy} traffic {argument}  # where the messages go"
                 ));
             }
         }
@@ -188,8 +198,18 @@ fn metrics_with_targets(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     suite.limits.keys().chain(goals)
 }
 
+/// Where a table has the targets of a metric.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum TargetStyle {
+    /// The limit and the goal follow the value.
+    InCell,
+    /// The goals have a row below the suite's. The limits are in another table.
+    OwnRow,
+}
+
 /// The columns of one program's table.
 struct Columns {
+    target_style: TargetStyle,
     metrics: Vec<Metric>,
     /// Whether to show the `bench` column, which names the test harness that ran each suite.
     has_bench_column: bool,
@@ -200,8 +220,13 @@ struct Columns {
 impl Columns {
     /// Chooses the columns for one program's table, with as many metrics as fit on a line. `group` contains the results
     /// of that program, and `all_results` contains the results of all programs.
-    fn fit_to_line(group: &[&SuiteResult], all_results: &[SuiteResult]) -> Columns {
+    fn fit_to_line(
+        group: &[&SuiteResult],
+        all_results: &[SuiteResult],
+        target_style: TargetStyle,
+    ) -> Columns {
         let with_main_metrics = |count: usize| Columns {
+            target_style,
             metrics: displayed_metrics(group, count),
             has_bench_column: all_results
                 .iter()
@@ -220,7 +245,10 @@ impl Columns {
         header.extend(self.has_bench_column.then_some("bench"));
         header.push("verdict");
         header.extend(self.metrics.iter().map(Metric::name));
-        header.push("");
+        header.push(match self.target_style {
+            TargetStyle::InCell => "",
+            TargetStyle::OwnRow => "result",
+        });
         header.extend(self.has_flags_column.then_some("flags"));
         header
     }
@@ -232,11 +260,10 @@ impl Columns {
                 .then(|| result.bench.name().to_owned()),
         );
         cells.push(verdict_cell(result));
-        cells.extend(
-            self.metrics
-                .iter()
-                .map(|metric| metric_cell(result, metric)),
-        );
+        cells.extend(self.metrics.iter().map(|metric| match self.target_style {
+            TargetStyle::InCell => metric_cell(result, metric),
+            TargetStyle::OwnRow => value_cell(result, metric, result.suite.target(metric).as_ref()),
+        }));
         cells.extend([
             result.outcome_label().to_owned(),
             result.suite.args.join(" "),
@@ -248,6 +275,13 @@ impl Columns {
         let mut table = Table::new(self.header());
         for (index, result) in results.iter().enumerate() {
             table.push(self.cells(result));
+            if self.target_style == TargetStyle::OwnRow
+                && let Some(goals) = target_cells(&self.metrics, &result.suite.goals)
+            {
+                let mut row = vec!["  our goal".to_owned(), String::new()];
+                row.extend(self.has_bench_column.then(String::new));
+                table.push(row.into_iter().chain(goals));
+            }
             let cause = abort_cause(result);
             let has_same_cause =
                 |earlier: &&&SuiteResult| cause.is_some() && abort_cause(earlier) == cause;
@@ -307,6 +341,25 @@ fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
     text
 }
 
+/// Formats the worst value of a metric. A `✗` marks a value that misses `target`.
+fn value_cell(result: &SuiteResult, metric: &Metric, target: Option<&f64>) -> String {
+    let value = result.worst(metric);
+    let text = format_metric_or_dash(metric, value);
+    match value.zip(target) {
+        Some((value, target)) if !metric.is_within(value, *target) => text + " ✗",
+        _ => text,
+    }
+}
+
+/// Returns a cell such as `≤ 30` for each metric, or `None` if none of the metrics has a target.
+fn target_cells(metrics: &[Metric], targets: &BTreeMap<Metric, f64>) -> Option<Vec<String>> {
+    let cell = |metric| Some(format_bound(metric, *targets.get(metric)?));
+    let cells = metrics
+        .iter()
+        .map(|metric| cell(metric).unwrap_or_default());
+    (metrics.iter().any(|metric| targets.contains_key(metric))).then(|| cells.collect())
+}
+
 /// Returns the worst verdict of any run.
 fn verdict_cell(result: &SuiteResult) -> String {
     let worst = result
@@ -333,23 +386,21 @@ fn add_notes(table: &mut Table, result: &SuiteResult) {
     }
 }
 
-fn legend(results: &[SuiteResult]) -> String {
-    let run_counts = || {
-        results
-            .iter()
-            .map(|result| result.runs.len())
-            .filter(|runs| *runs > 0)
-    };
-    let mut sentences = match (
-        run_counts().min().unwrap_or(1),
-        run_counts().max().unwrap_or(1),
-    ) {
-        (_, 1) => Vec::new(),
+/// Says how many runs a value stands for, unless every suite had one.
+fn run_count_note(results: &[SuiteResult]) -> Option<String> {
+    let run_counts = results.iter().map(|result| result.runs.len());
+    let run_counts = run_counts.filter(|runs| *runs > 0);
+    match (run_counts.clone().min()?, run_counts.max()?) {
+        (_, 1) => None,
         (min_runs, max_runs) if min_runs == max_runs => {
-            vec![format!("Worst of {}.", counted(max_runs, "run"))]
+            Some(format!("Worst of {}.", counted(max_runs, "run")))
         }
-        (min_runs, max_runs) => vec![format!("Worst of {min_runs} to {max_runs} runs.")],
-    };
+        (min_runs, max_runs) => Some(format!("Worst of {min_runs} to {max_runs} runs.")),
+    }
+}
+
+fn legend(results: &[SuiteResult]) -> String {
+    let mut sentences = Vec::from_iter(run_count_note(results));
     if results.iter().any(|result| !result.suite.limits.is_empty()) {
         sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
     }

@@ -18,18 +18,17 @@ pub struct Estimate {
 }
 
 impl Estimate {
+    /// Returns the time that all runs of `jobs` should take, as in `about 9 min`.
+    pub fn total(jobs: &[&Job]) -> String {
+        format_roughly(total_s(jobs))
+    }
+
     /// Records the start of a run, and returns the remaining time as text. A *job* is a test that runs once for each of
     /// its seeds, and `jobs` lists the unfinished jobs. The new run belongs to `jobs[0]`, and `run_index` is the run's
     /// zero-based index within that job.
     pub fn record_run_start(&mut self, jobs: &[&Job], run_index: usize, now: Instant) -> String {
-        let expected_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
-        let total_s: f64 = jobs
-            .iter()
-            .filter(|job| job.skip_reason.is_none())
-            .map(|job| expected_s(job) * job.seeds.count() as f64)
-            .sum();
         let run_s = jobs.first().map_or(0.0, |job| expected_s(job));
-        self.advance(run_s, total_s - run_s * run_index as f64, now)
+        self.advance(run_s, total_s(jobs) - run_s * run_index as f64, now)
     }
 
     /// Records the start of a run that should take `run_s` seconds, and returns the remaining time as text.
@@ -42,15 +41,26 @@ impl Estimate {
         });
         self.start_time.get_or_insert(now);
         self.expected_elapsed_s += run_s;
-        let corrected_remaining_s = remaining_s * slowdown;
-        if corrected_remaining_s < 55.0 {
-            format!(
-                "about {} s left",
-                (corrected_remaining_s / 10.0).round().max(1.0) * 10.0
-            )
-        } else {
-            format!("about {} min left", (corrected_remaining_s / 60.0).round())
-        }
+        format!("{} left", format_roughly(remaining_s * slowdown))
+    }
+}
+
+fn expected_s(job: &Job) -> f64 {
+    (job.spec.settings.time_limit + OVERHEAD).as_secs_f64()
+}
+
+fn total_s(jobs: &[&Job]) -> f64 {
+    jobs.iter()
+        .filter(|job| job.skip_reason.is_none())
+        .map(|job| expected_s(job) * job.seeds.count() as f64)
+        .sum()
+}
+
+fn format_roughly(seconds: f64) -> String {
+    if seconds < 55.0 {
+        format!("about {} s", (seconds / 10.0).round().max(1.0) * 10.0)
+    } else {
+        format!("about {} min", (seconds / 60.0).round())
     }
 }
 

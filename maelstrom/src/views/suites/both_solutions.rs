@@ -1,0 +1,319 @@
+//! Formats the output of `eddy suite --both-solutions`, which is what `make test-NAME` prints.
+//!
+//! The first table compares the one-file solution with the hardened one in each *part* of a challenge, such as 3d. The
+//! second has every suite of the hardened solution, with our goals. A reader may have seen neither before, so each cell
+//! holds one value, and a legend explains every column.
+
+use eddy_harness::text::{counted, list};
+
+use super::{
+    Columns, TargetStyle, add_notes, displayed_metrics, group_by_program, run_count_note, summary,
+    target_cells, value_cell, verdict_cell,
+};
+use crate::results::{Assessment, Bench, Metric, SuiteResult};
+use crate::scheduler::Job;
+use crate::table::{LINE_WIDTH, Table, wrap_text};
+use crate::views::{describe_conditions, unchecked_recovery_note};
+
+/// The results of both solutions in one part, on one harness.
+struct Part<'a> {
+    one_file: &'a SuiteResult,
+    hardened: &'a SuiteResult,
+    /// The job of the one-file solution.
+    job: &'a Job,
+}
+
+impl Part<'_> {
+    fn name(&self) -> &str {
+        self.hardened.suite.short_name()
+    }
+}
+
+/// Returns both tables for each program, the legend and the overall outcome. `results` are those of `jobs`.
+pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
+    let (one_file, hardened): (Vec<SuiteResult>, Vec<SuiteResult>) = results
+        .iter()
+        .cloned()
+        .partition(|result| result.suite.is_beside_hardened);
+    let pair_up = |(job, one_file)| {
+        let hardened = hardened.iter().find(|it| it.is_same_test(one_file))?;
+        Some(Part {
+            one_file,
+            hardened,
+            job,
+        })
+    };
+    let parts: Vec<Part<'_>> = (jobs.iter().zip(results))
+        .filter(|(job, _)| job.suite.is_beside_hardened)
+        .filter_map(pair_up)
+        .collect();
+    let has_bench_column = results.iter().any(|it| it.bench != results[0].bench);
+
+    let mut sections = Vec::new();
+    let mut metrics = Vec::new();
+    for group in group_by_program(&hardened) {
+        let program = &group[0].suite.bin;
+        let parts = Vec::from_iter(parts.iter().filter(|it| it.hardened.suite.bin == *program));
+        if !parts.is_empty() {
+            let (table, shown_metrics) = comparison(&parts, has_bench_column);
+            metrics.extend(shown_metrics);
+            sections.push(format!(
+                "{program}: both solutions\n\n{}\n{}",
+                table.to_text(),
+                describe_parts(&parts)
+            ));
+        }
+        let columns = Columns::fit_to_line(&group, &hardened, TargetStyle::OwnRow);
+        sections.push(format!(
+            "{program}: the hardened solution in all suites, with our own goals\n\n{}",
+            columns.table(&group).to_text()
+        ));
+        metrics.extend(columns.metrics);
+    }
+    sections.push(legend(jobs, results, &metrics));
+    sections.push(footer(results, &one_file, &hardened));
+    sections.join("\n")
+}
+
+/// Returns a line that says how a suite has ended, for a harness on which the tables take minutes.
+pub fn progress_line(result: &SuiteResult) -> String {
+    format!("{}: {}", result.suite.label(), assessment_cell(result))
+}
+
+/// Returns the table with as many metrics as fit on a line, and those metrics.
+fn comparison(parts: &[&Part<'_>], has_bench_column: bool) -> (Table, Vec<Metric>) {
+    let one_file = Vec::from_iter(parts.iter().map(|part| part.one_file));
+    let with_main_metrics = |count: usize| {
+        let metrics = displayed_metrics(&one_file, count);
+        (comparison_of(parts, &metrics, has_bench_column), metrics)
+    };
+    (1..=Metric::MAIN.len())
+        .rev()
+        .map(with_main_metrics)
+        .find(|(table, _)| table.width() <= LINE_WIDTH)
+        .unwrap_or_else(|| with_main_metrics(1))
+}
+
+fn comparison_of(parts: &[&Part<'_>], metrics: &[Metric], has_bench_column: bool) -> Table {
+    let mut header = vec!["part"];
+    header.extend(has_bench_column.then_some("bench"));
+    header.extend(["solution", "verdict"]);
+    header.extend(metrics.iter().map(Metric::name));
+    header.push("result");
+    let mut table = Table::new(header);
+    for part in parts {
+        let (suite, limits) = (&part.hardened.suite, &part.hardened.suite.limits);
+        let row = |label: &str, cells: Vec<String>| {
+            let mut row = vec![part.name().to_owned()];
+            row.extend(has_bench_column.then(|| part.hardened.bench.name().to_owned()));
+            row.push(label.to_owned());
+            row.extend(cells);
+            row
+        };
+        let cells = |result: &SuiteResult| {
+            let values = (metrics.iter()).map(|it| value_cell(result, it, limits.get(it)));
+            let mut cells = vec![verdict_cell(result)];
+            cells.extend(values);
+            cells.push(assessment_cell(result));
+            cells
+        };
+        table.push(row("one file", cells(part.one_file)));
+        // The notes on the hardened solution are in the other table.
+        add_notes(&mut table, part.one_file);
+        let label = format!("hardened {}", suite.args.join(" "));
+        table.push(row(label.trim_end(), cells(part.hardened)));
+        if let Some(mut cells) = target_cells(metrics, limits) {
+            cells.insert(0, String::new());
+            table.push(row("Fly.io's limit", cells));
+        }
+    }
+    table
+}
+
+fn assessment_cell(result: &SuiteResult) -> String {
+    match result.assessment() {
+        _ if result.skip_reason.is_some() => "skipped".to_owned(),
+        failure @ Assessment::NotSolved(_) => failure.name().to_uppercase(),
+        assessment => assessment.name().to_owned(),
+    }
+}
+
+/// Returns a line with the conditions of each part. Parts with the same options share a line, and a run.
+fn describe_parts(parts: &[&Part<'_>]) -> String {
+    let first_bench = parts[0].job.bench;
+    let parts = Vec::from_iter(parts.iter().filter(|part| part.job.bench == first_bench));
+    let mut text = String::new();
+    for group in parts.chunk_by(|a, b| a.job.has_same_runs(b.job)) {
+        let names = list(group.iter().map(|part| part.name().to_owned()));
+        text += &format!("{names}: {}", describe_conditions(&group[0].job.spec));
+        if group.len() > 1 {
+            text += ". The one-file solution ran once for both";
+        }
+        text += ".\n";
+    }
+    text
+}
+
+/// Explains the rows and the columns. `metrics` are those of all tables.
+fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
+    let is_shown = |metric: &Metric| metrics.contains(metric);
+    let has_stable_latency = |job: &Job| !job.spec.workload.sets().is_empty();
+    let latency = match jobs.iter().filter(|job| has_stable_latency(job)).count() {
+        0 => "The latency of the successful requests.",
+        count if count == jobs.len() => {
+            "The time from a value's acknowledgment to the last read that lacks it, or 0 if none does. \
+             It includes any wait for a network partition to heal."
+        }
+        _ => {
+            "The latency of the successful requests. For a set, the time until all reads have a value."
+        }
+    };
+    let latencies = [Metric::Median, Metric::P95, Metric::P99, Metric::Max];
+    let latency_names =
+        Vec::from_iter(latencies.iter().filter(|it| is_shown(it)).map(Metric::name));
+    let latency_names = latency_names.join(", ");
+    let has_own_metrics = metrics.iter().any(|it| matches!(it, Metric::Workload(_)));
+    let has_flags =
+        (results.iter()).any(|it| !it.suite.is_beside_hardened && !it.suite.args.is_empty());
+    let goals = if results.iter().all(|it| it.bench == Bench::Simulated) {
+        "met: solved, and within our goals."
+    } else {
+        "met: solved, and in simulation also within our goals."
+    };
+    let result = format!("solved: correct, and within any limits of Fly.io's. {goals}");
+    let entries = [
+        (
+            true,
+            "solution",
+            "one file: the one to read. hardened: the larger one, which survives more faults.",
+        ),
+        (
+            true,
+            "verdict",
+            "valid: the checker found no anomaly in what the clients saw.",
+        ),
+        (
+            true,
+            "msgs/op",
+            "Messages between servers per client operation.",
+        ),
+        (!latency_names.is_empty(), &*latency_names, latency),
+        (
+            is_shown(&Metric::Ok),
+            Metric::Ok.name(),
+            "The share of the operations that succeeded.",
+        ),
+        (
+            is_shown(&Metric::Lag),
+            Metric::Lag.name(),
+            "The longest time for which polls lacked an acknowledged message.",
+        ),
+        (
+            has_own_metrics,
+            "other metrics",
+            "`eddy workloads NAME` defines them.",
+        ),
+        (true, "result", &*result),
+        (
+            has_flags,
+            "flags",
+            "The node's arguments. Its --help explains them.",
+        ),
+    ];
+    let entries = Vec::from_iter(entries.iter().filter(|(is_needed, ..)| *is_needed));
+    let width = entries.iter().map(|(_, term, _)| term.len() + 2).max();
+    let indent = " ".repeat(width.unwrap_or_default());
+    entries
+        .iter()
+        .map(|(_, term, text)| format!("{term}{}\n", &wrap_text(text, &indent)[term.len()..]))
+        .collect()
+}
+
+fn footer(results: &[SuiteResult], one_file: &[SuiteResult], hardened: &[SuiteResult]) -> String {
+    let notes = run_count_note(results).into_iter();
+    let notes = Vec::from_iter(notes.chain(unchecked_recovery_note(hardened)));
+    let solved = one_file
+        .iter()
+        .filter(|it| it.skip_reason.is_none() && it.is_passing());
+    let lines = [
+        notes.join(" "),
+        SuiteResult::overload_caveat(results).unwrap_or_default(),
+        format!(
+            "The one-file solution solved {} of {}. The hardened solution's suites:",
+            solved.count(),
+            counted(one_file.len(), "part")
+        ),
+        summary(hardened),
+    ];
+    let lines = Vec::from_iter(lines.into_iter().filter(|line| !line.is_empty()));
+    wrap_text(&lines.join("\n"), "") + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use expect_test::expect;
+
+    use super::*;
+    use crate::Workbench;
+    use crate::scheduler::Task;
+    use crate::suite::Suite;
+
+    #[test]
+    fn each_cell_has_one_value_and_a_missed_limit_is_marked() {
+        let mut suites = Suite::named("3").unwrap().split_off(3);
+        suites.extend(Suite::named("broadcast-swift").unwrap());
+        let suites = Suite::with_one_file_solution(Suite::adapt(suites, None, None, &[]));
+        let (mut jobs, mut results) = (Vec::new(), Vec::new());
+        for (suite, msgs_per_op) in suites.into_iter().zip([25.0, 25.0, 1.2, 0.4, 11.0]) {
+            let task = Task::new(suite.clone(), Path::new("node"), &Workbench::new()).unwrap();
+            jobs.push(Job::simulated(&task).unwrap());
+            let metrics = [
+                ("msgs_per_op", msgs_per_op),
+                ("median", 90.0),
+                ("max", 120.0),
+                ("ok", 1.0),
+            ];
+            let example = SuiteResult::example(&suite.name, &[&metrics]);
+            results.push(SuiteResult::new(suite, Bench::Simulated, example.runs));
+        }
+        expect![[r#"
+            broadcast: both solutions
+
+            part  solution                   verdict  msgs/op  median ms  max ms  result
+            3d    one file                   valid    25.00    90         120     solved
+            3d    hardened                   valid    1.20     90         120     solved
+            3d    Fly.io's limit                      ≤ 30     ≤ 400      ≤ 600
+            3e    one file                   valid    25.00 ✗  90         120     NOT SOLVED
+                msgs/op is 25.00, above Fly.io's limit of 20
+            3e    hardened --profile frugal  valid    0.40     90         120     solved
+            3e    Fly.io's limit                      ≤ 20     ≤ 1000     ≤ 2000
+
+            3d and 3e: 25 nodes, 100 ops/s, 100 ms per hop. The one-file solution ran once for both.
+
+            broadcast: the hardened solution in all suites, with our own goals
+
+            suite            verdict  msgs/op  median ms  max ms  result   flags
+            broadcast-3d     valid    1.20 ✗   90         120     NOT MET
+              our goal                ≤ 1.1
+                msgs/op is 1.20, above our goal of 1.1
+            broadcast-3e     valid    0.40     90         120     met      --profile frugal
+              our goal                ≤ 0.52
+            broadcast-swift  valid    11.00    90         120     met      --profile swift
+              our goal                ≤ 12.5   ≤ 100      ≤ 125
+
+            solution           one file: the one to read. hardened: the larger one, which survives more faults.
+            verdict            valid: the checker found no anomaly in what the clients saw.
+            msgs/op            Messages between servers per client operation.
+            median ms, max ms  The time from a value's acknowledgment to the last read that lacks it, or 0 if
+                               none does. It includes any wait for a network partition to heal.
+            result             solved: correct, and within any limits of Fly.io's. met: solved, and within our
+                               goals.
+            flags              The node's arguments. Its --help explains them.
+
+            The one-file solution solved 1 of 2 parts. The hardened solution's suites:
+            2 of 3 met in simulation, 1 missed only our goal.
+        "#]].assert_eq(&to_text(&jobs, &results));
+    }
+}
