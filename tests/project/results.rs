@@ -11,7 +11,7 @@ use std::path::Path;
 
 use expect_test::expect_file;
 
-use crate::suites::{MAELSTROM_WORKLOADS, suites};
+use crate::suites::MAELSTROM_WORKLOADS;
 use sources::{MAELSTROM, SIMULATED, SuiteResult};
 
 fn root() -> &'static Path {
@@ -42,15 +42,11 @@ fn regenerated(document: &str) -> String {
         let (_, after) = rest.split_once(END).unwrap();
         let generated = match name {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
-            "test-broadcast" => format!(
-                "```console\n$ make test-broadcast\n...\n{}```\n",
-                sources::test_broadcast_output()
-            ),
+            "headline" => tables::headline(),
             "failure" => format!("```console\n{}```\n", sources::first_failure_in_lesson()),
             "reference" => tables::reference(),
             "simulated" => tables::simulated(),
             "maelstrom" => tables::maelstrom(),
-            "short-way" => maelstrom_commands::short_way(),
             "following-along" => maelstrom_commands::following_along(challenge()),
             _ => panic!("{document} asks for the unknown text {name}"),
         };
@@ -106,22 +102,6 @@ fn no_stored_result_is_from_an_overloaded_machine() {
     for (suite, result) in SuiteResult::all_in(MAELSTROM) {
         assert!(!result.is_overloaded(), "{}", suite.name);
     }
-}
-
-#[test]
-fn readme_output_has_every_broadcast_suite() {
-    let output = sources::test_broadcast_output();
-    let shown: Vec<&str> = output
-        .lines()
-        .filter(|line| line.starts_with("broadcast-"))
-        .filter_map(|line| line.split_whitespace().next())
-        .collect();
-    let expected: Vec<String> = suites()
-        .into_iter()
-        .map(|suite| suite.name)
-        .filter(|name| name.starts_with("broadcast-"))
-        .collect();
-    assert_eq!(shown, expected, "run scripts/measure-readme");
 }
 
 #[test]

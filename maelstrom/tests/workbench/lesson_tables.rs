@@ -141,14 +141,16 @@ impl Lesson {
         panic!("no step solves {part}");
     }
 
-    /// Returns the row of the one-file solution, with its cost in the last part.
+    /// Returns the row of the one-file solution, with its cost in the last part. As in `docs/performance.md`, that is the worst
+    /// of the default seeds.
     fn one_file_row(&self) -> String {
         let source = fs::read_to_string(self.path("src/simple.rs")).unwrap();
         let lines = source.lines().count();
         let runs = self.runs(self.parts.last().unwrap(), "simple");
-        let cost = runs[0]["msgs-per-op"].as_f64().unwrap();
+        let costs = runs.iter().map(|run| run["msgs-per-op"].as_f64().unwrap());
+        let cost = costs.fold(0.0, f64::max);
         format!(
-            "| all | [`simple.rs`](src/simple.rs), the **one-file solution** | {lines} | {cost:.1} |\n"
+            "| all | [`simple.rs`](src/simple.rs), the **one-file solution** | {lines} | {cost:.2} |\n"
         )
     }
 

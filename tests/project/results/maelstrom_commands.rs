@@ -1,22 +1,11 @@
 //! Generates the commands for readers who have only Cargo and Maelstrom, from `suites.toml`.
 
-use crate::suites::{Suite, lesson_suites, suites};
+use crate::suites::lesson_suites;
 
 const INTRODUCTION: &str = "\
 [Set up a project](../SETUP.md) for Eddy or for Maelstrom alone. That page also explains how to paste the steps, and how to read Maelstrom's output.
 Where a step runs `eddy test`, this is the command for Maelstrom, to which you append the step's other options except `--seeds`:
 ";
-
-/// Returns the README's two commands.
-pub fn short_way() -> String {
-    let Suite { bin, options, .. } = suites()
-        .into_iter()
-        .find(|suite| suite.name == "broadcast-3d")
-        .unwrap();
-    format!(
-        "```sh\ncargo build -p {bin}\nmaelstrom test --bin target/debug/{bin} {options} -- --strategy simple\n```\n"
-    )
-}
 
 /// Returns the text of a lesson's section "Following along". Parts with the same options share a command.
 pub fn following_along(challenge: &str) -> String {

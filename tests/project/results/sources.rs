@@ -10,7 +10,7 @@ use super::root;
 use crate::suites::{Suite, suites};
 
 /// The arguments that select a one-file solution.
-pub const ONE_FILE: [&str; 2] = ["--strategy", "simple"];
+const ONE_FILE: [&str; 2] = ["--strategy", "simple"];
 
 /// The files that `scripts/measure-suites` writes.
 pub const SIMULATED: &[&str] = &["simulated"];
@@ -21,11 +21,6 @@ pub const MAELSTROM: &[&str] = &["maelstrom", "maelstrom-one-file"];
 fn read<T: DeserializeOwned>(file: &str) -> T {
     let text = fs::read_to_string(root().join(file)).unwrap();
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{file}: {error}"))
-}
-
-/// Returns the table that a simulated `make test-broadcast` prints, as `scripts/measure-readme` stored it.
-pub fn test_broadcast_output() -> String {
-    fs::read_to_string(root().join("docs/results/test-broadcast.txt")).unwrap()
 }
 
 /// Returns the first console block of the broadcast lesson. The lessons' tests check it against its run.
@@ -49,9 +44,6 @@ pub struct SuiteResult {
     /// The day on which `scripts/measure-maelstrom` stored the result.
     #[serde(default)]
     pub date: String,
-    /// The duration of the whole command that ran this suite among others, if it ran a whole group to its end.
-    #[serde(rename = "group-seconds")]
-    pub group_seconds: Option<u64>,
     runs: Vec<Run>,
 }
 

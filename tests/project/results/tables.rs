@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use super::root;
-use super::sources::{MAELSTROM, ONE_FILE, Reference, SIMULATED, SuiteResult};
+use super::sources::{MAELSTROM, Reference, SIMULATED, SuiteResult};
 use crate::suites::{Suite, suites};
 
 /// The targets that the tables show: the key in `suites.toml`, and its label.
@@ -210,7 +210,7 @@ pub fn simulated() -> String {
     table(run_header("our goal"), rows.iter().map(cells).collect())
 }
 
-/// Returns the table of the runs on Maelstrom, followed by their dates and durations.
+/// Returns the table of the runs on Maelstrom, followed by their dates.
 ///
 /// Maelstrom's partitions differ in every run, so two runs with partitions cannot be compared. Such a test shows only
 /// the cost of the hardened solution.
@@ -242,10 +242,9 @@ pub fn maelstrom() -> String {
     );
     let unlisted: Vec<String> = unlisted.into_iter().map(Row::names).collect();
     format!(
-        "{table}\nThe one-file solutions are also valid in {}.\n\n{}{}",
+        "{table}\nThe one-file solutions are also valid in {}.\n\n{}",
         unlisted.join(", "),
         dates(&all_rows),
-        durations(&all_rows),
     )
 }
 
@@ -255,44 +254,45 @@ fn dates(rows: &[Row<SuiteResult>]) -> String {
     format!("The runs are from {}.\n", dates.join(" and "))
 }
 
-/// Returns a sentence for each command whose duration was stored.
-fn durations(rows: &[Row<SuiteResult>]) -> String {
-    let sentence = |row: &Row<SuiteResult>| {
-        let total = row.result.group_seconds?;
-        let mut command = format!("make test-{}", row.suite().bin);
-        if row.is_one_file {
-            command += &format!(" ARGS='{}'", ONE_FILE.join(" "));
-        }
-        let (minutes, seconds) = (total / 60, total % 60);
-        Some(format!("`{command}` takes {minutes} min {seconds} s.\n"))
-    };
-    let sentences: BTreeSet<String> = rows.iter().filter_map(sentence).collect();
-    sentences.into_iter().collect()
-}
-
 /// Returns the README's cell for a challenge's one-file solution, or `None` if it has none.
 pub fn one_file_cell(challenge: &str) -> Option<String> {
     let path = one_file_path(challenge);
     let source = fs::read_to_string(root().join(&path)).ok()?;
-    let link = format!("[{} lines]({path})", source.lines().count());
-    Some(match one_file_msgs_per_op(challenge) {
-        Some(cost) if cost > 0.0 => format!("{link}, {cost:.2} msgs/op"),
-        _ => link,
-    })
+    Some(format!("[{} lines]({path})", source.lines().count()))
 }
 
-/// Returns the cost in the last of Fly.io's tests for a challenge, or else in the suite with the challenge's name.
-fn one_file_msgs_per_op(challenge: &str) -> Option<f64> {
-    let official = suites()
+/// Returns the README's table: Fly.io's limits for broadcast, and the results of both solutions on Maelstrom.
+pub fn headline() -> String {
+    const METRICS: [(&str, &str); 3] = [
+        ("msgs/op", "msgs_per_op"),
+        ("median ms", "median"),
+        ("max ms", "max"),
+    ];
+    let all_rows = Row::all_in(MAELSTROM);
+    let mut rows = Vec::new();
+    for suite in suites()
         .iter()
-        .rev()
-        .filter(|suite| suite.bin == challenge)
-        .find_map(Reference::one_file);
-    if let Some(reference) = official {
-        return Some(reference.msgs_per_op());
+        .filter(|it| it.fly.contains_key("msgs_per_op"))
+    {
+        let mut add = |label: &str, [cost, median, max]: [String; 3]| {
+            let part = suite.challenge.clone().unwrap();
+            rows.push([part, label.to_owned(), cost, median, max]);
+        };
+        let has_suite = |row: &&Row<SuiteResult>| row.suites.iter().any(|it| it.name == suite.name);
+        for row in all_rows.iter().filter(has_suite) {
+            let [_, median, max] =
+                METRICS.map(|(name, _)| format!("{:.0}", row.result.metric(name)));
+            let label = if row.is_one_file {
+                "one file"
+            } else {
+                "hardened"
+            };
+            add(label, [row.msgs_per_op(), median, max]);
+        }
+        add(
+            "Fly.io's limit",
+            METRICS.map(|(_, key)| suite.fly[key].to_string()),
+        );
     }
-    SuiteResult::all_in(SIMULATED)
-        .into_iter()
-        .find(|(suite, result)| suite.name == challenge && result.is_one_file())
-        .map(|(_, result)| result.metric("msgs/op"))
+    table(["part", "solution", "msgs/op", "median ms", "max ms"], rows)
 }
