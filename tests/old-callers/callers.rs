@@ -13,3 +13,4 @@ mod v0_2_2;
 mod v0_2_3;
 mod v0_2_4;
 mod v0_2_5;
+mod v0_2_6;
