@@ -278,7 +278,12 @@ impl Columns {
             if self.target_style == TargetStyle::OwnRow
                 && let Some(goals) = target_cells(&self.metrics, &result.suite.goals)
             {
-                let mut row = vec!["  our goal".to_owned(), String::new()];
+                let label = if result.suite.goal_policy.is_enforced() {
+                    "  our goal"
+                } else {
+                    "  our goal in simulation"
+                };
+                let mut row = vec![label.to_owned(), String::new()];
                 row.extend(self.has_bench_column.then(String::new));
                 table.push(row.into_iter().chain(goals));
             }

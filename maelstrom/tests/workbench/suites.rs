@@ -103,6 +103,37 @@ fn suite_command_forwards_options_to_maelstrom_and_reports_the_results() {
 }
 
 #[test]
+fn both_solutions_on_maelstrom_keep_the_row_and_the_json_object_of_the_suite() {
+    let dir = create_test_directory();
+    let arguments = "suite echo --both-solutions --bin-dir . --json results.json";
+    let (code, output) = run_eddy(dir.path(), arguments);
+    assert_eq!(code, Some(0), "{output}");
+    let words = Vec::from_iter(output.split_whitespace()).join(" ");
+    for text in [
+        "That takes about 1 min for 2 runs.",
+        "one-file echo: solved hardened echo: solved",
+        "1 one file valid 0.25 3 3 solved",
+        "1 hardened valid 0.25 3 3 solved",
+        "echo valid 0.25 3 3 met",
+        "1 of 1 met on Maelstrom.",
+    ] {
+        assert!(words.contains(text), "{text}: {output}");
+    }
+    let json = fs::read_to_string(dir.path().join("results.json")).unwrap();
+    let json: serde_json::Value = json.parse().unwrap();
+    assert_eq!(json.as_array().unwrap().len(), 1);
+    assert_eq!(json[0]["args"], serde_json::json!([]));
+    assert_eq!(json[0]["one-file"]["args"][1], "simple");
+
+    let (code, output) = run_eddy(
+        dir.path(),
+        "suite echo --both-solutions -- --strategy by-hand",
+    );
+    assert_eq!(code, Some(254), "{output}");
+    assert!(output.contains("omit `--strategy by-hand`"), "{output}");
+}
+
+#[test]
 fn eddy_reports_a_bug_that_maelstrom_missed() {
     let dir = create_test_directory();
     // The fake Maelstrom reports a valid run. But the transaction in its history reads the value 0, which was never

@@ -86,7 +86,7 @@ impl Faulty {
         let Some(delta) = request["delta"].as_i64() else {
             return Ok(json!({ "value": sum }));
         };
-        if self.flaw == Flaw::Races || count % 3 != 0 {
+        if self.flaw == Flaw::Races || !count.is_multiple_of(3) {
             let write = json!({ "type": "write", "key": "sum", "value": sum + delta });
             call(cx, write).await?;
         }
@@ -104,7 +104,7 @@ impl Faulty {
                 json!({ "type": "error", "code": 22 })
             }
             Some(new) => {
-                if count % 3 != 0 || register.is_null() {
+                if !count.is_multiple_of(3) || register.is_null() {
                     *register = new.clone();
                 }
                 json!({})

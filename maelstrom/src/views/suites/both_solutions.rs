@@ -58,16 +58,25 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
             let (table, shown_metrics) = comparison(&parts, has_bench_column);
             metrics.extend(shown_metrics);
             sections.push(format!(
-                "{program}: both solutions\n\n{}\n{}",
+                "{}\n\n{}\n{}",
+                wrap_text(
+                    &format!("{program}: {}", parts[0].job.spec.workload.summary()),
+                    ""
+                ),
                 table.to_text(),
-                describe_parts(&parts)
+                describe_tests(parts.iter().map(|part| part.job))
             ));
         }
         let columns = Columns::fit_to_line(&group, &hardened, TargetStyle::OwnRow);
         sections.push(format!(
-            "{program}: the hardened solution in all suites, with our own goals\n\n{}",
+            "The hardened {program} in all our tests, or suites, with our own goals:\n\n{}",
             columns.table(&group).to_text()
         ));
+        let is_part = |job: &Job| parts.iter().any(|it| it.job.suite.name == job.suite.name);
+        let others = jobs
+            .iter()
+            .filter(|job| job.suite.bin == *program && !is_part(job));
+        sections.extend(Some(describe_tests(others)).filter(|text| !text.is_empty()));
         metrics.extend(columns.metrics);
     }
     sections.push(legend(jobs, results, &metrics));
@@ -77,7 +86,16 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
 
 /// Returns a line that says how a suite has ended, for a harness on which the tables take minutes.
 pub fn progress_line(result: &SuiteResult) -> String {
-    format!("{}: {}", result.suite.label(), assessment_cell(result))
+    let solution = if result.suite.is_beside_hardened {
+        "one-file"
+    } else {
+        "hardened"
+    };
+    format!(
+        "{solution} {}: {}",
+        result.suite.name,
+        assessment_cell(result)
+    )
 }
 
 /// Returns the table with as many metrics as fit on a line, and those metrics.
@@ -138,20 +156,30 @@ fn assessment_cell(result: &SuiteResult) -> String {
     }
 }
 
-/// Returns a line with the conditions of each part. Parts with the same options share a line, and a run.
-fn describe_parts(parts: &[&Part<'_>]) -> String {
-    let first_bench = parts[0].job.bench;
-    let parts = Vec::from_iter(parts.iter().filter(|part| part.job.bench == first_bench));
-    let mut text = String::new();
-    for group in parts.chunk_by(|a, b| a.job.has_same_runs(b.job)) {
-        let names = list(group.iter().map(|part| part.name().to_owned()));
-        text += &format!("{names}: {}", describe_conditions(&group[0].job.spec));
+/// Returns a line with the conditions of each test. Tests that share a run share a line.
+fn describe_tests<'a>(jobs: impl Iterator<Item = &'a Job>) -> String {
+    let mut jobs = Vec::from_iter(jobs);
+    // With `--bench both`, each test has two jobs.
+    jobs.dedup_by(|a, b| a.suite.name == b.suite.name);
+    let describe = |group: &[&Job]| {
+        let (job, names) = (
+            group[0],
+            group.iter().map(|it| it.suite.short_name().to_owned()),
+        );
+        let mut line = format!("{}: {}.", list(names), describe_conditions(&job.spec));
         if group.len() > 1 {
-            text += ". The one-file solution ran once for both";
+            line += " The one-file solution ran once for both.";
         }
-        text += ".\n";
-    }
-    text
+        let has_random_faults =
+            job.bench != Bench::Simulated && !job.spec.config.faults().is_empty();
+        if has_random_faults && job.suite.is_beside_hardened {
+            line += " Each run has other faults, so don't compare the two rows.";
+        }
+        wrap_text(&line, "") + "\n"
+    };
+    jobs.chunk_by(|a, b| a.has_same_runs(b))
+        .map(describe)
+        .collect()
 }
 
 /// Explains the rows and the columns. `metrics` are those of all tables.
@@ -173,12 +201,16 @@ fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
         Vec::from_iter(latencies.iter().filter(|it| is_shown(it)).map(Metric::name));
     let latency_names = latency_names.join(", ");
     let has_own_metrics = metrics.iter().any(|it| matches!(it, Metric::Workload(_)));
-    let has_flags =
-        (results.iter()).any(|it| !it.suite.is_beside_hardened && !it.suite.args.is_empty());
+    let with_flags =
+        (results.iter()).find(|it| !it.suite.is_beside_hardened && !it.suite.args.is_empty());
+    let flags = with_flags.map_or_else(String::new, |result| {
+        let program = &result.suite.bin;
+        format!("Options of the hardened solution, which `{program} --help` explains.")
+    });
     let goals = if results.iter().all(|it| it.bench == Bench::Simulated) {
         "met: solved, and within our goals."
     } else {
-        "met: solved, and in simulation also within our goals."
+        "met: the same, because our goals count only in simulation."
     };
     let result = format!("solved: correct, and within any limits of Fly.io's. {goals}");
     let entries = [
@@ -195,7 +227,7 @@ fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
         (
             true,
             "msgs/op",
-            "Messages between servers per client operation.",
+            "Messages among the nodes and their services, per request of a client.",
         ),
         (!latency_names.is_empty(), &*latency_names, latency),
         (
@@ -214,11 +246,7 @@ fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
             "`eddy workloads NAME` defines them.",
         ),
         (true, "result", &*result),
-        (
-            has_flags,
-            "flags",
-            "The node's arguments. Its --help explains them.",
-        ),
+        (!flags.is_empty(), "flags", &*flags),
     ];
     let entries = Vec::from_iter(entries.iter().filter(|(is_needed, ..)| *is_needed));
     let width = entries.iter().map(|(_, term, _)| term.len() + 2).max();
@@ -279,7 +307,7 @@ mod tests {
             results.push(SuiteResult::new(suite, Bench::Simulated, example.runs));
         }
         expect![[r#"
-            broadcast: both solutions
+            broadcast: values sent to one node must become readable at all nodes
 
             part  solution                   verdict  msgs/op  median ms  max ms  result
             3d    one file                   valid    25.00    90         120     solved
@@ -292,7 +320,7 @@ mod tests {
 
             3d and 3e: 25 nodes, 100 ops/s, 100 ms per hop. The one-file solution ran once for both.
 
-            broadcast: the hardened solution in all suites, with our own goals
+            The hardened broadcast in all our tests, or suites, with our own goals:
 
             suite            verdict  msgs/op  median ms  max ms  result   flags
             broadcast-3d     valid    1.20 ✗   90         120     NOT MET
@@ -303,14 +331,16 @@ mod tests {
             broadcast-swift  valid    11.00    90         120     met      --profile swift
               our goal                ≤ 12.5   ≤ 100      ≤ 125
 
+            broadcast-swift: 25 nodes, 100 ops/s, 100 ms per hop.
+
             solution           one file: the one to read. hardened: the larger one, which survives more faults.
             verdict            valid: the checker found no anomaly in what the clients saw.
-            msgs/op            Messages between servers per client operation.
+            msgs/op            Messages among the nodes and their services, per request of a client.
             median ms, max ms  The time from a value's acknowledgment to the last read that lacks it, or 0 if
                                none does. It includes any wait for a network partition to heal.
             result             solved: correct, and within any limits of Fly.io's. met: solved, and within our
                                goals.
-            flags              The node's arguments. Its --help explains them.
+            flags              Options of the hardened solution, which `broadcast --help` explains.
 
             The one-file solution solved 1 of 2 parts. The hardened solution's suites:
             2 of 3 met in simulation, 1 missed only our goal.
