@@ -282,12 +282,7 @@ pub fn headline() -> String {
         for row in all_rows.iter().filter(has_suite) {
             let [_, median, max] =
                 METRICS.map(|(name, _)| format!("{:.0}", row.result.metric(name)));
-            let label = if row.is_one_file {
-                "one file"
-            } else {
-                "hardened"
-            };
-            add(label, [row.msgs_per_op(), median, max]);
+            add(&row.solution(), [row.msgs_per_op(), median, max]);
         }
         add(
             "Fly.io's limit",
