@@ -41,7 +41,7 @@ help:
 	@echo
 	@echo 'More about test-NAME:'
 	@echo '  make test-broadcast-3d                        one part, or any suite of maelstrom/suites.toml'
-	@echo '  make test-broadcast MAELSTROM=./maelstrom     on a Maelstrom that you already have'
+	@echo '  make test-broadcast MAELSTROM=../maelstrom    on a Maelstrom that you already have'
 	@echo '  make test-broadcast BENCH=simulated           on one harness: simulated, eddy, maelstrom or both'
 	@echo "  make test-broadcast ARGS='--strategy flood'   one step of the lesson, or other test options"
 	@echo '  make test-broadcast REPEAT=10                 ten runs of each test'
