@@ -40,9 +40,10 @@ help:
 	@sed -nE 's/^bin = "(.*)"/\1/p' maelstrom/suites.toml | uniq | paste -sd ' ' - | fold -sw 96 | sed 's/^/  /'
 	@echo
 	@echo 'More about test-NAME:'
-	@echo '  make test-broadcast-3d                        one part, or any suite of maelstrom/suites.toml'
+	@echo '  make test-broadcast-3d                        one part, or any test in maelstrom/suites.toml'
 	@echo '  make test-broadcast MAELSTROM=../maelstrom    on a Maelstrom that you already have'
-	@echo '  make test-broadcast BENCH=simulated           on one harness: simulated, eddy, maelstrom or both'
+	@echo '  make test-broadcast BENCH=simulated           in the simulation, even if Maelstrom is installed'
+	@echo '  make test-broadcast BENCH=both                in real time on Eddy and on Maelstrom; also eddy, maelstrom'
 	@echo "  make test-broadcast ARGS='--strategy flood'   one step of the lesson, or other test options"
 	@echo '  make test-broadcast REPEAT=10                 ten runs of each test'
 	@echo
