@@ -13,8 +13,8 @@ mod wait;
 
 use super::draft::Draft;
 use super::finding::{Cause, Finding};
-use super::onset::Service;
-use super::records::Records;
+use super::onset::{DELAY_MAX, Service};
+use super::records::{Records, to_history_time};
 use super::{Evidence, Explanation, Tone, commit};
 use crate::history::Kind;
 use crate::trace::{Stall, Symptom};
@@ -118,6 +118,13 @@ pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Optio
             repetition::detect(&wait, &draft),
         ])
         .filter(|finding| finding.cause.is_some())?;
+        // A cause that began long after a request had failed does not explain that request.
+        let deadline = to_history_time(request.sent_us) + DELAY_MAX;
+        let mut cause_events = finding.draft.events.iter().skip(1).peekable();
+        let is_later = cause_events.peek().is_some() && cause_events.all(|it| it.at > deadline);
+        if is_later && ignored.is_none_or(|it| it.id != request.id) {
+            return None;
+        }
         let kind = records.kind(request);
         let claim = match records.timely_answer(request) {
             Some(_) => format!("a client's {kind} failed on {node}"),
