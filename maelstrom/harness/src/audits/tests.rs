@@ -475,6 +475,20 @@ fn node_that_still_sends_new_requests_is_not_deadlocked() {
     assert_eq!(omissions(&audit, timeouts, secs(2), secs(10)), [""; 0]);
 }
 
+#[test]
+fn nodes_that_still_answer_a_backlog_are_not_deadlocked() {
+    let timeouts = "0 invoke add 1\n1 invoke add 2\n0 info add 1 :error :net-timeout\n1 info add 2 :error :net-timeout";
+    let warning_count = |replied_at: u64| {
+        let mut audit = Audits::of(GSet, 2);
+        for (id, link) in [(1, [N0, N1]), (2, [N0, N1]), (1, [N1, N0])] {
+            audit.record_delivery(secs(1), link, &format!(r#"{{"msg_id":{id}}}"#));
+        }
+        audit.record_sent(secs(replied_at), [N1, N0], r#"{"in_reply_to":1}"#);
+        omissions(&audit, timeouts, secs(2), secs(10)).len()
+    };
+    assert_eq!([warning_count(2), warning_count(9)], [1, 0]);
+}
+
 /// `n0` repeatedly sends `n1` a message about key 70. If a client keeps requesting key 70, these messages are forwarded
 /// requests. If the client requests a different key, the same messages count as retries.
 #[test]

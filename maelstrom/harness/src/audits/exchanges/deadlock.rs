@@ -1,7 +1,8 @@
 //! Detects deadlocks. In a deadlock, nodes wait for each other's replies, and their clients' requests time out.
 //!
 //! `deadlock` considers only requests that have a `msg_id`, and only client timeouts after the last fault. A node that
-//! has sent a new message to another node in the last 3 s is not blocked.
+//! has sent a new message to another node in the last 3 s is not blocked. Nor is one whose peer is still answering
+//! its earlier requests.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -38,6 +39,8 @@ pub(super) struct WaitForGraph {
     /// For each sending node, the delivery time of its latest new message. Retries and heartbeats do not count as new
     /// messages.
     last_progress: BTreeMap<usize, Duration>,
+    /// The time of the latest reply to a request on each link.
+    last_replies: BTreeMap<Link, Duration>,
 }
 
 impl WaitForGraph {
@@ -56,7 +59,8 @@ impl WaitForGraph {
         }
     }
 
-    pub fn record_reply(&mut self, link: Link, id: u64) {
+    pub fn record_reply(&mut self, at: Duration, link: Link, id: u64) {
+        self.last_replies.insert(link, at);
         let Some(requests) = self.requests.get_mut(&link) else {
             return;
         };
@@ -80,7 +84,10 @@ impl WaitForGraph {
             .iter()
             .filter_map(|(link, requests)| Some((*link, requests.front()?)));
         let mut waits: BTreeMap<Link, &Request> = oldest_requests
-            .filter(|(_, request)| request.delivered_at + MIN_WAIT <= run.ended_at)
+            .filter(|(link, request)| {
+                let last_reply = self.last_replies.get(link).copied().unwrap_or_default();
+                request.delivered_at.max(last_reply) + MIN_WAIT <= run.ended_at
+            })
             .collect();
         if waits.is_empty() {
             return None;

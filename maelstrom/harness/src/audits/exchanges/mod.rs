@@ -48,7 +48,8 @@ impl Exchanges {
                 if let Some(id) = IdField::find(body, &IN_REPLY_TO) {
                     // This message is a reply. Its request traveled in the opposite direction, hence `[to, from]`.
                     self.retries.record_reply([to, from], id.value);
-                    self.wait_for_graph.record_reply([to, from], id.value);
+                    self.wait_for_graph
+                        .record_reply(sent.at, [to, from], id.value);
                 }
             }
             ((Role::Client, Role::Node), _) => {
