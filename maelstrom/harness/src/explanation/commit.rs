@@ -1,13 +1,17 @@
-//! Explains a committed offset of a Kafka-style log that a node did not list.
+//! Explains a committed offset of a Kafka-style log that a node did not list, and a listed offset that nobody
+//! committed.
 
-use super::Explanation;
+use super::access::Access;
 use super::draft::Draft;
 use super::finding::Finding;
 use super::loss::{Loss, Lost};
 use super::records::Records;
-use crate::trace::Stall;
+use super::story::add_access;
+use super::{Explanation, Tone};
+use crate::edn::Value;
+use crate::trace::{Stall, scalars};
 use crate::warning::{Warning, WarningKind};
-use crate::workload::MissedCommit;
+use crate::workload::{MissedCommit, UncommittedListing};
 
 /// Explains the first warning that a node lost a commit which it had acknowledged itself.
 pub(super) fn explain_lost(records: &Records<'_>, warnings: &[Warning]) -> Option<Explanation> {
@@ -22,6 +26,59 @@ pub(super) fn explain_lost(records: &Records<'_>, warnings: &[Warning]) -> Optio
         &records.faults,
     )?;
     Some(follow(&Draft::new(records), commit)?.explain(warning.kind.name(), &warning.first))
+}
+
+/// Shows the first listed offset that nobody committed. If the node read that offset from a service, follows it back to the
+/// write that stored it, and to the client's request for which that write was made.
+pub(super) fn explain_uncommitted(
+    records: &Records<'_>,
+    warnings: &[Warning],
+) -> Option<Explanation> {
+    let warning = warnings
+        .iter()
+        .find(|it| it.kind == WarningKind::UncommittedOffset)?;
+    let (table, node) = (
+        records.table,
+        records.endpoint_index(warning.node.as_ref()?)?,
+    );
+    let listing = UncommittedListing::first_on(node, table, records.history, records.workload)?;
+    let key: Value = listing.key.as_str().into();
+    let mut draft = Draft::new(records);
+    draft.subject.key = Some(key.clone());
+    if let Some(commit) = listing.commit {
+        draft.add_client_request(&table.rows[commit], Tone::Established);
+    }
+    draft.add_client_request(&table.rows[listing.request], Tone::Wrong);
+
+    let is_source = |access: &Access| {
+        let holds_offset = |part| scalars(part).any(|it| it.as_i64() == Some(listing.offset));
+        access.is_read
+            && records.is_open(listing.request, access.request)
+            && records
+                .parts(&access.payload(), &key)
+                .iter()
+                .any(holds_offset)
+    };
+    let source = records.accesses().iter().find_map(|accesses| {
+        let position = accesses.iter().position(is_source)?;
+        let read = &accesses[position];
+        let write = accesses[..position]
+            .iter()
+            .rfind(|it| !it.is_read && it.value == read.value)?;
+        Some((write, read))
+    });
+    if let Some((write, read)) = source {
+        if let Some(request) = records.request_behind(write.request, &key) {
+            draft.add_client_request(&table.rows[request], Tone::Plain);
+        }
+        add_access(&mut draft, write, Tone::Past);
+        add_access(&mut draft, read, Tone::Wrong);
+    }
+    Some(
+        draft
+            .without_cause()
+            .explain(warning.kind.name(), &warning.first),
+    )
 }
 
 /// Follows the commit for which the recovery check waited in vain.

@@ -103,6 +103,17 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// Concludes that a value could not get from one node to another, if no server sent another any message.
+    pub fn blame_absent_messages(&self) -> Option<Finding<'a>> {
+        let table = self.records.table;
+        let is_silent =
+            !table.rows.is_empty() && !table.rows.iter().any(|row| table.is_between_servers(row));
+        is_silent.then(|| {
+            self.clone()
+                .blame(Cause::NoMessages, "the nodes sent each other no messages")
+        })
+    }
+
     pub fn without_cause(self) -> Finding<'a> {
         Finding {
             draft: self,

@@ -41,12 +41,24 @@ impl Records<'_> {
 
     /// Returns whether a node sent `message`, which is about `key`, while `request` was its only open one with that key.
     pub fn is_sent_for_key(&self, message: Row, request: Row, key: &Value) -> bool {
+        self.open_requests_with_key(message, key).eq([request])
+    }
+
+    /// Returns the client's request for which a node sent `message`, if no other request with `key` was open.
+    pub fn request_behind(&self, message: Row, key: &Value) -> Option<Row> {
+        let mut open = self.open_requests_with_key(message, key);
+        let is_from_client =
+            |row: &Row| role(self.table.ends(&self.table.rows[*row])[0]) == EndpointRole::Client;
+        open.next()
+            .filter(|row| is_from_client(row) && open.next().is_none())
+    }
+
+    fn open_requests_with_key(&self, message: Row, key: &Value) -> impl Iterator<Item = Row> {
         let key = key.to_plain_json().to_string();
         (0..message)
             .rev()
-            .filter(|&row| self.is_open(row, message))
-            .filter(|&row| self.table.body(&self.table.rows[row]).contains(&key))
-            .eq([request])
+            .filter(move |&row| self.is_open(row, message))
+            .filter(move |&row| self.table.body(&self.table.rows[row]).contains(&key))
     }
 
     /// Returns whether a node sent `message`, which repeats `request`, while no equal request was open.

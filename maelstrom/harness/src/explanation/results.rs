@@ -12,10 +12,11 @@ use crate::warning::WarningKind;
 use crate::workload::Decoder;
 
 /// The warnings that can have an explanation, even in a valid run without a stall.
-pub(crate) const EXPLAINED_WARNINGS: [WarningKind; 4] = [
+pub(crate) const EXPLAINED_WARNINGS: [WarningKind; 5] = [
     WarningKind::TwoLeaders,
     WarningKind::CommittedEntryChanged,
     WarningKind::CommittedOffsetLost,
+    WarningKind::UncommittedOffset,
     WarningKind::UnansweredRequest,
 ];
 
@@ -110,7 +111,7 @@ impl Results {
         }
     }
 
-    /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a lost commit or a
+    /// Explains the most serious failure besides an anomaly: a stall, a conflict between state reports, a wrong offset or a
     /// request that hung. It replaces the explanation of missing values if it alone has a cause, or if that one only says
     /// that values did not spread, and one of its nodes had stopped.
     pub(crate) fn explain_other_failure(&mut self, run: &RunSummary<'_>, whole: &WholeRun<'_>) {
@@ -148,6 +149,7 @@ impl Results {
                     .then(|| conflict::explain(&records, whole.states))
                     .flatten()
                     .or_else(|| commit::explain_lost(&records, run.warnings))
+                    .or_else(|| commit::explain_uncommitted(&records, run.warnings))
                     .or_else(|| may_hang.then(|| stall::explain_hang(&records, run.warnings))?)
             }
         };

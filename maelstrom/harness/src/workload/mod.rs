@@ -56,6 +56,7 @@ pub use g_set::GSet;
 pub use jobs::{Capacity, Jobs, JobsAnalysis, Slow};
 pub use kafka::Kafka;
 pub(crate) use kafka::missed_commit::MissedCommit;
+pub(crate) use kafka::uncommitted_offsets::UncommittedListing;
 pub use leader_election::{LeaderElection, LeaderElectionAnalysis, Tenure};
 pub use lin_kv::LinKv;
 pub use list::{Workloads, built_in};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use eddy_harness::explanation::Explanation;
 use eddy_harness::net::Latency;
 use eddy_harness::simulation::{Load, Run, Simulation, ms, secs};
-use eddy_harness::workload::{GCounter, GSet, LinKv, TxnListAppend};
+use eddy_harness::workload::{GCounter, GSet, Kafka, LinKv, TxnListAppend, TxnRwRegister};
 use glomers::prelude::*;
 
 use crate::audit::{Record, assert_truthful, objections_to};
@@ -24,6 +24,10 @@ enum Flaw {
     Relays,
     /// The tenth transaction is applied twice.
     AppliesTwice,
+    /// A key's last offset and its committed offset share a key of lin-kv.
+    SharesOffsets,
+    /// Each node keeps its registers to itself.
+    KeepsWrites,
 }
 
 struct Faulty {
@@ -93,6 +97,56 @@ impl Faulty {
         Ok(json!({}))
     }
 
+    async fn serve_log(&self, request: &Value, cx: &Context) -> Result<Value> {
+        if request["type"] == "send" {
+            let key = request["key"].as_str().unwrap();
+            let offset = {
+                let log = &mut self.data.borrow_mut()[key];
+                let mut entries = log.as_array().cloned().unwrap_or_default();
+                let offset = entries.len();
+                entries.push(json!([offset, request["msg"]]));
+                *log = entries.into();
+                offset
+            };
+            call(cx, json!({ "type": "write", "key": key, "value": offset })).await?;
+            return Ok(json!({ "offset": offset }));
+        }
+        let mut result = json!({});
+        if request["type"] == "poll" {
+            for (key, offset) in request["offsets"].as_object().unwrap() {
+                let data = self.data.borrow();
+                let entries = data[key].as_array().into_iter().flatten();
+                result[key] = entries
+                    .skip(offset.as_u64().unwrap() as usize)
+                    .cloned()
+                    .collect();
+            }
+            return Ok(json!({ "msgs": result }));
+        }
+        let Some(keys) = request["keys"].as_array() else {
+            return Ok(result);
+        };
+        for key in keys {
+            if let Ok(reply) = call(cx, json!({ "type": "read", "key": key })).await {
+                result[key.as_str().unwrap()] = reply["value"].clone();
+            }
+        }
+        Ok(json!({ "offsets": result }))
+    }
+
+    fn serve_own_registers(&self, mut txn: Value) -> Value {
+        let mut data = self.data.borrow_mut();
+        for step in txn.as_array_mut().unwrap() {
+            let register = &mut data[step[1].to_string()];
+            if step[0] == "r" {
+                step[2] = register.clone();
+            } else {
+                *register = step[2].clone();
+            }
+        }
+        json!({ "txn": txn })
+    }
+
     fn serve_register(&self, request: &Value, count: u64) -> Value {
         let mut data = self.data.borrow_mut();
         let register = &mut data[request["key"].to_string()];
@@ -145,6 +199,8 @@ impl Node for Faulty {
             Flaw::Relays if cx.id() == "n0" => json!({ "type": "error", "code": 11 }),
             Flaw::Relays => cx.call_within(secs(1), "n0", &request).await?,
             Flaw::AppliesTwice => self.serve_transaction(request["txn"].take(), count),
+            Flaw::SharesOffsets => self.serve_log(&request, cx).await?,
+            Flaw::KeepsWrites => self.serve_own_registers(request["txn"].take()),
         };
         reply.as_object_mut().unwrap().remove("in_reply_to");
         if reply["type"].is_null() {
@@ -161,6 +217,14 @@ fn simulate(flaw: Flaw) -> Run {
         Flaw::Races | Flaw::RacesAndSkips => (2, 10, Load::of(GCounter).rate(100.0)),
         Flaw::Relays => (2, 10, Load::of(LinKv).rate(200.0)),
         Flaw::AppliesTwice => (1, 0, Load::of(TxnListAppend).rate(50.0)),
+        Flaw::SharesOffsets => (1, 0, Load::of(Kafka).rate(200.0)),
+        Flaw::KeepsWrites => (
+            2,
+            0,
+            Load::of(TxnRwRegister)
+                .option("consistency-models", "read-uncommitted")
+                .rate(20.0),
+        ),
     };
     Simulation::new(1)
         .nodes(node_count, move |_: &Context| Faulty {
@@ -229,6 +293,27 @@ fn stale_read_is_blamed_on_the_node_that_served_it() {
 fn transaction_that_is_applied_twice_is_not_told_as_a_cycle() {
     let story = explain(Flaw::AppliesTwice);
     assert_eq!(story.anomaly, "duplicate-elements", "{}", text_of(&story));
+}
+
+#[test]
+fn uncommitted_offset_is_followed_back_to_the_send_that_stored_it() {
+    let story = explain(Flaw::SharesOffsets);
+    let text = text_of(&story);
+    assert_eq!(story.anomaly, "uncommitted-offset", "{text}");
+    for part in [
+        r#"{"type":"send""#,
+        "n0 wrote",
+        "n0 read",
+        r#"{"type":"list_committed_offsets""#,
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
+
+#[test]
+fn diverged_replicas_that_never_talk_are_blamed_on_that() {
+    let story = explain(Flaw::KeepsWrites);
+    assert_eq!(story.cause_name, Some("no-messages"), "{}", text_of(&story));
 }
 
 #[test]

@@ -173,14 +173,9 @@ fn detect_no_messages<'a>(
     [first, second]: [&Operation; 2],
 ) -> Option<Finding<'a>> {
     let records = draft.records;
-    let table = records.table;
-    let has_no_server_messages =
-        !table.rows.is_empty() && !table.rows.iter().any(|row| table.is_between_servers(row));
-    (has_no_server_messages && records.node(first) != records.node(second)).then(|| {
-        draft
-            .clone()
-            .blame(Cause::NoMessages, "the nodes sent each other no messages")
-    })
+    draft
+        .blame_absent_messages()
+        .filter(|_| records.node(first) != records.node(second))
 }
 
 /// Detects that the message that carried the new value was late or dropped.

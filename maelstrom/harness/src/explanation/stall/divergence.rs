@@ -52,11 +52,18 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>, claim: &str) -> Opt
                 Loss::new(records, requests, Some(name), Lost::Element(value))?.follow(&draft)
             })
     };
-    model.is_transactional().then(follow).flatten().or_else(|| {
-        draft.add_client_request(&rows[requests[0]], Tone::Established);
-        draft.add_client_request(&rows[requests[1]], Tone::Wrong);
-        Some(draft.without_cause())
-    })
+    let finding = model
+        .is_transactional()
+        .then(follow)
+        .flatten()
+        .unwrap_or_else(|| {
+            draft.add_client_request(&rows[requests[0]], Tone::Established);
+            draft.add_client_request(&rows[requests[1]], Tone::Wrong);
+            draft.without_cause()
+        });
+    let is_remote = rows[requests[0]].dest != node;
+    let silence = finding.draft.blame_absent_messages().filter(|_| is_remote);
+    Some(silence.unwrap_or(finding))
 }
 
 /// A value of the key `name`, with the request that wrote it and one that missed it.

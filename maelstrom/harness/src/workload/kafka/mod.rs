@@ -15,7 +15,7 @@ pub(super) mod missed_commit;
 mod negative_offsets;
 mod offsets;
 mod traffic;
-mod uncommitted_offsets;
+pub(super) mod uncommitted_offsets;
 mod unlisted_offsets;
 
 use std::cell::RefCell;

@@ -6,18 +6,22 @@
 //!
 //! Every commit that a client has requested counts, whatever its outcome.
 //!
-//! Clients list offsets in one of 64 operations, so a very short run can miss the bug. The history has no listed
-//! offsets, so Eddy cannot check them in a run on Maelstrom or in a resumed run.
+//! Clients list offsets in one of 64 operations, so a very short run can miss the bug. Nor can Eddy check a resumed
+//! run, because the history lacks the commits of the earlier run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::commit_messages::Message;
-use crate::history::Kind;
+use crate::history::{History, Kind};
 use crate::net::Role;
-use crate::observer::{Event, Observer, Transit};
+use crate::observer::{Event, Observer};
+use crate::trace::{EndpointRole, MessageTable, role};
 use crate::warning::{Warning, WarningKind, format_seconds};
-use crate::workload::{Audit, CompletedRun};
+use crate::workload::{Audit, CompletedRun, Decoder};
+
+/// For each key, the offsets at which a send or a poll showed a message.
+type Logs<'a> = BTreeMap<&'a str, BTreeSet<i64>>;
 
 #[derive(Default)]
 pub(super) struct UncommittedOffsets {
@@ -38,8 +42,8 @@ struct Listing {
 }
 
 impl UncommittedOffsets {
-    fn record_request(&mut self, request: &Transit<'_>) {
-        if let Some(Message::CommitOffsets { offsets, .. }) = Message::parse(request.body) {
+    fn record_request(&mut self, body: &str) {
+        if let Some(Message::CommitOffsets { offsets, .. }) = Message::parse(body) {
             for (key, offset) in offsets {
                 let highest = self.highest_commits.entry(key).or_insert(offset);
                 *highest = offset.max(*highest);
@@ -47,18 +51,17 @@ impl UncommittedOffsets {
         }
     }
 
-    fn record_reply(&mut self, reply: &Transit<'_>) {
+    fn record_reply(&mut self, at: Duration, node: usize, body: &str) {
         // Nearly all replies about offsets only acknowledge a commit, and need no parsing.
-        if reply.body.contains("list_")
-            && let Some(Message::ListCommittedOffsetsOk { offsets, .. }) =
-                Message::parse(reply.body)
+        if body.contains("list_")
+            && let Some(Message::ListCommittedOffsetsOk { offsets, .. }) = Message::parse(body)
         {
             for (key, offset) in offsets {
                 let highest_commit = self.highest_commits.get(&key).copied();
                 if Some(offset) > highest_commit {
                     self.suspects.push(Listing {
-                        node: reply.src.id.index(),
-                        at: reply.at,
+                        node,
+                        at,
                         key,
                         offset,
                         highest_commit,
@@ -73,8 +76,10 @@ impl Observer for UncommittedOffsets {
     fn observe(&mut self, event: Event<'_>) {
         if let Event::Sent(sent) = event {
             match sent.roles() {
-                (Role::Client, Role::Node) => self.record_request(&sent),
-                (Role::Node, Role::Client) => self.record_reply(&sent),
+                (Role::Client, Role::Node) => self.record_request(sent.body),
+                (Role::Node, Role::Client) => {
+                    self.record_reply(sent.at, sent.src.id.index(), sent.body)
+                }
                 _ => {}
             }
         }
@@ -86,19 +91,78 @@ impl Audit for UncommittedOffsets {
         if self.suspects.is_empty() {
             return Vec::new();
         }
-        let logs = message_offsets(run);
+        let logs = message_offsets(run.history, Decoder::of(run.workload));
         let warnings = self.suspects.iter().filter_map(|listing| {
-            let skipped = logs
-                .get(listing.key.as_str())?
-                .range(..listing.offset)
-                .find(|offset| Some(**offset) > listing.highest_commit)?;
-            Some(listing.warning(&run.settings.nodes[listing.node], *skipped))
+            let skipped = listing.skipped_offset(&logs)?;
+            Some(listing.warning(&run.settings.nodes[listing.node], skipped))
         });
         warnings.collect()
     }
 }
 
+/// A listed offset that skips an uncommitted message, with its place in the recorded messages.
+pub(crate) struct UncommittedListing {
+    pub key: String,
+    pub offset: i64,
+    /// The row of the `list_committed_offsets` request.
+    pub request: usize,
+    /// The row of the key's highest commit before the reply, if there was one.
+    pub commit: Option<usize>,
+}
+
+impl UncommittedListing {
+    /// Repeats the audit, and returns its first finding on the endpoint `node`.
+    pub fn first_on(
+        node: usize,
+        table: &MessageTable,
+        history: &History,
+        workload: Decoder<'_>,
+    ) -> Option<UncommittedListing> {
+        let (mut audit, logs) = (
+            UncommittedOffsets::default(),
+            message_offsets(history, workload),
+        );
+        let (reply, listing) = table.rows.iter().enumerate().find_map(|(index, row)| {
+            match table.ends(row).map(role) {
+                [EndpointRole::Client, _] => audit.record_request(table.body(row)),
+                [_, EndpointRole::Client] if row.src == node => {
+                    let at = Duration::from_micros(row.sent_us.max(0) as u64);
+                    audit.record_reply(at, node, table.body(row));
+                }
+                _ => {}
+            }
+            let listing = audit
+                .suspects
+                .drain(..)
+                .find(|it| it.skipped_offset(&logs).is_some())?;
+            Some((index, listing))
+        })?;
+        let earlier_rows = &table.rows[..reply];
+        let commit = earlier_rows.iter().position(|row| {
+            role(table.ends(row)[0]) == EndpointRole::Client
+                && matches!(Message::parse(table.body(row)), Some(Message::CommitOffsets { offsets, .. })
+                    if offsets.get(&listing.key).is_some_and(|it| Some(*it) == listing.highest_commit))
+        });
+        Some(UncommittedListing {
+            request: earlier_rows
+                .iter()
+                .rposition(|row| row.answer == Some(reply))?,
+            key: listing.key,
+            offset: listing.offset,
+            commit,
+        })
+    }
+}
+
 impl Listing {
+    /// Returns the offset of the first uncommitted message before the listed offset.
+    fn skipped_offset(&self, logs: &Logs<'_>) -> Option<i64> {
+        logs.get(self.key.as_str())?
+            .range(..self.offset)
+            .copied()
+            .find(|offset| Some(*offset) > self.highest_commit)
+    }
+
     fn warning(&self, node: &str, skipped_offset: i64) -> Warning {
         let commits = match self.highest_commit {
             Some(offset) => format!("the highest commit was {offset}"),
@@ -119,11 +183,10 @@ impl Listing {
     }
 }
 
-/// Returns, for each key, the offsets at which a send or a poll showed a message.
-fn message_offsets<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, BTreeSet<i64>> {
-    let mut logs: BTreeMap<&str, BTreeSet<i64>> = BTreeMap::new();
-    let successes = run.history.clients().filter(|op| op.kind == Kind::Ok);
-    for effect in successes.flat_map(|op| run.workload.effects(op)) {
+fn message_offsets<'a>(history: &'a History, workload: Decoder<'a>) -> Logs<'a> {
+    let mut logs = Logs::new();
+    let successes = history.clients().filter(|op| op.kind == Kind::Ok);
+    for effect in successes.flat_map(|op| workload.effects(op)) {
         if let Some(key) = effect.key.as_str() {
             // A negative offset is a broken reply, not the place of a message.
             let offset = effect.offset.filter(|offset| *offset >= 0);
