@@ -101,7 +101,8 @@ export class Recording {
   add({ endpoints = [], messages = [], operations = [], faults = [] }) {
     for (const endpoint of endpoints) this.endpoints.set(endpoint.name, endpoint);
     for (const message of messages) this.addMessage(message);
-    this.operations.push(...operations);
+    // A long run has more operations than a call can have arguments.
+    for (const operation of operations) this.operations.push(operation);
     this.faults.push(...faults);
     for (const { invoked, completed } of operations) this.reach(completed === Infinity ? invoked : completed);
     if (endpoints.length) this.version++;
