@@ -210,7 +210,11 @@ impl RunTrace {
             }
             results.find_facts(run.workload, &whole);
         }
-        results.quote_log(run.history, &self.log_without_startup());
+        // A crash after the history comes with its own log lines, and has nothing to do with the history's timeouts.
+        let has_crashed = (run.warnings.iter()).any(|it| it.kind == WarningKind::AbortedCheck);
+        if results.diagnosis().is_some() || !has_crashed {
+            results.quote_log(run.history, &self.log_without_startup());
+        }
         results.show_states(&self.states);
         results.is_explained = true;
     }

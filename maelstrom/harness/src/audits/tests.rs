@@ -401,7 +401,7 @@ fn unanswered_requests_in_a_cycle_are_a_deadlock_only_if_clients_time_out() {
     assert_eq!(
         warnings_for("info add 2 :error :net-timeout"),
         [
-            r#"deadlock: n0 has waited since 1.000 s for n1 to answer {"msg_id":1}, and n1 has waited since 1.000 s for n0 to answer {"msg_id":1}"#
+            r#"deadlock: n1 has not answered {"msg_id":1}, which it received from n0 at 1.000 s, and n0 has not answered {"msg_id":1}, which it received from n1 at 1.000 s"#
         ]
     );
     assert_eq!(warnings_for("ok add 2"), [""; 0]);

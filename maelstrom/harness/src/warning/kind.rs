@@ -102,7 +102,7 @@ warning_kinds! {
     /// A reply that arrived after the client had stopped waiting.
     LateReply => Note("late-reply", "late reply", "late replies"),
     /// A second reply to a request.
-    DuplicateReply => Note("duplicate-reply", "duplicate reply", "duplicate replies"),
+    DuplicateReply => Note("duplicate-reply", "duplicate reply that a client saw", "duplicate replies that clients saw"),
     /// A reply from the wrong node: the client had sent its request to a different node.
     ForeignReply => Note("foreign-reply", "reply from the wrong node", "replies from the wrong node"),
     /// A message that a node sent before it replied to `init`.
@@ -136,7 +136,7 @@ warning_kinds! {
     /// Acknowledged transactional writes that never became readable on a node.
     UnreadableWrites => Suspicion("unreadable-writes", "read that missed an old write", "reads that missed old writes"),
     /// Nodes that wait for each other's replies while their clients time out.
-    Deadlock => Suspicion("deadlock", "deadlock", "deadlocks"),
+    Deadlock => Suspicion("deadlock", "possible deadlock", "possible deadlocks"),
     /// A message that was delivered, but that its sender kept resending until the run ended.
     EndlessRetry => Note("endless-retry", "message retried forever", "messages retried forever"),
     /// A partition or a period of message loss that was injected but dropped no message. The run therefore did not test

@@ -106,10 +106,11 @@ impl WaitForGraph {
         let cycle = cycles.min_by_key(Vec::len)?;
         let descriptions = cycle.iter().map(|link| {
             let (request, [from, to]) = (waits[link], link.map(|node| &run.settings.nodes[node]));
+            // The messages do not show whether the sender has given up.
             format!(
-                "{from} has waited since {} for {to} to answer {}",
-                format_seconds(request.delivered_at),
-                short_excerpt(&request.body)
+                "{to} has not answered {}, which it received from {from} at {}",
+                short_excerpt(&request.body),
+                format_seconds(request.delivered_at)
             )
         });
         Some(Warning {

@@ -28,7 +28,7 @@ const OFFSETS_MAX: usize = 9;
 const OPERATIONS_MAX: usize = 6;
 
 /// The checker's name for the anomaly in which several messages have the same offset.
-const INCONSISTENT_OFFSETS: &str = "inconsistent-offsets";
+pub(in crate::explanation) const INCONSISTENT_OFFSETS: &str = "inconsistent-offsets";
 
 /// The anomalies that can result from a bug in polling, even if the stored log is correct.
 const POLL_ANOMALIES: [&str; 7] = [
@@ -221,7 +221,7 @@ fn describe_in_grid<'a>(
         symptoms.extend(missed_send);
     }
     symptoms.extend(affected.lost_message(key, &views));
-    let (claim, detail) = affected.headline_parts(&shown_views);
+    let (claim, detail) = affected.headline_parts(&views, &shown_views);
     Some(Anomaly {
         detail: Some(detail),
         symptoms,
@@ -417,7 +417,11 @@ impl<'a> AffectedMessages<'a> {
     }
 
     /// Returns the two parts of the explanation's headline: a claim that says what is wrong, and the details.
-    fn headline_parts(&self, shown_views: &[&LogView<'_>]) -> (String, String) {
+    fn headline_parts(
+        &self,
+        views: &[LogView<'_>],
+        shown_views: &[&LogView<'_>],
+    ) -> (String, String) {
         let (records, contradiction) = (self.records, self.contradiction);
         let key = contradiction
             .key
@@ -497,7 +501,13 @@ impl<'a> AffectedMessages<'a> {
                 let assignment_phrase = phrase_for_sends(["assigned", "got"]);
                 let claim =
                     format!("{assignment_phrase} offset {offsets} of key {key} more than once");
-                (claim, format!("messages {messages}"))
+                // The checker lists only the first few.
+                let has_more =
+                    (views.iter().flat_map(|view| &view.messages)).any(|(offset, message)| {
+                        self.offsets.contains(offset) && !contradiction.values.contains(message)
+                    });
+                let suffix = if has_more { ", among others" } else { "" };
+                (claim, format!("messages {messages}{suffix}"))
             }
             "duplicate" => (format!("{message} has several offsets"), offsets),
             "poll-skip" | "int-poll-skip" => {

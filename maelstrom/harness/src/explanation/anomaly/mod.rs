@@ -14,6 +14,7 @@ mod sum;
 use std::time::Duration;
 
 pub(super) use generic::{draft_from_first_operations, draft_from_last_operations};
+pub(super) use log::INCONSISTENT_OFFSETS;
 pub(super) use log::view::{LogView, sent_keys};
 
 use super::Explanation;

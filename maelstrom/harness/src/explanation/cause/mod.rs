@@ -25,7 +25,7 @@ mod set;
 pub(super) use handling::execution_on_last_node;
 
 use super::Record;
-use super::anomaly::{Anomaly, Symptom};
+use super::anomaly::{Anomaly, INCONSISTENT_OFFSETS, Symptom};
 use super::draft::Draft;
 use super::finding::{Cause, Finding};
 use super::loss::{Loss, Lost};
@@ -48,6 +48,10 @@ pub(super) fn find<'a, 'e>(
             findings.extend(detected.into_iter().flatten().map(|it| (it, example)));
         }
     }
+    // Following one lost message displaces the colliding sends that the headline names, which only a cause justifies.
+    findings.retain(|(finding, example)| {
+        finding.cause.is_some() || example.name != INCONSISTENT_OFFSETS
+    });
     // Among equal causes, prefer few messages, and then early ones.
     findings.sort_by_cached_key(|(finding, _)| {
         let messages: Vec<u64> = finding

@@ -80,6 +80,30 @@ fn poll_gap_is_blamed_on_a_concurrent_send() {
     assert_eq!(cause(acknowledgement, ""), None);
 }
 
+/// Ten sends get offset 0, and a poll returns none of them.
+#[test]
+fn collision_without_a_cause_shows_the_sends_that_collided() {
+    let send =
+        |it| format!("0 invoke send [[:send \"k\" {it}]]\n0 ok send [[:send \"k\" [0 {it}]]]\n");
+    let history =
+        String::from_iter((1..=10).map(send)) + "0 invoke poll [[:poll]]\n0 ok poll [[:poll {}]]";
+    let messages = r#"
+        0 c0 n0 send "key": "k", "msg": 1
+        1 n0 c0 send_ok "offset": 0
+        200 c0 n0 poll "offsets": {"k": 0}
+        201 n0 c0 poll_ok "msgs": {}"#;
+    let explanation = explain_with_messages(&Kafka, &history, messages);
+    assert!(
+        explanation.headline().ends_with("7 and 8, among others."),
+        "{explanation:#?}"
+    );
+    let sends = explanation
+        .events
+        .iter()
+        .filter(|it| it.text.contains("offset 0"));
+    assert!(sends.count() >= 2, "{explanation:#?}");
+}
+
 /// The poll requests offset 0 of two keys, but the reply starts at offset 1 for both.
 #[test]
 fn poll_that_skips_the_requested_offset_of_every_key_is_detected() {
