@@ -29,7 +29,7 @@ impl Part<'_> {
     }
 }
 
-/// Returns both tables for each program, the legend and the overall outcome. `results` are those of `jobs`.
+/// Returns the first table of each program, the legend, and then the second tables. `results` are those of `jobs`.
 pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
     let (one_file, hardened): (Vec<SuiteResult>, Vec<SuiteResult>) = results
         .iter()
@@ -49,38 +49,37 @@ pub fn to_text(jobs: &[Job], results: &[SuiteResult]) -> String {
         .collect();
     let has_bench_column = results.iter().any(|it| it.bench != results[0].bench);
 
-    let mut sections = Vec::new();
-    let mut metrics = Vec::new();
+    let (mut comparisons, mut suites, mut metrics) = (Vec::new(), Vec::new(), Vec::new());
     for group in group_by_program(&hardened) {
         let program = &group[0].suite.bin;
         let parts = Vec::from_iter(parts.iter().filter(|it| it.hardened.suite.bin == *program));
         if !parts.is_empty() {
             let (table, shown_metrics) = comparison(&parts, has_bench_column);
             metrics.extend(shown_metrics);
-            sections.push(format!(
-                "{}\n\n{}\n{}",
-                wrap_text(
-                    &format!("{program}: {}", parts[0].job.spec.workload.summary()),
-                    ""
-                ),
+            let title = format!("{program}: {}", parts[0].job.spec.workload.summary());
+            comparisons.extend([
+                wrap_text(&title, "") + "\n",
                 table.to_text(),
-                describe_tests(parts.iter().map(|part| part.job))
-            ));
+                describe_tests(parts.iter().map(|part| part.job)),
+            ]);
         }
         let columns = Columns::fit_to_line(&group, &hardened, TargetStyle::OwnRow);
-        sections.push(format!(
-            "The hardened {program} in all our tests, or suites, with our own goals:\n\n{}",
-            columns.table(&group).to_text()
-        ));
         let is_part = |job: &Job| parts.iter().any(|it| it.job.suite.name == job.suite.name);
         let others = jobs
             .iter()
             .filter(|job| job.suite.bin == *program && !is_part(job));
-        sections.extend(Some(describe_tests(others)).filter(|text| !text.is_empty()));
+        suites.extend([columns.table(&group).to_text(), describe_tests(others)]);
         metrics.extend(columns.metrics);
     }
-    sections.push(legend(jobs, results, &metrics));
-    sections.push(footer(results, &one_file, &hardened));
+    let mut sections = comparisons;
+    sections.extend([
+        legend(jobs, &hardened, &metrics),
+        one_file_outcome(results, &one_file),
+        suites_heading(&hardened),
+    ]);
+    sections.extend(suites);
+    sections.push(footer(results, &hardened));
+    sections.retain(|section| !section.is_empty());
     sections.join("\n")
 }
 
@@ -183,7 +182,7 @@ fn describe_tests<'a>(jobs: impl Iterator<Item = &'a Job>) -> String {
 }
 
 /// Explains the rows and the columns. `metrics` are those of all tables.
-fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
+fn legend(jobs: &[Job], hardened: &[SuiteResult], metrics: &[Metric]) -> String {
     let is_shown = |metric: &Metric| metrics.contains(metric);
     let has_stable_latency = |job: &Job| !job.spec.workload.sets().is_empty();
     let latency = match jobs.iter().filter(|job| has_stable_latency(job)).count() {
@@ -201,24 +200,13 @@ fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
         Vec::from_iter(latencies.iter().filter(|it| is_shown(it)).map(Metric::name));
     let latency_names = latency_names.join(", ");
     let has_own_metrics = metrics.iter().any(|it| matches!(it, Metric::Workload(_)));
-    let with_flags =
-        (results.iter()).find(|it| !it.suite.is_beside_hardened && !it.suite.args.is_empty());
-    let flags = with_flags.map_or_else(String::new, |result| {
-        let program = &result.suite.bin;
-        format!("Options of the hardened solution, which `{program} --help` explains.")
-    });
-    let goals = if results.iter().all(|it| it.bench == Bench::Simulated) {
-        "met: solved, and within our goals."
-    } else {
-        "met: the same, because our goals count only in simulation."
-    };
-    let result = format!("solved: correct, and within any limits of Fly.io's. {goals}");
+    let mut solution =
+        "one file: the one to read. hardened: a larger one that survives more faults.".to_owned();
+    if let Some(result) = hardened.iter().find(|it| !it.suite.args.is_empty()) {
+        solution += &format!(" `{} --help` explains its flags.", result.suite.bin);
+    }
     let entries = [
-        (
-            true,
-            "solution",
-            "one file: the one to read. hardened: the larger one, which survives more faults.",
-        ),
+        (true, "solution", &*solution),
         (
             true,
             "verdict",
@@ -245,8 +233,11 @@ fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
             "other metrics",
             "`eddy workloads NAME` defines them.",
         ),
-        (true, "result", &*result),
-        (!flags.is_empty(), "flags", &*flags),
+        (
+            true,
+            "result",
+            "solved: correct, and within Fly.io's limits, if the part has any.",
+        ),
     ];
     let entries = Vec::from_iter(entries.iter().filter(|(is_needed, ..)| *is_needed));
     let width = entries.iter().map(|(_, term, _)| term.len() + 2).max();
@@ -257,24 +248,39 @@ fn legend(jobs: &[Job], results: &[SuiteResult], metrics: &[Metric]) -> String {
         .collect()
 }
 
-fn footer(results: &[SuiteResult], one_file: &[SuiteResult], hardened: &[SuiteResult]) -> String {
-    let notes = run_count_note(results).into_iter();
-    let notes = Vec::from_iter(notes.chain(unchecked_recovery_note(hardened)));
+fn one_file_outcome(results: &[SuiteResult], one_file: &[SuiteResult]) -> String {
     let solved = one_file
         .iter()
         .filter(|it| it.skip_reason.is_none() && it.is_passing());
-    let lines = [
-        notes.join(" "),
-        SuiteResult::overload_caveat(results).unwrap_or_default(),
-        format!(
-            "The one-file solution solved {} of {}. The hardened solution's suites:",
-            solved.count(),
-            counted(one_file.len(), "part")
-        ),
-        summary(hardened),
+    let mut sentences = Vec::from_iter(run_count_note(results));
+    sentences.push(format!(
+        "The one-file solution solved {} of {}.",
+        solved.count(),
+        counted(one_file.len(), "part")
+    ));
+    sentences.join(" ") + "\n"
+}
+
+fn suites_heading(hardened: &[SuiteResult]) -> String {
+    let rule = if hardened.iter().all(|it| it.bench == Bench::Simulated) {
+        "and within our goals:"
+    } else {
+        "because our goals count only in simulation:"
+    };
+    let heading = format!(
+        "Beyond the challenge: all our tests, or suites, of the hardened solution, with our own goals. \
+         \"met\" means solved, {rule}"
+    );
+    format!("\n{}\n", wrap_text(&heading, ""))
+}
+
+fn footer(results: &[SuiteResult], hardened: &[SuiteResult]) -> String {
+    let notes = [
+        unchecked_recovery_note(hardened),
+        SuiteResult::overload_caveat(results),
+        Some(summary(hardened)),
     ];
-    let lines = Vec::from_iter(lines.into_iter().filter(|line| !line.is_empty()));
-    wrap_text(&lines.join("\n"), "") + "\n"
+    wrap_text(&Vec::from_iter(notes.into_iter().flatten()).join("\n"), "") + "\n"
 }
 
 #[cfg(test)]
@@ -320,7 +326,19 @@ mod tests {
 
             3d and 3e: 25 nodes, 100 ops/s, 100 ms per hop. The one-file solution ran once for both.
 
-            The hardened broadcast in all our tests, or suites, with our own goals:
+            solution           one file: the one to read. hardened: a larger one that survives more faults.
+                               `broadcast --help` explains its flags.
+            verdict            valid: the checker found no anomaly in what the clients saw.
+            msgs/op            Messages among the nodes and their services, per request of a client.
+            median ms, max ms  The time from a value's acknowledgment to the last read that lacks it, or 0 if
+                               none does. It includes any wait for a network partition to heal.
+            result             solved: correct, and within Fly.io's limits, if the part has any.
+
+            The one-file solution solved 1 of 2 parts.
+
+
+            Beyond the challenge: all our tests, or suites, of the hardened solution, with our own goals. "met"
+            means solved, and within our goals:
 
             suite            verdict  msgs/op  median ms  max ms  result   flags
             broadcast-3d     valid    1.20 ✗   90         120     NOT MET
@@ -333,16 +351,6 @@ mod tests {
 
             broadcast-swift: 25 nodes, 100 ops/s, 100 ms per hop.
 
-            solution           one file: the one to read. hardened: the larger one, which survives more faults.
-            verdict            valid: the checker found no anomaly in what the clients saw.
-            msgs/op            Messages among the nodes and their services, per request of a client.
-            median ms, max ms  The time from a value's acknowledgment to the last read that lacks it, or 0 if
-                               none does. It includes any wait for a network partition to heal.
-            result             solved: correct, and within any limits of Fly.io's. met: solved, and within our
-                               goals.
-            flags              Options of the hardened solution, which `broadcast --help` explains.
-
-            The one-file solution solved 1 of 2 parts. The hardened solution's suites:
             2 of 3 met in simulation, 1 missed only our goal.
         "#]].assert_eq(&to_text(&jobs, &results));
     }
