@@ -42,9 +42,9 @@ help:
 	@echo 'More about test-NAME:'
 	@echo '  make test-broadcast-3d                        one part, or any test in maelstrom/suites.toml'
 	@echo '  make test-broadcast MAELSTROM=../maelstrom    on a Maelstrom that you already have'
-	@echo '  make test-broadcast BENCH=simulated           in the simulation, even if Maelstrom is installed'
-	@echo '  make test-broadcast BENCH=both                in real time on Eddy and on Maelstrom; also eddy, maelstrom'
-	@echo "  make test-broadcast ARGS='--strategy flood'   one step of the lesson, or other test options"
+	@echo '  make test-broadcast BENCH=simulated           on Eddy in simulated time, even if Maelstrom is installed'
+	@echo '  make test-broadcast BENCH=eddy                on Eddy in real time; BENCH=both adds Maelstrom'
+	@echo "  make test-broadcast ARGS='--strategy flood'   test one step of the lesson instead, or pass test options"
 	@echo '  make test-broadcast REPEAT=10                 ten runs of each test'
 	@echo
 	@echo 'To maintain the project (see CONTRIBUTING.md):'
@@ -142,6 +142,7 @@ build: ## Builds an optimized Eddy and every challenge
 # test-broadcast runs 3a to 3e and more, test-broadcast-3d one of them, test-txn all transactions, test-all
 # everything. Only the programs that take part are compiled.
 test-%: ## Tests and compares both solutions of a challenge: make test-broadcast
+	$(if $(filter command,$(origin BIN)),$(error $@ runs our solutions and takes no BIN. For your node, use make compare-NAME BIN=$(BIN)))
 	@scripts/check-bench $(BENCH)
 	@CARGO="$(CARGO)" scripts/build-suite $* "$(BENCH)" $(ARGS)
 	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(ARGS),-- $(ARGS),--both-solutions))

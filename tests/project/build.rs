@@ -177,6 +177,19 @@ fn make_runs_eddy_from_wherever_cargo_builds() {
 }
 
 #[test]
+fn make_test_refuses_a_program_that_it_would_not_run() {
+    let output = Command::new("make")
+        .args(["-n", "test-broadcast", "BIN=mine"])
+        .env_remove("MAKEFLAGS")
+        .current_dir(root())
+        .output()
+        .unwrap();
+    let errors = String::from_utf8(output.stderr).unwrap();
+    assert!(!output.status.success(), "{errors}");
+    assert!(errors.contains("make compare-NAME BIN=mine"), "{errors}");
+}
+
+#[test]
 fn make_compare_uses_the_harness_that_was_asked_for() {
     for (variables, expected) in [
         ("", "rank broadcast"),
