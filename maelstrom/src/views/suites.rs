@@ -391,21 +391,19 @@ fn add_notes(table: &mut Table, result: &SuiteResult) {
     }
 }
 
-/// Says how many runs a value stands for, unless every suite had one.
-fn run_count_note(results: &[SuiteResult]) -> Option<String> {
+/// Returns how many runs a value stands for, such as `1 to 10 runs`, unless every suite had one.
+fn run_count(results: &[SuiteResult]) -> Option<String> {
     let run_counts = results.iter().map(|result| result.runs.len());
     let run_counts = run_counts.filter(|runs| *runs > 0);
     match (run_counts.clone().min()?, run_counts.max()?) {
         (_, 1) => None,
-        (min_runs, max_runs) if min_runs == max_runs => {
-            Some(format!("Worst of {}.", counted(max_runs, "run")))
-        }
-        (min_runs, max_runs) => Some(format!("Worst of {min_runs} to {max_runs} runs.")),
+        (min_runs, max_runs) if min_runs == max_runs => Some(counted(max_runs, "run")),
+        (min_runs, max_runs) => Some(format!("{min_runs} to {max_runs} runs")),
     }
 }
 
 fn legend(results: &[SuiteResult]) -> String {
-    let mut sentences = Vec::from_iter(run_count_note(results));
+    let mut sentences = Vec::from_iter(run_count(results).map(|runs| format!("Worst of {runs}.")));
     if results.iter().any(|result| !result.suite.limits.is_empty()) {
         sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
     }

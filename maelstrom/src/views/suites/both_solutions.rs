@@ -7,7 +7,7 @@
 use eddy_harness::text::{counted, list};
 
 use super::{
-    Columns, TargetStyle, add_notes, displayed_metrics, group_by_program, run_count_note, summary,
+    Columns, TargetStyle, add_notes, displayed_metrics, group_by_program, run_count, summary,
     target_cells, value_cell, verdict_cell,
 };
 use crate::results::{Assessment, Bench, Metric, SuiteResult};
@@ -203,7 +203,10 @@ fn legend(jobs: &[Job], hardened: &[SuiteResult], metrics: &[Metric]) -> String 
     let mut solution =
         "one file: the one to read. hardened: a larger one that survives more faults.".to_owned();
     if let Some(result) = hardened.iter().find(|it| !it.suite.args.is_empty()) {
-        solution += &format!(" `{} --help` explains its flags.", result.suite.bin);
+        solution += &format!(
+            " Its flags choose another trade-off, such as fewer messages for more latency; see `cargo run -p {} -- --help`.",
+            result.suite.bin
+        );
     }
     let entries = [
         (true, "solution", &*solution),
@@ -215,7 +218,8 @@ fn legend(jobs: &[Job], hardened: &[SuiteResult], metrics: &[Metric]) -> String 
         (
             true,
             "msgs/op",
-            "Messages among the nodes and their services, per request of a client.",
+            "Messages between nodes, or with Maelstrom's key-value stores, per client request, reads included. \
+             Sending values in batches lowers it, but adds latency.",
         ),
         (!latency_names.is_empty(), &*latency_names, latency),
         (
@@ -252,13 +256,14 @@ fn one_file_outcome(results: &[SuiteResult], one_file: &[SuiteResult]) -> String
     let solved = one_file
         .iter()
         .filter(|it| it.skip_reason.is_none() && it.is_passing());
-    let mut sentences = Vec::from_iter(run_count_note(results));
-    sentences.push(format!(
-        "The one-file solution solved {} of {}.",
+    let method =
+        run_count(results).map(|runs| format!("Each number is the worst of a test's {runs}.\n"));
+    format!(
+        "{}The one-file solution solved {} of {}.\n",
+        method.unwrap_or_default(),
         solved.count(),
         counted(one_file.len(), "part")
-    ));
-    sentences.join(" ") + "\n"
+    )
 }
 
 fn suites_heading(hardened: &[SuiteResult]) -> String {
@@ -326,10 +331,12 @@ mod tests {
 
             3d and 3e: 25 nodes, 100 ops/s, 100 ms per hop. The one-file solution ran once for both.
 
-            solution           one file: the one to read. hardened: a larger one that survives more faults.
-                               `broadcast --help` explains its flags.
+            solution           one file: the one to read. hardened: a larger one that survives more faults. Its
+                               flags choose another trade-off, such as fewer messages for more latency; see
+                               `cargo run -p broadcast -- --help`.
             verdict            valid: the checker found no anomaly in what the clients saw.
-            msgs/op            Messages among the nodes and their services, per request of a client.
+            msgs/op            Messages between nodes, or with Maelstrom's key-value stores, per client request,
+                               reads included. Sending values in batches lowers it, but adds latency.
             median ms, max ms  The time from a value's acknowledgment to the last read that lacks it, or 0 if
                                none does. It includes any wait for a network partition to heal.
             result             solved: correct, and within Fly.io's limits, if the part has any.
