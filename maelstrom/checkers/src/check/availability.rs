@@ -75,19 +75,24 @@ pub fn check(history: &History, required: Option<Availability>) -> AvailabilityA
 #[doc(hidden)]
 pub fn describe_errors(history: &History) -> Option<String> {
     // An error reply is `[name text]`. The texts often differ, so such errors are grouped by name.
-    let mut groups: BTreeMap<&Value, (usize, &Value)> = BTreeMap::new();
+    let mut groups: BTreeMap<&Value, Vec<&Value>> = BTreeMap::new();
     for error in history.clients().filter_map(|op| op.error.as_deref()) {
         let name = error.as_seq().and_then(<[Value]>::first).unwrap_or(error);
-        groups.entry(name).or_insert((0, error)).0 += 1;
+        groups.entry(name).or_default().push(error);
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.sort_by_key(|(count, _)| Reverse(*count));
+    groups.sort_by_key(|errors| Reverse(errors.len()));
     let descriptions: Vec<String> = groups
         .iter()
         .take(MAX_NAMED_ERRORS)
-        .map(|(count, first)| match count {
-            1 => format!("{} (once)", describe_error(first)),
-            _ => format!("{} ({count} times)", describe_error(first)),
+        .map(|errors| {
+            let first = describe_error(errors[0]);
+            let are_equal = errors.iter().all(|error| *error == errors[0]);
+            match errors.len() {
+                1 => format!("{first} (once)"),
+                count if are_equal => format!("{first} ({count} times)"),
+                count => format!("{first} ({count} times, with varying text)"),
+            }
         })
         .chain((groups.len() > MAX_NAMED_ERRORS).then(|| "and others".to_owned()))
         .collect();
@@ -179,7 +184,9 @@ mod tests {
         );
         assert_eq!(
             describe_errors(&history).as_deref(),
-            Some("txn-conflict: key 1 (2 times), timed out waiting for a reply (once)")
+            Some(
+                "txn-conflict: key 1 (2 times, with varying text), timed out waiting for a reply (once)"
+            )
         );
         assert_eq!(describe_errors(&History::default()), None);
     }
