@@ -14,3 +14,4 @@ mod v0_2_3;
 mod v0_2_4;
 mod v0_2_5;
 mod v0_2_6;
+mod v0_2_7;
