@@ -78,7 +78,7 @@ test: ## Runs the project's own tests of the runtime, the solutions and Eddy
 
 .PHONY: ci
 ci: lint ## Checks format and lints, and runs the ignored tests, which are slow or need more tools
-	$(RUN_TESTS) --workspace -- --ignored --skip _on_demand
+	$(RUN_TESTS) --workspace -- --ignored --skip _for_release --skip _on_demand
 
 .PHONY: verify
 verify: ## Runs every check of a release, with all seeds; with NO_SKIPS=1 a missing tool is a failure

@@ -20,13 +20,13 @@ jobs:
       - run: scripts/book --url "$BASE_URL"
         env: { BASE_URL: "${{ steps.pages.outputs.base_url }}" }
       - name: The clusters are those of the native program, and the pages work in a browser
-        # A test skips itself if a tool is missing. Only the smoke tests in other browsers than Chrome may do that here.
+        # A test skips itself if a tool is missing. Here that is a failure.
         run: |
           : >"$GLOMERS_SKIPS_FILE"
           cargo test --locked -p glomers-book -p book-site
           cargo test --locked -p glomers-book --test book -- --ignored module::
-          cargo test --locked -p book-site --test browser -- --ignored
-          if grep -v 'the smoke test in' "$GLOMERS_SKIPS_FILE"; then exit 1; fi
+          cargo test --locked -p book-site --test browser -- --ignored --skip _for_release
+          if grep . "$GLOMERS_SKIPS_FILE"; then exit 1; fi
         env:
           BOOK_MODULE: ${{ github.workspace }}/target/wasm32-wasip1/book/glomers-book.wasm
           # The runner's chromium has no AppArmor profile, so its sandbox cannot start.

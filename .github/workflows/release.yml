@@ -12,6 +12,7 @@ concurrency:
 jobs:
   test:
     uses: ./.github/workflows/test.yml
+    with: { release: true }
   archive:
     # The compiler that the tests use.
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }

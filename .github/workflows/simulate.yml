@@ -1,5 +1,5 @@
 # Once a week: the simulated scenarios over many seeds and those of the adversary over ten times as many, each split
-# evenly over 16 machines, the use of all this from outside the repository, the searches that CI samples,
+# evenly over 16 machines, the stages of a release, the searches that CI samples,
 # the container, and an audit of the dependencies.
 name: weekly
 on:
@@ -37,15 +37,17 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v7
       - run: scripts/merge-seeds ${{ matrix.campaign }}-*/seeds.jsonl
-  outside:
-    # scripts/test-outside fails on a warning, and every new compiler has new ones.
+  release-stages:
+    uses: ./.github/workflows/test.yml
+    with: { release: true }
+  searches:
+    # The compiler that the tests use.
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - run: scripts/test-outside
       - name: Every seed of every step gives its shipped reference result
         run: |
           cargo test --locked --workspace --test workbench -- --ignored reference::all_seeds

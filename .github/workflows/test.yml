@@ -1,18 +1,26 @@
 name: test
-# The release workflow calls this one for a tag.
+# The release workflow and the weekly one call this one with `release`.
 on:
   push: { branches: [main] }
   pull_request:
   workflow_dispatch:
   workflow_call:
+    inputs:
+      release: { description: Also run the stages of a release, type: boolean, default: false }
 permissions: { contents: read }
 # A new commit cancels the run of the one before. The calling workflow's name keeps a release out of that group.
 concurrency:
   group: test-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 jobs:
-  # `make verify` denies warnings, and every new compiler has new ones, so the version is pinned.
+  # The lints deny warnings, and every new compiler has new ones, so the version is pinned.
   linux:
+    strategy:
+      fail-fast: false
+      # Stages that share a build share a job.
+      matrix:
+        stages: >-
+          ${{ fromJSON(inputs.release && '["--release"]' || '["lint doc macos", "first-command", "test book-module slow-tests"]') }}
     runs-on: ubuntu-24.04
     # .ci/run installs Debian's packages. The tests need ptrace and a PID namespace.
     container: { image: "rust:1.95.0-bookworm", options: --privileged --init --shm-size 2g }
@@ -23,12 +31,13 @@ jobs:
       - run: chown -R root . "$HOME"
       - run: rustup component add clippy rustfmt
       - uses: Swatinem/rust-cache@v2
+        with: { key: "${{ matrix.stages }}" }
       - uses: actions/setup-node@v5
         with: { node-version: 20 }
       - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
       - run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.stages }}
   macos:
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }
     runs-on: macos-15
@@ -40,7 +49,7 @@ jobs:
       - run: npm ci --prefix maelstrom/src/report/assets
       - run: npm ci --prefix book --ignore-scripts
       # The tests that need Linux are skipped here, and listed.
-      - run: make verify
+      - run: scripts/verify ${{ inputs.release && '--release' || 'lint first-command test slow-tests' }}
   api:
     # A version of cargo-semver-checks reads only some versions of rustdoc's format, so update the two together.
     env: { RUSTUP_TOOLCHAIN: "1.95.0" }

@@ -97,7 +97,7 @@ fn each_rule_names_one_place_and_a_command() {
 
 #[test]
 #[ignore = "compiles and simulates a program for each rule"]
-fn program_without_a_rule_is_rejected_by_a_command_of_its_lesson() {
+fn program_without_a_rule_is_rejected_by_a_command_of_its_lesson_for_release() {
     if !can_simulate() {
         return skipped("the lessons' commands need ptrace on Linux");
     }

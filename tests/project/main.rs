@@ -15,4 +15,5 @@ mod program;
 mod results;
 mod runtime_lesson;
 mod shards;
+mod stages;
 mod suites;

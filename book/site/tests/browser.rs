@@ -58,18 +58,37 @@ fn scripts_pass_format_checks_type_checks_and_lints() {
     }
 }
 
-#[test]
-#[ignore = "needs browsers"]
-fn pages_work_in_browsers() {
-    if std::env::var_os("EDDY_BROWSER").is_none() && !CHROMIUM_NAMES.into_iter().any(is_on_path) {
-        return skipped("pages need chromium on the PATH, or its path in EDDY_BROWSER");
-    }
+/// Builds the site, and runs a file of JavaScript tests on it.
+fn assert_page_tests_pass(file: &str) {
     if !has_npm_packages() {
         return;
     }
     let Some(module) = book_module::find_or_build() else {
         return;
     };
+    let site = tempfile::tempdir().unwrap();
+    // A normal build runs the lessons' simulations to check their verdicts. `--draft` skips that check, which is
+    // unnecessary here because the JavaScript tests run the same simulations.
+    assert_succeeds(book_site_command(Path::new(".."), &module, site.path()).arg("--draft"));
+    assert_succeeds(
+        Command::new("node")
+            .args(["--test", file])
+            .env("BOOK_SITE", site.path()),
+    );
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn pages_work_in_chromium() {
+    if std::env::var_os("EDDY_BROWSER").is_none() && !CHROMIUM_NAMES.into_iter().any(is_on_path) {
+        return skipped("pages need chromium on the PATH, or its path in EDDY_BROWSER");
+    }
+    assert_page_tests_pass("site/tests/pages/all.js");
+}
+
+#[test]
+#[ignore = "needs Firefox and WebKit"]
+fn pages_work_in_other_browsers_for_release() {
     // The JavaScript tests skip Firefox or WebKit if that browser is not installed. Look for both browsers here too, so
     // that this test can report which ones are skipped.
     if !["firefox-esr", "firefox"].into_iter().any(is_on_path) {
@@ -78,15 +97,7 @@ fn pages_work_in_browsers() {
     if !["WebKitWebDriver", "Xvfb"].into_iter().all(is_on_path) {
         skipped("the smoke test in WebKit needs WebKitWebDriver and Xvfb on the PATH");
     }
-    let site = tempfile::tempdir().unwrap();
-    // A normal build runs the lessons' simulations to check their verdicts. `--draft` skips that check, which is
-    // unnecessary here because the JavaScript tests run the same simulations.
-    assert_succeeds(book_site_command(Path::new(".."), &module, site.path()).arg("--draft"));
-    assert_succeeds(
-        Command::new("node")
-            .args(["--test", "site/tests/pages/all.js"])
-            .env("BOOK_SITE", site.path()),
-    );
+    assert_page_tests_pass("site/tests/pages/other-browsers.js");
 }
 
 /// A lesson presents several implementations of a node, called *steps*. This test writes two faulty lessons. The kafka

@@ -1,4 +1,4 @@
-// Runs all page tests in one process, so that they share one Chromium: node --test all.js
+// Runs all page tests for Chromium in one process, so that they share one browser: node --test all.js
 
 import { readdirSync } from 'node:fs';
 

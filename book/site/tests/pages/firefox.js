@@ -25,7 +25,7 @@ const PREFERENCES = {
 /**
  * Starts a headless Firefox with a new profile, and passes it to `use`.
  * @param {string} program
- * @param {(visit: import('./smoke.test.js').Visit) => Promise<void>} use
+ * @param {(visit: import('./smoke.js').Visit) => Promise<void>} use
  */
 export async function withFirefox(program, use) {
   const profile = mkdtempSync(join(tmpdir(), 'book-firefox-'));

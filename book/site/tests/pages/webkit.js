@@ -24,7 +24,7 @@ const ENVIRONMENT = {
 
 /**
  * Starts WebKit on a virtual display, and passes it to `use`.
- * @param {(visit: import('./smoke.test.js').Visit) => Promise<void>} use
+ * @param {(visit: import('./smoke.js').Visit) => Promise<void>} use
  */
 export async function withWebKit(use) {
   const home = mkdtempSync(join(tmpdir(), 'book-webkit-'));
