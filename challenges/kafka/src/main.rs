@@ -7,7 +7,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, value_parser};
-use kafka::{Settings, Variant};
+use glomers::{AnyNode, Context, Result};
+use kafka::{Kafka, Settings, Variant};
 
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
@@ -19,7 +20,12 @@ struct Arguments {
     /// [default: half of the nodes, rounded up, and at least 3]
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", value_parser = value_parser!(u32).range(1..))]
     replicas: Option<u32>,
-    /// Maximum time that a `send` request is delayed for batching. Used by --strategy hardened.
+    /// Number of replicas with which writes go on after others have failed. The crash of that many nodes can lose
+    /// acknowledged writes. Used by --strategy hardened.
+    /// [default: half of the nodes, rounded up, at least 2, and at most --replicas]
+    #[arg(long, allow_negative_numbers = true, value_name = "COUNT", value_parser = value_parser!(u32).range(1..))]
+    min_in_sync: Option<u32>,
+    /// Maximum time that a write is delayed for batching. Used by --strategy hardened.
     #[arg(long, allow_negative_numbers = true, value_name = "MILLISECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=500))]
     budget_ms: u64,
 }
@@ -33,12 +39,19 @@ impl Arguments {
         settings.budget = Duration::from_millis(self.budget_ms);
         settings
     }
+
+    fn node(&self, cx: &Context) -> Result<AnyNode> {
+        let settings = self.settings(cx.nodes().len());
+        match (self.strategy, self.min_in_sync) {
+            (Variant::Hardened, Some(count)) => Kafka::new(cx, settings)
+                .with_min_in_sync(count as usize)
+                .map(AnyNode::new),
+            _ => Ok(self.strategy.node_with(cx, settings)),
+        }
+    }
 }
 
 fn main() -> ExitCode {
     let arguments: Arguments = challenge_cli::parse();
-    glomers::run(move |cx| {
-        let settings = arguments.settings(cx.nodes().len());
-        arguments.strategy.node_with(cx, settings)
-    })
+    glomers::run(move |cx| arguments.node(cx))
 }

@@ -5,6 +5,8 @@
 //!
 //! Each key also has a *log*, which clients read. The log consists of the key's committed messages, and a message's
 //! offset is its index in the log. Offsets therefore have no gaps, and all nodes compute the same offsets.
+//!
+//! The offsets that consumers commit are entries too, so they are as durable as the messages.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,14 +16,23 @@ use glomers::prelude::*;
 
 use crate::hardened::leadership::Member;
 
-/// A message in a journal. `origin` and `number` identify the client request that contained the message.
+/// What a client has asked to store for a key.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Payload {
+    /// A message for the key's log, from `send`.
+    Msg(Value),
+    /// How far a consumer has processed the key's log, from `commit_offsets`.
+    Consumed(u64),
+}
+
+/// An entry of a journal. `origin` and `number` identify the request that it came from.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "WireEntry", into = "WireEntry")]
 pub struct Entry {
-    /// The key of the log that the message belongs to.
+    /// The key of the log that the entry belongs to.
     pub key: Rc<str>,
-    /// The client's message.
-    pub msg: Value,
+    pub payload: Payload,
     /// The member that received the request from the client.
     pub origin: Member,
     /// The sequence number of the request. Each origin keeps a separate sequence for each shard, starting at 1.
@@ -29,13 +40,13 @@ pub struct Entry {
 }
 
 /// The wire format of an entry. To save space, it is a JSON array instead of an object.
-type WireEntry = (Rc<str>, Value, Member, u64);
+type WireEntry = (Rc<str>, Payload, Member, u64);
 
 impl From<WireEntry> for Entry {
-    fn from((key, msg, origin, number): WireEntry) -> Self {
+    fn from((key, payload, origin, number): WireEntry) -> Self {
         Self {
             key,
-            msg,
+            payload,
             origin,
             number,
         }
@@ -44,18 +55,18 @@ impl From<WireEntry> for Entry {
 
 impl From<Entry> for WireEntry {
     fn from(entry: Entry) -> Self {
-        (entry.key, entry.msg, entry.origin, entry.number)
+        (entry.key, entry.payload, entry.origin, entry.number)
     }
 }
 
-/// Describes a newly committed entry: which request it came from, and which offset its message received.
+/// Describes a newly committed entry: which request it came from, and the result of that request.
 #[derive(Debug, PartialEq, Eq)]
 pub struct CommittedEntry {
     /// The node and incarnation that received the request from the client.
     pub origin: Member,
     /// The sequence number of the request.
     pub number: u64,
-    /// The offset of the message in the log of its key.
+    /// The offset of the message in the log of its key, or the offset that the consumer has committed.
     pub offset: u64,
 }
 
@@ -67,6 +78,8 @@ pub struct Journal {
     high_water_mark: usize,
     /// For each key, the positions in `entries` of the key's committed messages.
     logs: BTreeMap<Rc<str>, Vec<usize>>,
+    /// For each key, the highest consumer offset among the committed entries.
+    consumed: BTreeMap<Rc<str>, u64>,
     /// Maps each origin node to the `(incarnation, sequence number)` of its latest request in `entries`.
     latest_requests: BTreeMap<usize, (u64, u64)>,
 }
@@ -85,6 +98,11 @@ impl Journal {
     /// Returns the number of committed messages of `key`.
     pub fn log_len(&self, key: &str) -> usize {
         self.logs.get(key).map_or(0, Vec::len)
+    }
+
+    /// Returns the highest offset that a consumer has committed for `key`, ignoring the tail.
+    pub fn consumed(&self, key: &str) -> Option<u64> {
+        self.consumed.get(key).copied()
     }
 
     /// Returns the tail: the entries above the high-water mark.
@@ -139,12 +157,22 @@ impl Journal {
         range
             .map(|position| {
                 let entry = &self.entries[position];
-                let log = self.logs.entry(entry.key.clone()).or_default();
-                log.push(position);
+                let offset = match entry.payload {
+                    Payload::Msg(_) => {
+                        let log = self.logs.entry(entry.key.clone()).or_default();
+                        log.push(position);
+                        log.len() as u64 - 1
+                    }
+                    Payload::Consumed(offset) => {
+                        let highest = self.consumed.entry(entry.key.clone()).or_default();
+                        *highest = offset.max(*highest);
+                        offset
+                    }
+                };
                 CommittedEntry {
                     origin: entry.origin,
                     number: entry.number,
-                    offset: log.len() as u64 - 1,
+                    offset,
                 }
             })
             .collect()
@@ -155,7 +183,11 @@ impl Journal {
     pub fn read(&self, key: &str, from: u64, limit: usize) -> Option<Vec<(u64, &Value)>> {
         let positions = self.logs.get(key)?;
         let tail = positions.get(usize::try_from(from).ok()?..)?;
-        let messages = (from..).zip(tail.iter().map(|position| &self.entries[*position].msg));
+        let message_at = |position: &usize| match &self.entries[*position].payload {
+            Payload::Msg(msg) => msg,
+            Payload::Consumed(_) => unreachable!("a log lists only messages"),
+        };
+        let messages = (from..).zip(tail.iter().map(message_at));
         (!tail.is_empty()).then(|| messages.take(limit).collect())
     }
 }
@@ -167,7 +199,7 @@ mod tests {
     fn entry(key: &str, node: usize, incarnation: u64, number: u64) -> Entry {
         Entry {
             key: key.into(),
-            msg: number.into(),
+            payload: Payload::Msg(number.into()),
             origin: Member { node, incarnation },
             number,
         }
@@ -191,6 +223,21 @@ mod tests {
         assert_eq!(messages(2), None, "the last message is not committed");
         assert_eq!(journal.read("a", u64::MAX, 10), None);
         assert_eq!(journal.read("c", 0, 10), None);
+    }
+
+    #[test]
+    fn highest_committed_consumer_offset_wins_and_takes_no_place_in_the_log() {
+        let mut journal = Journal::default();
+        for (number, offset) in (1..).zip([5, 3, 9]) {
+            journal.append(Entry {
+                payload: Payload::Consumed(offset),
+                ..entry("a", 0, 1, number)
+            });
+        }
+        assert_eq!(journal.consumed("a"), None);
+        journal.commit_up_to(2);
+        assert_eq!(journal.consumed("a"), Some(5));
+        assert_eq!(journal.log_len("a"), 0);
     }
 
     #[test]

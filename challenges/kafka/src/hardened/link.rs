@@ -3,13 +3,10 @@
 //!
 //! Messages that request an acknowledgement are numbered consecutively. Other messages have no number.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::rc::Rc;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use tokio::time::Instant;
-
-use crate::hardened::retry::RetryTimer;
 
 /// How long data may be held back for batching if no client is waiting for it. This delay bounds the staleness of polls
 /// on other nodes.
@@ -48,15 +45,6 @@ pub struct Link {
     pub incarnation: u64,
     /// The highest message number that this node has received from the peer.
     pub highest_received: u64,
-    /// Tracks the committed offsets that the peer has not acknowledged yet. Maps each offset's key to the
-    /// number of the first message that carried the offset, or to `None` if the offset has not been sent yet. Every
-    /// later message repeats the offset until the peer acknowledges it.
-    pub unacked_offsets: BTreeMap<Rc<str>, Option<u64>>,
-    /// The retransmission timer for `unacked_offsets`.
-    pub offsets_retry: RetryTimer,
-    /// The keys whose committed offsets wait for the next numbered message to a reachable peer. Either the peer was
-    /// unreachable, or this node relays the offset for a third node, which may crash before it tells the peer.
-    pub deferred_offset_keys: BTreeSet<Rc<str>>,
     /// The shards for which the peer may have outdated information about the leader and the replicas.
     pub leaderships_to_send: BTreeSet<usize>,
     /// The number of the latest outgoing message that requested an acknowledgement.
@@ -85,9 +73,6 @@ impl Link {
         Self {
             incarnation: 0,
             highest_received: 0,
-            unacked_offsets: BTreeMap::new(),
-            offsets_retry: RetryTimer::default(),
-            deferred_offset_keys: BTreeSet::new(),
             leaderships_to_send: BTreeSet::new(),
             latest_number: 0,
             unacked_messages: VecDeque::new(),
@@ -176,11 +161,6 @@ impl Link {
             let sample = (now - sent_at).min(self.round_trip + MAX_ROUND_TRIP_EXCESS);
             self.round_trip = (self.round_trip * 7 + sample) / 8;
         }
-        let previous_len = self.unacked_offsets.len();
-        self.unacked_offsets.retain(|_, first_message_number| {
-            first_message_number.is_none_or(|number| number > acked_number)
-        });
-        self.update_offsets_retry(self.unacked_offsets.len() < previous_len, now);
     }
 
     /// Returns whether the link has been idle for so long that it needs a heartbeat.
@@ -221,28 +201,6 @@ impl Link {
         (self.send_at, self.reply_deadline) = (None, None);
     }
 
-    /// Stops repeating the unacknowledged offsets. They must leave `unacked_offsets`, or the acknowledgement of a
-    /// message without them would count as theirs.
-    pub fn defer_offsets(&mut self) {
-        let offsets = std::mem::take(&mut self.unacked_offsets);
-        self.deferred_offset_keys.extend(offsets.into_keys());
-    }
-
-    /// Adds the deferred offsets to the next message.
-    pub fn queue_deferred_offsets(&mut self) {
-        let keys = std::mem::take(&mut self.deferred_offset_keys);
-        self.unacked_offsets
-            .extend(keys.into_iter().map(|key| (key, None)));
-    }
-
-    /// Starts or stops the retransmission timer for committed offsets. `made_progress` says whether the peer has just
-    /// acknowledged an offset. If so, the timer's backoff is reset.
-    pub fn update_offsets_retry(&mut self, made_progress: bool, now: Instant) {
-        let has_unacked = self.unacked_offsets.values().any(Option::is_some);
-        self.offsets_retry
-            .update(has_unacked, made_progress, self.round_trip, now);
-    }
-
     /// Returns whether the scheduled message must be sent now.
     pub fn is_due(&self, now: Instant) -> bool {
         self.send_at.is_some_and(|at| at <= now)
@@ -250,11 +208,8 @@ impl Link {
 
     /// Returns the deadline of this link's next timer.
     pub fn wake_at(&self) -> Instant {
-        let deadlines = [self.send_at, self.offsets_retry.fires_at()];
-        deadlines
-            .into_iter()
-            .flatten()
-            .fold(self.heartbeat_at, Instant::min)
+        self.send_at
+            .map_or(self.heartbeat_at, |at| at.min(self.heartbeat_at))
     }
 
     /// Returns whether an acknowledgement is overdue.
@@ -277,8 +232,13 @@ impl Link {
 
     /// If the peer is unreachable, returns the time at which it timed out.
     pub fn unreachable_since(&self, now: Instant) -> Option<Instant> {
-        let unreachable_at = self.acked_at + UNREACHABLE_AFTER + 2 * self.round_trip;
+        let unreachable_at = self.acked_at + self.failure_timeout();
         (unreachable_at < now).then_some(unreachable_at)
+    }
+
+    /// Returns how long the peer may acknowledge nothing before it is unreachable.
+    pub fn failure_timeout(&self) -> Duration {
+        UNREACHABLE_AFTER + 2 * self.round_trip
     }
 
     /// Returns the moving average of the round-trip time.

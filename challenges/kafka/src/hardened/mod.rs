@@ -1,5 +1,6 @@
 //! The hardened (fault-tolerant) solution. A client's message is committed only after all in-sync replicas of its
-//! shard have stored it. Maelstrom's lin-kv service stores the current leader and replicas of each shard.
+//! shard have stored it, and so is a consumer's offset. By default, both survive the crash of any minority of the
+//! nodes. Maelstrom's lin-kv service stores the current leader and replicas of each shard.
 //!
 //! The lesson's second page, `challenges/kafka/FAILOVER.md`, builds the same design in one file. Read that first.
 //!
@@ -32,7 +33,7 @@
 //! | broker | A node's logic: a state machine without I/O. [`Kafka`] connects it to timers, the network and lin-kv. |
 //! | batch | A message between two nodes. It carries everything that is pending for its receiver. |
 //! | shard | A group of keys that have the same leader. Kafka calls it a partition. |
-//! | journal | The replicated sequence of a shard's messages, for all of its keys. |
+//! | journal | The replicated sequence of a shard's messages and consumer offsets, for all of its keys. |
 //! | high-water mark | The number of committed entries in a journal. |
 //! | tail | The entries above the high-water mark. A takeover may truncate them. |
 //! | incarnation | One run of a node's process. Incarnations are numbered from 1, and 0 means "not known yet". |
@@ -54,7 +55,7 @@
 //! # Reading order
 //!
 //! 1. `leadership` and `placement`: the leader and the in-sync replicas of each shard, and their initial assignment;
-//! 2. `journal` and `requests`: the entries of a shard, and the `send` requests that are waiting for an offset;
+//! 2. `journal` and `requests`: the entries of a shard, and the requests that are waiting to be committed;
 //! 3. `wire`: the format of messages between nodes;
 //! 4. `shard`: replication, on the leader and on the followers;
 //! 5. `link` and `retry`: batching, failure detection and retries;
@@ -75,24 +76,26 @@ pub(crate) mod wire;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::pin::pin;
 use std::rc::Rc;
 
 use glomers::prelude::*;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use crate::Settings;
 use crate::hardened::broker::Broker;
+use crate::hardened::journal::Payload;
 use crate::hardened::throttle::Throttle;
 use crate::hardened::wire::Batch;
 
-/// How long a `send` request waits for the key's leader to become reachable. After that, the request fails with a
-/// definite error.
+/// How long a write waits for the key's leader to become reachable. After that, the write is withdrawn.
 const LEADER_WAIT_TIMEOUT: Duration = Duration::from_millis(900);
 
-/// How long a `send` request waits for its message to be committed. After that, the node reports the outcome as
-/// unknown. The clients' own timeout is slightly longer.
-const SEND_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long a write waits to be committed. After that, the node reports the outcome as unknown. The clients' own
+/// timeout is slightly longer.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How long a node waits before it retries a failed registration. On every start, a node registers in lin-kv to get a
 /// new incarnation number.
@@ -186,28 +189,98 @@ impl Kafka {
         }
     }
 
+    /// Lets a shard commit with `count` in-sync replicas, instead of one more than the largest minority.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error unless `count` is between 1 and the number of replicas.
+    #[doc(hidden)]
+    pub fn with_min_in_sync(mut self, count: usize) -> Result<Self> {
+        self.broker
+            .get_mut()
+            .set_min_in_sync(count)
+            .map_err(Error::malformed_request)?;
+        Ok(self)
+    }
+
     async fn send(&self, key: Rc<str>, msg: Value, cx: &Context) -> Result<Reply> {
         if !has_only_exact_numbers(&msg) {
             let text = "integers of more than 64 bits cannot be stored exactly";
             return Err(Error::malformed_request(text));
         }
+        let offsets = self.write(vec![(key, Payload::Msg(msg))], cx).await?;
+        Ok(Reply::SendOk { offset: offsets[0] })
+    }
+
+    async fn commit_offsets(&self, offsets: BTreeMap<Rc<str>, u64>, cx: &Context) -> Result<Reply> {
+        // An offset that is not above the committed one changes nothing, so it needs no entry.
+        let entries = offsets
+            .into_iter()
+            .filter(|(key, offset)| self.broker.borrow().committed_offset(key) < Some(*offset))
+            .map(|(key, offset)| (key, Payload::Consumed(offset)))
+            .collect();
+        // The error is never definite, because other shards may have stored their keys. Besides, Maelstrom's client
+        // would go on after a definite error, and skip the messages that it has just polled.
+        self.write(entries, cx)
+            .await
+            .map_err(|_| Error::timeout("too few replicas answer; some offsets may be stored"))?;
+        Ok(Reply::CommitOffsetsOk)
+    }
+
+    fn list_committed_offsets(&self, keys: Vec<Rc<str>>) -> Reply {
+        let broker = self.broker.borrow();
+        let offsets = keys
+            .into_iter()
+            .filter_map(|key| broker.committed_offset(&key).map(|offset| (key, offset)))
+            .collect();
+        Reply::ListCommittedOffsetsOk { offsets }
+    }
+
+    /// Appends entries to the journals of their keys, and returns their offsets once all are committed. A definite
+    /// error means that at least one entry was not stored.
+    async fn write(&self, entries: Vec<(Rc<str>, Payload)>, cx: &Context) -> Result<Vec<u64>> {
         let now = Instant::now();
-        let (ticket, mut offset_receiver) = self.broker.borrow_mut().submit(key, msg, now);
-        self.flush_output(cx);
-        if let Ok(result) = timeout(LEADER_WAIT_TIMEOUT, &mut offset_receiver).await {
-            let offset = result.map_err(|_| Error::crash("the request was dropped"))?;
-            return Ok(Reply::SendOk { offset });
+        let (tickets, receivers): (Vec<_>, Vec<_>) = self.update_broker(cx, |broker| {
+            entries
+                .into_iter()
+                .map(|(key, payload)| broker.submit(key, payload, now))
+                .unzip()
+        });
+        let mut offsets = pin!(receive_all(receivers));
+        if let Ok(result) = timeout(LEADER_WAIT_TIMEOUT, &mut offsets).await {
+            return result;
         }
-        // No offset has arrived in time. If the request has not been passed to the leader yet, withdraw it. Otherwise
-        // it may still be committed, so keep waiting.
-        if self.broker.borrow_mut().withdraw(ticket) {
-            let text = "the key's leader cannot be reached; nothing was stored";
+        // Withdraw the entries that have not been passed to their leader yet. If there are none, all may still be
+        // committed, so keep waiting.
+        let mut is_withdrawn = false;
+        for ticket in tickets {
+            is_withdrawn |= self.broker.borrow_mut().withdraw(ticket);
+        }
+        if is_withdrawn {
+            let text = "the key's leader or its replicas cannot be reached; nothing was stored";
             return Err(Error::temporarily_unavailable(text));
         }
-        match timeout_at(now + SEND_TIMEOUT, offset_receiver).await {
-            Ok(Ok(offset)) => Ok(Reply::SendOk { offset }),
-            _ => Err(Error::timeout("sent to replicas that do not answer")),
-        }
+        timeout_at(now + WRITE_TIMEOUT, offsets)
+            .await
+            .map_err(|_| Error::timeout("sent to replicas that do not answer"))?
+    }
+
+    /// Lets a handler change the broker, and sends the resulting output.
+    ///
+    /// Stops the node if the broker panics, because one of its invariants is then broken. The runtime does that only
+    /// for the background task. After a handler's panic, it would let the node go on acknowledging writes.
+    fn update_broker<T>(&self, cx: &Context, update: impl FnOnce(&mut Broker) -> T) -> T {
+        let outcome = catch_unwind(AssertUnwindSafe(|| {
+            let result = update(&mut self.broker.borrow_mut());
+            self.flush_output(cx);
+            result
+        }));
+        outcome.unwrap_or_else(|panic| {
+            let text = format!("a message from {} revealed a broken invariant", cx.sender());
+            cx.fail(Error::crash(text));
+            // The runtime logs the panic's message.
+            resume_unwind(panic)
+        })
     }
 
     /// Sends every batch that is due. Also wakes the timer task and the proposal task if they have new work.
@@ -301,10 +374,7 @@ impl Kafka {
             .iter()
             .position(|node| **node == *cx.sender())
             .ok_or_else(|| Error::abort("only brokers send batches"))?;
-        self.broker
-            .borrow_mut()
-            .receive(sender, batch, Instant::now());
-        self.flush_output(cx);
+        self.update_broker(cx, |broker| broker.receive(sender, batch, Instant::now()));
         Ok(())
     }
 }
@@ -321,16 +391,8 @@ impl Node for Kafka {
             Request::Poll { offsets } => Reply::PollOk {
                 msgs: self.broker.borrow().poll(&offsets),
             },
-            Request::CommitOffsets { offsets } => {
-                self.broker
-                    .borrow_mut()
-                    .commit_offsets(offsets, Instant::now());
-                self.flush_output(cx);
-                Reply::CommitOffsetsOk
-            }
-            Request::ListCommittedOffsets { keys } => Reply::ListCommittedOffsetsOk {
-                offsets: self.broker.borrow().committed_offsets(keys),
-            },
+            Request::CommitOffsets { offsets } => self.commit_offsets(offsets, cx).await?,
+            Request::ListCommittedOffsets { keys } => self.list_committed_offsets(keys),
             Request::Batch(batch) => {
                 self.receive(*batch, cx).await?;
                 return Ok(None);
@@ -345,6 +407,18 @@ impl Node for Kafka {
         self.start(cx).await;
         tokio::join!(biased; self.run_timers(cx), self.run_proposals(cx));
     }
+}
+
+/// Waits for the offsets of several requests.
+async fn receive_all(receivers: Vec<oneshot::Receiver<u64>>) -> Result<Vec<u64>> {
+    let mut offsets = Vec::new();
+    for receiver in receivers {
+        let offset = receiver
+            .await
+            .map_err(|_| Error::crash("the request was dropped"))?;
+        offsets.push(offset);
+    }
+    Ok(offsets)
 }
 
 /// Returns whether all numbers in a message were parsed exactly. An integer that does not fit in 64 bits is parsed as a

@@ -1,4 +1,5 @@
-//! Tracks the `send` requests that this node has received from clients but not yet answered, for one shard.
+//! Tracks the requests that this node has received from clients but not yet answered, for one shard. A `send` is one
+//! request, and a `commit_offsets` is one request per key.
 //!
 //! A request is *held* while a member that it needs is suspected. The request then gets a sequence number and is *in
 //! flight*, which means that the leader may have stored it. A held request can be withdrawn, in which case it
@@ -7,26 +8,25 @@
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use glomers::prelude::*;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use crate::hardened::journal::Payload;
 use crate::hardened::retry::RetryTimer;
 use crate::hardened::wire::ForwardedRequests;
 
-/// A client's `send` request, which appends a message to a log. The result is the message's offset in that log.
+/// A request to append one entry to the journal. For a message, the result is its offset in the key's log.
 #[derive(Debug)]
 pub struct Request {
     /// The ID that `Requests::withdraw` uses to find this request.
     ticket: u64,
     /// The key that identifies the log.
     pub key: Rc<str>,
-    /// The message to append.
-    pub msg: Value,
+    pub payload: Payload,
     reply: oneshot::Sender<u64>,
 }
 
-/// The unanswered `send` requests for one shard, in order of arrival.
+/// The unanswered requests for one shard, in order of arrival.
 #[derive(Debug, Default)]
 pub struct Requests {
     last_ticket: u64,
@@ -41,15 +41,15 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// Adds a held request. Returns a ticket for withdrawing the request, and a receiver for the message's offset.
-    pub fn hold(&mut self, key: Rc<str>, msg: Value) -> (u64, oneshot::Receiver<u64>) {
+    /// Adds a held request. Returns a ticket for withdrawing the request, and a receiver for its result.
+    pub fn hold(&mut self, key: Rc<str>, payload: Payload) -> (u64, oneshot::Receiver<u64>) {
         let (reply, offset_receiver) = oneshot::channel();
         self.last_ticket += 1;
         let ticket = self.last_ticket;
         self.held.push_back(Request {
             ticket,
             key,
-            msg,
+            payload,
             reply,
         });
         (ticket, offset_receiver)
@@ -92,7 +92,7 @@ impl Requests {
         let forwarded_requests = ForwardedRequests {
             first: self.first_sequence_number() + self.sent_count as u64,
             requests: unsent
-                .map(|request| (request.key.clone(), request.msg.clone()))
+                .map(|request| (request.key.clone(), request.payload.clone()))
                 .collect(),
         };
         self.sent_count = self.in_flight.len();
@@ -119,7 +119,7 @@ impl Requests {
         self.sent_count > 0
     }
 
-    /// Answers the request with the given sequence number. The leader has committed the request's message at `offset`.
+    /// Answers the request with the given sequence number. Its entry is committed, with `offset` as the result.
     ///
     /// # Panics
     ///
@@ -156,9 +156,9 @@ mod tests {
     #[test]
     fn only_held_requests_can_be_withdrawn() {
         let mut requests = Requests::default();
-        let (first, _) = requests.hold("a".into(), 1.into());
+        let (first, _) = requests.hold("a".into(), Payload::Msg(1.into()));
         requests.release();
-        let (second, _) = requests.hold("a".into(), 2.into());
+        let (second, _) = requests.hold("a".into(), Payload::Msg(2.into()));
         assert!(!requests.withdraw(first));
         assert!(requests.withdraw(second));
         assert!(!requests.withdraw(second));
@@ -169,7 +169,7 @@ mod tests {
     fn withdrawal_leaves_no_gap_in_sequence_numbers() {
         let mut requests = Requests::default();
         for msg in 0..4 {
-            let (ticket, _) = requests.hold("a".into(), msg.into());
+            let (ticket, _) = requests.hold("a".into(), Payload::Msg(msg.into()));
             if msg % 2 == 0 {
                 requests.withdraw(ticket);
             }
@@ -181,8 +181,8 @@ mod tests {
     #[test]
     fn request_is_sent_once_to_each_leader() {
         let mut requests = Requests::default();
-        let (_, mut offset_receiver) = requests.hold("a".into(), 1.into());
-        requests.hold("a".into(), 2.into());
+        let (_, mut offset_receiver) = requests.hold("a".into(), Payload::Msg(1.into()));
+        requests.hold("a".into(), Payload::Msg(2.into()));
         requests.release();
         let take_unsent_range = |requests: &mut Requests| {
             let forwarded_requests = requests.take_unsent()?;
@@ -200,8 +200,8 @@ mod tests {
     #[should_panic(expected = "committed in order")]
     fn out_of_order_commit_panics() {
         let mut requests = Requests::default();
-        requests.hold("a".into(), 1.into());
-        requests.hold("a".into(), 2.into());
+        requests.hold("a".into(), Payload::Msg(1.into()));
+        requests.hold("a".into(), Payload::Msg(2.into()));
         requests.release();
         requests.resolve(2, 0);
     }

@@ -9,12 +9,12 @@ pub struct Settings {
     /// acknowledged. The other nodes receive the message later, so that they can serve polls too.
     ///
     /// A shard can fail over only while one of its in-sync replicas is left. [`Settings::for_cluster`] chooses a number
-    /// that no minority of the nodes reaches.
+    /// that no minority of the nodes reaches. With a lower number, the crash of `replicas` nodes can lose messages.
     ///
     /// If `replicas` is 1, only the leader stores a message before the acknowledgement. Killing the leader can then
     /// lose the message.
     pub replicas: usize,
-    /// The maximum delay that batching may add to a client's `send` request. The request and its reply share this
+    /// The maximum delay that batching may add to a `send` or a `commit_offsets`. The request and its reply share this
     /// budget on their way to and from the leader.
     pub budget: Duration,
 }
@@ -31,7 +31,7 @@ impl Default for Settings {
 
 impl Settings {
     /// Returns the default settings for a cluster of `node_count` nodes. Beyond six nodes, there is one replica more
-    /// than the largest minority, so that every shard fails over when any minority is cut off.
+    /// than the largest minority, so that every shard keeps its data and fails over when any minority fails.
     pub fn for_cluster(node_count: usize) -> Self {
         let default = Self::default();
         Self {
@@ -48,12 +48,12 @@ impl Settings {
         }
     }
 
-    /// Returns the minimum number of in-sync replicas, including the leader. Failures can leave fewer than `replicas`
-    /// nodes in sync, and the leader stops committing messages if their number falls below this minimum.
+    /// Returns the default for the minimum number of in-sync replicas, including the leader. Failures can leave fewer
+    /// than `replicas` nodes in sync, and the leader stops committing if their number falls below this minimum.
     ///
-    /// The minimum is 2, so that a message survives the failure of one node. It does not grow with the cluster.
-    /// As an exception, the minimum is 1 if `replicas` is 1.
-    pub(crate) fn min_in_sync(&self) -> usize {
-        self.replicas.min(2)
+    /// It is one more than the largest minority, and at least 2, so that either node of two may crash. It never exceeds
+    /// `replicas`.
+    pub(crate) fn default_min_in_sync(&self, node_count: usize) -> usize {
+        node_count.div_ceil(2).max(2).min(self.replicas)
     }
 }

@@ -1,18 +1,16 @@
 //! Defines `Batch`, the only type of message that nodes send to each other.
 //!
 //! A message may be lost, duplicated or reordered. To tolerate this, entries and requests are numbered, and
-//! acknowledgements are cumulative. A node keeps only the highest committed offset for each key, so those
-//! offsets can arrive in any order.
+//! acknowledgements are cumulative.
 //!
 //! A message describes the sender's state at the time of sending. The receiver never assumes that this state is still
 //! current.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use glomers::prelude::*;
 
-use crate::hardened::journal::Entry;
+use crate::hardened::journal::{Entry, Payload};
 use crate::hardened::leadership::Leadership;
 
 /// Values paired with their shard numbers.
@@ -48,9 +46,6 @@ pub struct Batch {
     /// Forwarded client requests. The receiver is the leader of their shards.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub forwarded: ByShard<ForwardedRequests>,
-    /// Consumers' committed offsets, by key.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub offsets: BTreeMap<Rc<str>, u64>,
     /// A short label for this message. Eddy, the test harness, shows the label in its visualizations.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub word: Option<String>,
@@ -73,7 +68,6 @@ impl Batch {
         match (request_counts.sum(), self.acks.first()) {
             (0_usize, Some((_, ack))) => format!("copied {}", ack.position),
             (0, None) if !self.leaderships.is_empty() => "leaders".to_owned(),
-            (0, None) if !self.offsets.is_empty() => "offsets".to_owned(),
             (0, None) if !self.appended.is_empty() => "committed".to_owned(),
             (0, None) => "heartbeat".to_owned(),
             (requests, _) => format!("requests {requests}"),
@@ -132,6 +126,6 @@ pub struct Ack {
 pub struct ForwardedRequests {
     /// The sequence number of the first request. The remaining requests are numbered consecutively.
     pub first: u64,
-    /// The clients' `send` requests. Each consists of a key and the value to append to that key's log.
-    pub requests: Vec<(Rc<str>, Value)>,
+    /// The clients' requests. Each consists of a key and what to store for it.
+    pub requests: Vec<(Rc<str>, Payload)>,
 }

@@ -59,7 +59,8 @@ fn two_node_partition_causes_no_loss_or_duplicates() {
 }
 
 /// When the partition begins, each of the four clients may have one send in flight. The outcomes of these sends remain
-/// unknown. Later sends are refused within a second, while polls still succeed.
+/// unknown. Later sends are refused within a second. The workload's `poll` operation also commits what it has read, so
+/// its outcome can be unknown too.
 #[test]
 fn send_without_a_reachable_leader_is_refused_within_a_second() {
     for_each_seed(|seed| {
@@ -75,10 +76,7 @@ fn send_without_a_reachable_leader_is_refused_within_a_second() {
             );
         }
         let polls = Outcomes::of("poll", &run);
-        assert!(
-            polls.ok > 100 && polls.refused + polls.unknown == 0,
-            "{polls:?}"
-        );
+        assert!(polls.ok > 100 && polls.refused == 0, "{polls:?}");
     });
 }
 
@@ -214,8 +212,8 @@ fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     })
 }
 
-/// DESIGN.md guarantees that acknowledged messages survive any combination of faults, provided that nodes are killed
-/// one at a time. This test leaves about four seconds between waves, so that each killed node recovers before the next
+/// DESIGN.md guarantees that acknowledged messages survive any combination of faults, provided that at most a minority
+/// is out of sync. This test leaves about four seconds between waves, so that each killed node recovers before the next
 /// kill.
 #[test]
 fn combined_faults_cause_no_loss_or_duplicates() {

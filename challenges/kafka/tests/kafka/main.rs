@@ -2,6 +2,7 @@
 //! [`swarm`]), the lesson's step-by-step solutions ([`steps`]), and the command line ([`options`]).
 
 mod adversary;
+mod crashes;
 mod every_order;
 mod failover;
 mod failover_rules;

@@ -3,6 +3,9 @@
 use std::process::{Command, Output};
 
 use eddy_harness::time_limit;
+use glomers::Context;
+use kafka::{Kafka, Settings};
+use test_support::controlled_node::ControlledNode;
 
 fn run_kafka(args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kafka"));
@@ -12,7 +15,11 @@ fn run_kafka(args: &[&str]) -> Output {
 #[test]
 fn valid_options_are_accepted() {
     // The node exits immediately because stdin is empty.
-    for args in [&[][..], &["--replicas", "1", "--budget-ms=4"]] {
+    for args in [
+        &[][..],
+        &["--replicas", "1", "--budget-ms=4"],
+        &["--min-in-sync", "2"],
+    ] {
         let output = run_kafka(args);
         assert!(output.status.success(), "{args:?}: {output:?}");
     }
@@ -26,6 +33,7 @@ fn invalid_option_is_reported_with_exit_code_2() {
         &["--replicas", "0"],
         &["--replicas", "-1"],
         &["--replicas"],
+        &["--min-in-sync", "0"],
         &["--budget-ms", "x"],
         // The maximum is 500.
         &["--budget-ms", "501"],
@@ -43,4 +51,13 @@ fn option_of_another_strategy_gets_a_warning() {
     assert!(output.status.success(), "{output:?}");
     let warning = "warning: --replicas has no effect with --strategy simple\n";
     assert!(output.stderr.starts_with(warning.as_bytes()), "{output:?}");
+}
+
+#[test]
+fn minimum_above_the_number_of_replicas_fails_at_init() {
+    let make_node = |cx: &Context| Kafka::new(cx, Settings::default()).with_min_in_sync(3);
+    let error = ControlledNode::start("n0", &["n0", "n1"], make_node).err();
+    let expected =
+        "--min-in-sync is 3, but must be between 1 and the number of replicas, which is 2";
+    assert_eq!(error.as_deref(), Some(expected));
 }

@@ -7,7 +7,7 @@ use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 
 /// Returns a *swarm*: a generator of random test configurations. The random faults exclude kills, because the solution
-/// tolerates only one killed node at a time. Instead, [`run`] kills exactly one node.
+/// tolerates only the crash of a minority. Instead, [`run`] kills exactly one node.
 ///
 /// Each run lasts 20 s, and the last 6 s are free of faults.
 pub fn swarm() -> Swarm {

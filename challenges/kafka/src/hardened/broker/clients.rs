@@ -11,13 +11,13 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::Broker;
-use crate::hardened::link::BACKGROUND_SEND_DELAY;
+use crate::hardened::journal::Payload;
 use crate::hardened::placement;
 
 /// The maximum number of messages per key in a poll reply.
 const MAX_POLL_MESSAGES: usize = 1000;
 
-/// Identifies a pending `send` request. Pass the ticket to [`Broker::withdraw`] to cancel the request.
+/// Identifies a pending request. Pass the ticket to [`Broker::withdraw`] to cancel the request.
 #[derive(Clone, Copy, Debug)]
 pub struct Ticket {
     shard_index: usize,
@@ -25,17 +25,17 @@ pub struct Ticket {
 }
 
 impl Broker {
-    /// Submits a message to the log of `key`. Once the message is committed, the returned channel yields its offset.
+    /// Submits an entry for `key`. Once the entry is committed, the returned channel yields its offset.
     pub fn submit(
         &mut self,
         key: Rc<str>,
-        msg: Value,
+        payload: Payload,
         now: Instant,
     ) -> (Ticket, oneshot::Receiver<u64>) {
         let shard_index = self.shard_of(&key);
         // The request first waits in its shard's queue. The broker passes the queued requests to the leader only if
         // a quick commit is likely.
-        let (ticket_id, offset_receiver) = self.shards[shard_index].requests.hold(key, msg);
+        let (ticket_id, offset_receiver) = self.shards[shard_index].requests.hold(key, payload);
         self.release_held_requests(shard_index, now);
         (
             Ticket {
@@ -46,7 +46,7 @@ impl Broker {
         )
     }
 
-    /// Cancels a `send` request if the broker has not yet passed it to the key's leader. Returns whether the request
+    /// Cancels a request if the broker has not yet passed it to the key's leader. Returns whether the request
     /// was canceled.
     pub fn withdraw(&mut self, ticket: Ticket) -> bool {
         self.shards[ticket.shard_index].requests.withdraw(ticket.id)
@@ -69,38 +69,9 @@ impl Broker {
         start_offsets.iter().filter_map(read_log).collect()
     }
 
-    /// Stores committed offsets on this node, and schedules their replication. The highest offset for a key wins.
-    pub fn commit_offsets(&mut self, offsets: BTreeMap<Rc<str>, u64>, now: Instant) {
-        for (key, offset) in offsets {
-            if !self.raise_offset(&key, offset) {
-                continue;
-            }
-            for link in self.other_links() {
-                // `None` records that no message to this peer has carried the offset yet.
-                link.unacked_offsets.insert(key.clone(), None);
-                link.schedule_send_by(now + BACKGROUND_SEND_DELAY);
-            }
-        }
-    }
-
-    /// Returns the committed offsets that this node has for these keys.
-    pub fn committed_offsets(&self, keys: Vec<Rc<str>>) -> BTreeMap<Rc<str>, u64> {
-        let entries = keys
-            .into_iter()
-            .filter_map(|key| self.offsets.get(&key).map(|offset| (key, *offset)));
-        entries.collect()
-    }
-
-    /// Raises the committed offset of `key` to `offset`. Returns whether the stored offset changed.
-    pub(super) fn raise_offset(&mut self, key: &Rc<str>, offset: u64) -> bool {
-        match self.offsets.get_mut(key) {
-            Some(current) if *current >= offset => false,
-            Some(current) => {
-                *current = offset;
-                true
-            }
-            None => self.offsets.insert(key.clone(), offset).is_none(),
-        }
+    /// Returns the highest committed offset that this node has for `key`.
+    pub fn committed_offset(&self, key: &str) -> Option<u64> {
+        self.shards[self.shard_of(key)].journal.consumed(key)
     }
 
     fn shard_of(&self, key: &str) -> usize {

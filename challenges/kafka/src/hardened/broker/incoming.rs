@@ -1,6 +1,5 @@
 //! Handles batches from other nodes. This is where a node notices a peer's restart, and fences a deposed leader.
 
-use std::rc::Rc;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -33,9 +32,6 @@ impl Broker {
         for (shard, leadership) in batch.leaderships {
             self.adopt(shard, leadership, now);
         }
-        for (key, offset) in batch.offsets {
-            self.on_committed_offset(node, &key, offset);
-        }
         for (shard, append) in batch.appended {
             self.on_append_entries(node, shard, append, now);
         }
@@ -55,7 +51,7 @@ impl Broker {
     }
 
     /// Handles the first message from an incarnation of another node. If the incarnation number is above 1, that node
-    /// has restarted and lost its data, so this node must resend all offsets and entries.
+    /// has restarted and lost its data, so this node must resend all entries.
     fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
         // Leadership records may still list the node's previous incarnation as an in-sync replica, so review them
         // immediately.
@@ -67,26 +63,10 @@ impl Broker {
         self.links[node].reset_for_incarnation(incarnation, now);
         // The node cannot rejoin before it has acknowledged the entries, so it must not delay that.
         self.links[node].schedule_request_by(now, now);
-        let known_offsets = self.offsets.keys().map(|key| (key.clone(), None));
-        self.links[node].unacked_offsets = known_offsets.collect();
         for shard in &mut self.shards {
             if let Role::Leader(leader) = &mut shard.role {
                 leader.progress[node] = Progress::default();
             }
-        }
-    }
-
-    /// Handles a report from `node` that a consumer has committed `offset` for `key`. If `offset` is higher than the
-    /// stored offset, this node stores it and will relay it to the other nodes.
-    fn on_committed_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
-        if self.raise_offset(key, offset) {
-            for link in self.other_links() {
-                link.deferred_offset_keys.insert(key.clone());
-            }
-        }
-        // Do not relay the offset back to its sender.
-        if self.offsets[key] == offset {
-            self.links[node].deferred_offset_keys.remove(key);
         }
     }
 
@@ -119,7 +99,7 @@ impl Broker {
         for entry in &append.entries {
             self.recent_keys.touch(&entry.key, shard_index);
         }
-        let committed_entries = shard.append_from_leader(append, self.me);
+        let committed_entries = shard.append_from_leader(append, self.me, self.min_in_sync);
         if let Role::Follower(follower) = &shard.role {
             let delay = if follower.needs_resend {
                 Duration::ZERO
@@ -173,11 +153,13 @@ impl Broker {
             return;
         }
         let mut has_new_entries = false;
-        for (number, (key, msg)) in (forwarded_requests.first..).zip(forwarded_requests.requests) {
+        for (number, (key, payload)) in
+            (forwarded_requests.first..).zip(forwarded_requests.requests)
+        {
             self.recent_keys.touch(&key, shard_index);
             has_new_entries |= shard.journal.append_next(Entry {
                 key,
-                msg,
+                payload,
                 origin,
                 number,
             });
@@ -187,7 +169,7 @@ impl Broker {
         }
         // Normally, this leader needs acknowledgements from its followers before it can commit. But if `origin` is the
         // only follower that must store the entries, `origin` can commit them as soon as it receives them.
-        if !shard.commits_on_receipt(self.me, origin) {
+        if !shard.commits_on_receipt(self.me, origin, self.min_in_sync) {
             for member in self.other_required_members(shard_index) {
                 // Wait for up to half of `reply_budget`, so that more entries can join the batch. Use `send_at` as the
                 // reply deadline too, so that the followers reply without delay.
@@ -199,7 +181,7 @@ impl Broker {
     }
 
     /// Returns a `Member`, which pairs `node` with its latest known incarnation.
-    fn member(&self, node: usize) -> Member {
+    pub(super) fn member(&self, node: usize) -> Member {
         Member {
             node,
             incarnation: self.links[node].incarnation,

@@ -18,7 +18,7 @@ use super::state::Event;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::link::UNREACHABLE_AFTER;
 use crate::hardened::placement;
-use crate::hardened::shard::{MAX_CATCH_UP_ENTRIES, PendingProposal, Role};
+use crate::hardened::shard::{PendingProposal, Role};
 
 /// The in-sync followers that are alive take turns trying to take over. This is the delay between turns.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
@@ -88,11 +88,23 @@ impl Broker {
         } else {
             self.links[leader.node].unreachable_since(now)?
         };
-        if current_record.is_in_sync(self.me) {
-            self.take_over(current_record, leader_failed_at, now)
-        } else {
-            self.refresh(shard_index, current_record, leader_failed_at, now)
+        if !current_record.is_in_sync(self.me) {
+            return self.refresh(shard_index, current_record, leader_failed_at, now);
         }
+        if self.is_leader_settling_in(shard_index, leader, now) {
+            return None;
+        }
+        self.take_over(current_record, leader_failed_at, now)
+    }
+
+    /// Returns whether the leader has taken over so recently that it may still be replacing its failed followers.
+    ///
+    /// Two replicas that cannot reach each other may each have to keep the other in sync at a takeover. Without this
+    /// delay, they could depose each other forever.
+    fn is_leader_settling_in(&self, shard_index: usize, leader: Member, now: Instant) -> bool {
+        let timeout = self.links[leader.node].failure_timeout();
+        let adopted_at = self.shards[shard_index].epoch_adopted_at;
+        !self.has_restarted(leader) && adopted_at.is_some_and(|at| now < at + timeout)
     }
 
     /// Returns a record that makes this node the leader of a new epoch, or `None` if this node should keep waiting.
@@ -119,8 +131,8 @@ impl Broker {
             return None;
         }
 
-        if in_sync.len() < self.settings.min_in_sync() {
-            // Keep the unreachable members, because they hold the only other replicas. They miss no committed entry,
+        if in_sync.len() < self.min_in_sync {
+            // Keep the unreachable members, because all the others might crash. They miss no committed entry,
             // because nothing commits without them until other nodes have joined.
             in_sync.extend(
                 failed_members
@@ -140,7 +152,7 @@ impl Broker {
             .filter(|(node, _)| *node != self.me.node)
             .filter(|(_, link)| link.acked_at() > leader_failed_at && !link.is_suspected(now))
             .count();
-        1 + follower_count >= self.settings.min_in_sync()
+        1 + follower_count >= self.min_in_sync
     }
 
     /// Refreshes the record of a follower that is not listed as in sync. The record may be outdated, because the
@@ -206,36 +218,40 @@ impl Broker {
             .joining
             .retain(|joiner, _| candidate_members.contains(joiner));
         for member in candidate_members {
-            let progress = &leader.progress[member.node];
-            // Under load, a node outside the in-sync set always lags a little. Commits may wait for one batch.
-            let is_close = progress.acked + MAX_CATCH_UP_ENTRIES >= high_water_mark;
-            if progress.acked_version.is_some() && is_close {
+            if leader.is_close(member.node, high_water_mark) {
                 leader.joining.entry(member).or_insert(journal_len);
             }
             let required_len = leader.joining.get(&member);
-            if required_len.is_some_and(|len| progress.acked >= *len) {
+            if required_len.is_some_and(|len| leader.progress[member.node].acked >= *len) {
                 in_sync.push(member);
             }
         }
-        let should_propose =
-            in_sync != current_record.in_sync && in_sync.len() >= self.settings.min_in_sync();
+        let should_propose = in_sync != current_record.in_sync && in_sync.len() >= self.min_in_sync;
         should_propose.then(|| current_record.with_in_sync(in_sync))
     }
 
-    /// Returns the members that should join the in-sync replicas, in order of preference.
+    /// Returns the members that should join the in-sync replicas, in order of preference. `in_sync` must list only
+    /// members that are alive, so that no node is counted in two incarnations.
     fn join_candidates(&self, shard_index: usize, in_sync: &[Member], now: Instant) -> Vec<Member> {
-        let other_members = placement::preferred_nodes(shard_index, self.shards.len())
-            .filter(|node| *node != self.me.node)
-            .map(|node| Member {
-                node,
-                incarnation: self.links[node].incarnation,
-            });
-        other_members
-            .filter(|member| {
-                member.incarnation > 0 && self.is_alive(*member, now) && !in_sync.contains(member)
-            })
-            .take(self.settings.replicas.saturating_sub(in_sync.len()))
-            .collect()
+        let shard = &self.shards[shard_index];
+        let Role::Leader(leader) = &shard.role else {
+            return Vec::new();
+        };
+        let mut candidates: Vec<Member> =
+            placement::preferred_nodes(shard_index, self.shards.len())
+                .filter(|node| *node != self.me.node)
+                .map(|node| self.member(node))
+                .filter(|member| {
+                    member.incarnation > 0
+                        && self.is_alive(*member, now)
+                        && !in_sync.contains(member)
+                })
+                .collect();
+        // Commits may be waiting for the join, so a node that has the journal goes before one that has restarted.
+        let high_water_mark = shard.journal.high_water_mark();
+        candidates.sort_by_key(|member| !leader.is_close(member.node, high_water_mark));
+        candidates.truncate(self.settings.replicas.saturating_sub(in_sync.len()));
+        candidates
     }
 }
 
@@ -259,6 +275,9 @@ impl Broker {
             });
         }
         let is_new_epoch = shard.adopt(new_record, self.me, node_count);
+        if is_new_epoch {
+            shard.epoch_adopted_at = Some(now);
+        }
         if self.is_recovering && self.is_back_in_sync() {
             self.is_recovering = false;
             self.events.push(Event::BackInSync);

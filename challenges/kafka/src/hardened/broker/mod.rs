@@ -17,8 +17,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
-use std::rc::Rc;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -40,11 +39,11 @@ pub struct Broker {
     /// node has obtained its number from lin-kv.
     me: Member,
     settings: Settings,
+    /// A shard commits nothing while fewer replicas than this are in sync, including the leader.
+    min_in_sync: usize,
     shards: Vec<Shard>,
     /// The state of the link to each peer, by node index. The entry for this node is unused.
     links: Vec<Link>,
-    /// For each key, the highest offset that a consumer has committed.
-    offsets: BTreeMap<Rc<str>, u64>,
     proposals: VecDeque<Proposal>,
     review_at: Instant,
     /// Whether this node has restarted, and has not yet logged that it is back in sync.
@@ -56,7 +55,7 @@ pub struct Broker {
 
 impl Broker {
     /// Creates the broker for the node with index `node`. Until the broker is [started](Self::start), it answers `poll`
-    /// requests with no messages, and it holds back `send` requests.
+    /// requests with no messages, and it holds back all writes.
     pub fn new(node: usize, node_count: usize, settings: Settings) -> Self {
         let me = Member {
             node,
@@ -65,9 +64,9 @@ impl Broker {
         Self {
             me,
             settings,
+            min_in_sync: settings.default_min_in_sync(node_count),
             shards: (0..node_count).map(|_| Shard::new()).collect(),
             links: Vec::new(),
-            offsets: BTreeMap::new(),
             proposals: VecDeque::new(),
             review_at: Instant::now(),
             is_recovering: false,
@@ -76,16 +75,27 @@ impl Broker {
         }
     }
 
+    /// Replaces the default minimum of in-sync replicas.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error unless `count` is between 1 and the number of replicas.
+    pub fn set_min_in_sync(&mut self, count: usize) -> Result<(), String> {
+        let replicas = self.settings.replicas;
+        if !(1..=replicas).contains(&count) {
+            return Err(format!(
+                "--min-in-sync is {count}, but must be between 1 and the number of replicas, which is {replicas}"
+            ));
+        }
+        self.min_in_sync = count;
+        Ok(())
+    }
+
     /// Starts the broker. In its first incarnation, the broker begins with a fixed initial leadership record for each
     /// shard. After a restart, the broker has to learn all records from its peers.
     pub fn start(&mut self, incarnation: u64, now: Instant) {
         self.me.incarnation = incarnation;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
-        // Clients may have committed offsets before the broker started. Queue those offsets for every peer. `None`
-        // marks an offset as not sent yet.
-        for link in &mut self.links {
-            link.unacked_offsets = self.offsets.keys().map(|key| (key.clone(), None)).collect();
-        }
         self.review_at = now;
         if incarnation > 1 {
             self.events.push(Event::Restarted { incarnation });
@@ -181,7 +191,7 @@ impl Broker {
         match (&shard.leadership, &shard.role) {
             (None, _) => false,
             (Some(leadership), Role::Leader(_)) => {
-                leadership.in_sync.len() >= self.settings.min_in_sync()
+                leadership.in_sync.len() >= self.min_in_sync
                     && shard.required_members().all(is_unsuspected)
             }
             (Some(leadership), Role::Follower(_)) => {
@@ -200,7 +210,7 @@ impl Broker {
             self.recent_keys.touch(&request.key, shard_index);
             journal.append_next(Entry {
                 key: request.key.clone(),
-                msg: request.msg.clone(),
+                payload: request.payload.clone(),
                 origin: self.me,
                 number,
             });
@@ -219,10 +229,13 @@ impl Broker {
     /// On the leader, commits each entry that is stored on all required replicas. The required replicas are the in-sync
     /// replicas and any replicas that are joining the in-sync set.
     fn raise_high_water_mark(&mut self, shard_index: usize, now: Instant) {
-        let (min_in_sync, links) = (self.settings.min_in_sync(), &self.links);
+        let links = &self.links;
         let incarnation_of = |node: usize| links[node].incarnation;
-        let committed_entries =
-            self.shards[shard_index].raise_high_water_mark(self.me, min_in_sync, incarnation_of);
+        let committed_entries = self.shards[shard_index].raise_high_water_mark(
+            self.me,
+            self.min_in_sync,
+            incarnation_of,
+        );
         if committed_entries.is_empty() {
             return;
         }
@@ -234,7 +247,9 @@ impl Broker {
             // `origin` is the node that received the client's request. The client is waiting, so notify `origin` of the
             // commit immediately. Skip the notification if `origin` commits entries on receipt anyway.
             let shard = &self.shards[shard_index];
-            if *origin != self.me && !is_only_replica && !shard.commits_on_receipt(self.me, *origin)
+            if *origin != self.me
+                && !is_only_replica
+                && !shard.commits_on_receipt(self.me, *origin, self.min_in_sync)
             {
                 self.links[origin.node].schedule_send_by(now);
             }

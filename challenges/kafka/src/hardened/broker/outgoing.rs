@@ -40,42 +40,26 @@ impl Broker {
         for (shard_index, shard) in self.shards.iter_mut().enumerate() {
             shard.add_pending_data(self.me, shard_index, node, link, &mut batch, now);
         }
-        let is_reachable = link.is_reachable(now);
-        if !is_reachable {
-            link.defer_offsets();
-        }
         let wants_ack = !batch.appended.is_empty()
             || !batch.forwarded.is_empty()
-            || !batch.leaderships.is_empty()
-            || !link.unacked_offsets.is_empty();
+            || !batch.leaderships.is_empty();
         if wants_ack || link.heartbeat_is_due(now) {
             // Number the batch, which tells the receiver to acknowledge it.
             batch.number = Some(link.assign_message_number(now));
-            if is_reachable {
-                link.queue_deferred_offsets();
-            }
         } else if batch.acks.is_empty() && !link.owes_ack() {
             link.cancel_send();
             return None;
         }
-        // Include all unacknowledged offsets in every batch. For each offset, remember the number of the first batch
-        // that carried it.
-        for (key, first_batch_number) in &mut link.unacked_offsets {
-            *first_batch_number = first_batch_number.or(batch.number);
-            batch.offsets.insert(key.clone(), self.offsets[key]);
-        }
         batch.reply_within_us = link
             .on_sent(now)
             .map(|reply_budget| reply_budget.as_micros() as u64);
-        let made_progress = false;
-        link.update_offsets_retry(made_progress, now);
         Some(batch)
     }
 
     /// Schedules a retransmission to `node` if an acknowledgement from that node is overdue.
     pub(super) fn retransmit_if_overdue(&mut self, node: usize, now: Instant) {
         let link = &mut self.links[node];
-        let mut is_overdue = link.offsets_retry.take_fired(now);
+        let mut is_overdue = false;
         for shard in &mut self.shards {
             is_overdue |= match (&mut shard.role, &shard.leadership) {
                 (Role::Leader(leader), _) => leader.rewind_if_overdue(node, now),

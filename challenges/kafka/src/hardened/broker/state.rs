@@ -7,6 +7,7 @@ use std::rc::Rc;
 use glomers::prelude::*;
 
 use super::Broker;
+use crate::hardened::journal::Payload;
 use crate::hardened::leadership::Leadership;
 
 /// The maximum number of keys to display. The state is built after every message, so its size must be bounded.
@@ -113,9 +114,9 @@ impl Broker {
             pending: journal
                 .tail()
                 .iter()
-                .filter(|entry| *entry.key == *key)
+                .filter(|entry| *entry.key == *key && matches!(entry.payload, Payload::Msg(_)))
                 .count(),
-            consumed: self.offsets.get(key).copied(),
+            consumed: journal.consumed(key),
             ..self.empty_log(shard.leadership.as_ref(), nodes)
         }
     }

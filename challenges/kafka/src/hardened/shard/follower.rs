@@ -10,7 +10,7 @@
 //! new leader      a b       │ c d     took over with a b c, so the epoch start is 3
 //! ```
 
-use super::{Role, Shard, is_pair};
+use super::{Role, Shard, is_sufficient_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::wire::{Ack, AppendEntries};
@@ -47,7 +47,12 @@ impl Follower {
 impl Shard {
     /// Appends a batch from the leader, and returns the newly committed entries. Does nothing if this node is not a
     /// follower. The caller must check that the sender is the leader of the current epoch.
-    pub fn append_from_leader(&mut self, append: AppendEntries, me: Member) -> Vec<CommittedEntry> {
+    pub fn append_from_leader(
+        &mut self,
+        append: AppendEntries,
+        me: Member,
+        min_in_sync: usize,
+    ) -> Vec<CommittedEntry> {
         let (Role::Follower(follower), Some(leadership)) = (&mut self.role, &self.leadership)
         else {
             return Vec::new();
@@ -67,7 +72,7 @@ impl Shard {
             return Vec::new();
         }
 
-        let high_water_mark = high_water_mark_after(&append, leadership, me);
+        let high_water_mark = high_water_mark_after(&append, leadership, me, min_in_sync);
         let duplicate_count = journal.len() - append.from;
         for entry in append.entries.into_iter().skip(duplicate_count) {
             journal.append(entry);
@@ -92,10 +97,22 @@ fn can_replace_tail(append: &AppendEntries, journal: &Journal, is_in_sync: bool)
 /// Usually that is the leader's high-water mark. But if the leader was waiting only for this follower, storing the
 /// batch commits it, which saves a round trip. A node that joins later must first catch up on these entries. The
 /// shortcut ends with the batch: the journal may hold later entries, which a joining node must acknowledge too.
-fn high_water_mark_after(append: &AppendEntries, leadership: &Leadership, me: Member) -> usize {
+///
+/// A takeover can leave two replicas in sync although `min_in_sync` is higher. The leader is then waiting for a third.
+fn high_water_mark_after(
+    append: &AppendEntries,
+    leadership: &Leadership,
+    me: Member,
+    min_in_sync: usize,
+) -> usize {
     let is_only_required_follower = append.version == leadership.version
         && !append.joining
-        && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
+        && is_sufficient_pair(
+            leadership.in_sync.iter().copied(),
+            leadership.leader,
+            me,
+            min_in_sync,
+        );
     if is_only_required_follower {
         append.committed.max(append.end_position())
     } else {
@@ -106,7 +123,7 @@ fn high_water_mark_after(append: &AppendEntries, leadership: &Leadership, me: Me
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::hardened::journal::Entry;
+    use crate::hardened::journal::{Entry, Payload};
     use crate::hardened::leadership::Leadership;
 
     const LEADER: Member = Member {
@@ -137,7 +154,7 @@ mod tests {
     fn batch(from: usize, end: usize, joining: bool) -> AppendEntries {
         let entry = |position: usize| Entry {
             key: "a".into(),
-            msg: position.into(),
+            payload: Payload::Msg(position.into()),
             origin: LEADER,
             number: position as u64 + 1,
         };
@@ -156,8 +173,19 @@ mod tests {
     fn sole_in_sync_follower_commits_on_receipt() {
         let mut shard = sole_in_sync_follower();
         assert_eq!(
-            shard.append_from_leader(batch(0, 2, false), FOLLOWER).len(),
+            shard
+                .append_from_leader(batch(0, 2, false), FOLLOWER, 2)
+                .len(),
             2
+        );
+    }
+
+    #[test]
+    fn sole_in_sync_follower_commits_nothing_if_three_replicas_are_required() {
+        let mut shard = sole_in_sync_follower();
+        assert_eq!(
+            shard.append_from_leader(batch(0, 2, false), FOLLOWER, 3),
+            []
         );
     }
 
@@ -168,11 +196,16 @@ mod tests {
     fn duplicate_batch_from_before_a_join_does_not_commit_later_entries() {
         let mut shard = sole_in_sync_follower();
         assert_eq!(
-            shard.append_from_leader(batch(0, 1, false), FOLLOWER).len(),
+            shard
+                .append_from_leader(batch(0, 1, false), FOLLOWER, 2)
+                .len(),
             1
         );
-        assert_eq!(shard.append_from_leader(batch(1, 2, true), FOLLOWER), []);
-        assert_eq!(shard.append_from_leader(batch(0, 1, false), FOLLOWER), []);
+        assert_eq!(shard.append_from_leader(batch(1, 2, true), FOLLOWER, 2), []);
+        assert_eq!(
+            shard.append_from_leader(batch(0, 1, false), FOLLOWER, 2),
+            []
+        );
         assert_eq!(
             (shard.journal.len(), shard.journal.high_water_mark()),
             (2, 1)
@@ -184,9 +217,11 @@ mod tests {
     #[test]
     fn late_batch_from_before_a_join_commits_only_its_own_entries() {
         let mut shard = sole_in_sync_follower();
-        assert_eq!(shard.append_from_leader(batch(0, 2, true), FOLLOWER), []);
+        assert_eq!(shard.append_from_leader(batch(0, 2, true), FOLLOWER, 2), []);
         assert_eq!(
-            shard.append_from_leader(batch(0, 1, false), FOLLOWER).len(),
+            shard
+                .append_from_leader(batch(0, 1, false), FOLLOWER, 2)
+                .len(),
             1
         );
         assert_eq!(

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Role, Shard, is_pair};
+use super::{Role, Shard, is_sufficient_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::retry::RetryTimer;
 use crate::hardened::wire::{Ack, AppendEntries, Batch};
 
 /// The maximum number of entries that one batch carries to a node that is not in sync.
-pub const MAX_CATCH_UP_ENTRIES: usize = 10_000;
+const MAX_CATCH_UP_ENTRIES: usize = 10_000;
 
 /// The state of a leader.
 #[derive(Debug)]
@@ -72,6 +72,13 @@ impl Leader {
         progress.acked < progress.sent
             || progress.committed_acked < progress.committed_sent
             || progress.acked_version < Some(version)
+    }
+
+    /// Returns whether `follower` has answered in this epoch, and lags by so little that commits may wait for it. Under
+    /// load, a node outside the in-sync set always lags a little, so this allows for one batch.
+    pub fn is_close(&self, follower: usize, high_water_mark: usize) -> bool {
+        let progress = &self.progress[follower];
+        progress.acked_version.is_some() && progress.acked + MAX_CATCH_UP_ENTRIES >= high_water_mark
     }
 
     /// Marks a follower's unacknowledged data as unsent if the retransmission timer has fired. Returns whether the
@@ -163,9 +170,10 @@ impl Shard {
     }
 
     /// Returns whether `follower` can commit entries as soon as it receives them, without waiting for the leader to
-    /// announce the commit. That is the case if the only required members are `follower` and `me` (the leader).
-    pub fn commits_on_receipt(&self, me: Member, follower: Member) -> bool {
-        is_pair(self.required_members(), me, follower)
+    /// announce the commit. That is the case if the only required members are `follower` and `me` (the leader), and
+    /// `min_in_sync` requires no third.
+    pub fn commits_on_receipt(&self, me: Member, follower: Member, min_in_sync: usize) -> bool {
+        is_sufficient_pair(self.required_members(), me, follower, min_in_sync)
     }
 
     /// On the leader, commits and returns the entries that every required member has stored. Commits nothing if fewer

@@ -10,7 +10,7 @@ mod leader;
 use tokio::time::Instant;
 
 pub use follower::Follower;
-pub use leader::{Leader, MAX_CATCH_UP_ENTRIES, Progress};
+pub use leader::{Leader, Progress};
 
 use crate::hardened::journal::Journal;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
@@ -26,6 +26,8 @@ pub struct Shard {
     pub pending: Option<PendingProposal>,
     /// When this node last asked lin-kv for the current record, or `None` if it has never asked.
     pub last_refresh_at: Option<Instant>,
+    /// When this node adopted the current epoch, or `None` while it has no record.
+    pub epoch_adopted_at: Option<Instant>,
     pub journal: Journal,
     pub requests: Requests,
     pub role: Role,
@@ -53,6 +55,7 @@ impl Shard {
             leadership: None,
             pending: None,
             last_refresh_at: None,
+            epoch_adopted_at: None,
             journal: Journal::default(),
             requests: Requests::default(),
             role: Role::Follower(Follower::default()),
@@ -123,11 +126,17 @@ impl Shard {
     }
 }
 
-/// Returns whether `members` consists of exactly `a` and `b`, in either order.
-fn is_pair(mut members: impl Iterator<Item = Member>, a: Member, b: Member) -> bool {
+/// Returns whether `members` consists of exactly `a` and `b`, in either order, and two replicas are enough to commit.
+fn is_sufficient_pair(
+    mut members: impl Iterator<Item = Member>,
+    a: Member,
+    b: Member,
+    min_in_sync: usize,
+) -> bool {
     let mut count = 0;
     members.all(|member| {
         count += 1;
         member == a || member == b
     }) && count == 2
+        && count >= min_in_sync
 }

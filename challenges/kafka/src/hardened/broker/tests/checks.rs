@@ -41,6 +41,9 @@ impl SimulatedCluster {
                 expected_entries.extend_from_slice(&local_entries[common_len..]);
             }
         }
+        if let Some(budget) = self.rates.crash_budget {
+            self.assert_survives_any_crashes(budget);
+        }
         let acked_messages = &mut self.acked_messages;
         self.pending_sends.retain_mut(|(key, msg, receiver)| {
             let outcome = receiver.try_recv();
@@ -51,6 +54,30 @@ impl SimulatedCluster {
             }
             outcome == Err(TryRecvError::Empty)
         });
+    }
+
+    /// Asserts that the rest of the crash budget cannot destroy a committed entry, whichever nodes it is spent on. Each
+    /// shard needs enough nodes that have never crashed, have its latest committed entry, and may take over.
+    fn assert_survives_any_crashes(&self, budget: usize) {
+        for (shard_index, record) in self.lin_kv_records.iter().enumerate() {
+            let committed = &self.committed_entries[shard_index];
+            let has_entries = |node: usize| {
+                let broker = self.brokers[node].as_ref().expect("it has never crashed");
+                let journal = &broker.shards[shard_index].journal;
+                journal.len() >= committed.len()
+                    && journal.entries(0..committed.len()).last() == committed.last()
+            };
+            let holder_count = (0..self.brokers.len())
+                .filter(|node| !self.crashed_nodes.contains(node))
+                .filter(|node| record.in_sync.iter().any(|member| member.node == *node))
+                .filter(|node| has_entries(*node))
+                .count();
+            assert!(
+                holder_count + self.crashed_nodes.len() > budget,
+                "shard {shard_index} has {holder_count} safe replicas after {:?} crashed: {record:?}",
+                self.crashed_nodes
+            );
+        }
     }
 
     /// Ends all faults, and asserts that every broker then has all committed entries.

@@ -4,7 +4,7 @@
 //! In a *join*, a node becomes an in-sync replica. The leader *announces* a join by setting the `joining` flag in its
 //! batches. A batch is *overtaken* if the leader sends it before an announcement, but the announcement arrives first.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::AddAssign;
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::faults::FaultRates;
 use crate::Settings;
 use crate::hardened::broker::Broker;
-use crate::hardened::journal::Entry;
+use crate::hardened::journal::{Entry, Payload};
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::wire::{AppendEntries, Batch};
 
@@ -74,6 +74,8 @@ pub struct SimulatedCluster {
     pub incarnations: Vec<u64>,
     /// The restart time of each node. It matters only while the node is down.
     pub restart_at: Vec<Instant>,
+    /// The nodes that have been killed at least once.
+    pub crashed_nodes: BTreeSet<usize>,
     /// The planned kills, as `(time, node)` pairs.
     pub scheduled_kills: Vec<(Instant, usize)>,
     network: Vec<InFlightMessage>,
@@ -118,6 +120,7 @@ impl SimulatedCluster {
             brokers: (0..node_count).map(start_broker).collect(),
             incarnations: vec![1; node_count],
             restart_at: vec![now; node_count],
+            crashed_nodes: BTreeSet::new(),
             scheduled_kills: Vec::new(),
             network: Vec::new(),
             cut_links: Vec::new(),
@@ -132,7 +135,7 @@ impl SimulatedCluster {
         }
     }
 
-    /// Advances time by one millisecond. In this step, each node receives a `send` request from a client with
+    /// Advances time by one millisecond. In this step, each node receives a request from a client with
     /// probability `send_probability`.
     pub fn step(&mut self, send_probability: f64) {
         self.now += Duration::from_millis(1);
@@ -145,7 +148,7 @@ impl SimulatedCluster {
                 self.brokers[node] = Some(broker);
             }
             if self.rng.random_bool(send_probability) {
-                self.submit_random_message(node);
+                self.submit_random_request(node);
             }
             if let Some(broker) = &mut self.brokers[node]
                 && broker.wake_at() <= self.now
@@ -159,11 +162,16 @@ impl SimulatedCluster {
         self.check_invariants();
     }
 
-    fn submit_random_message(&mut self, node: usize) {
+    fn submit_random_request(&mut self, node: usize) {
         if let Some(broker) = &mut self.brokers[node] {
             let key = self.rng.random_range(0..8).to_string();
             let msg = self.rng.next_u64() >> 12;
-            let (_, offset_receiver) = broker.submit(key.as_str().into(), msg.into(), self.now);
+            if self.rng.random_bool(0.2) {
+                broker.submit(key.into(), Payload::Consumed(msg), self.now);
+                return;
+            }
+            let payload = Payload::Msg(msg.into());
+            let (_, offset_receiver) = broker.submit(key.as_str().into(), payload, self.now);
             self.pending_sends.push((key, msg, offset_receiver));
         }
     }

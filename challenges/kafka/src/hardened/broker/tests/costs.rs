@@ -6,6 +6,7 @@ use tokio::time::Instant;
 use super::single_broker::{SingleBroker, empty_batch};
 use crate::Settings;
 use crate::hardened::broker::Broker;
+use crate::hardened::journal::Payload;
 use crate::hardened::wire::Batch;
 
 #[test]
@@ -14,7 +15,7 @@ fn displayed_state_has_only_the_most_recent_keys() {
     let mut broker = Broker::new(0, 1, Settings::default().for_nodes(1));
     broker.start(1, now);
     for key in (0..=150).chain([7]) {
-        broker.submit(key.to_string().into(), 1.into(), now);
+        broker.submit(key.to_string().into(), Payload::Msg(1.into()), now);
     }
     let state = json!(broker.display_state(&["n0".into()]));
     let expected: Vec<_> = (140..=150).chain([7]).map(|key| key.to_string()).collect();
@@ -26,20 +27,19 @@ fn displayed_state_has_only_the_most_recent_keys() {
 fn unreachable_peer_gets_its_backlog_only_when_it_answers() {
     let mut n0 = SingleBroker::start(0, 3);
     for key in (0..100).map(|key| key.to_string()) {
-        n0.broker.submit(key.as_str().into(), 1.into(), n0.now);
-        n0.broker.commit_offsets([(key.into(), 0)].into(), n0.now);
+        n0.broker.submit(key.into(), Payload::Msg(1.into()), n0.now);
     }
-    let entries_and_offsets = |batch: &Batch| {
-        let entries = batch
+    let entry_count = |batch: &Batch| -> usize {
+        batch
             .appended
             .iter()
-            .flat_map(|(_, append)| &append.entries);
-        (entries.count(), batch.offsets.len())
+            .map(|(_, append)| append.entries.len())
+            .sum()
     };
     // After this second without a reply, `n2` is unreachable.
     n0.batches_sent_within(1000, 2);
     for batch in n0.batches_sent_within(5000, 2) {
-        assert_eq!(entries_and_offsets(&batch), (0, 0));
+        assert_eq!(entry_count(&batch), 0);
     }
 
     n0.receive(
@@ -51,5 +51,5 @@ fn unreachable_peer_gets_its_backlog_only_when_it_answers() {
     );
     let backlog = n0.broker.shards[0].journal.len();
     assert!(backlog > 0);
-    assert_eq!(entries_and_offsets(&n0.take_batch_for(2)), (backlog, 100));
+    assert_eq!(entry_count(&n0.take_batch_for(2)), backlog);
 }

@@ -27,6 +27,9 @@ pub struct FaultRates {
     pub heals: f64,
     /// Probability per millisecond that a node is killed.
     pub kills: f64,
+    /// How many different nodes may be killed, at any moment and as often as the rates say. With `None`, any node may
+    /// be killed as long as every shard keeps an in-sync replica.
+    pub crash_budget: Option<usize>,
     /// When a follower joins the in-sync replicas, the probability that the leader is killed right afterward.
     pub leader_kills: f64,
     /// Fraction of lin-kv calls that take effect but return an error.
@@ -116,10 +119,21 @@ impl SimulatedCluster {
     }
 
     fn kill(&mut self, node: usize) {
-        if self.is_safe_to_kill(node) {
+        let is_allowed = match self.rates.crash_budget {
+            Some(budget) => self.crashed_nodes.contains(&node) || self.crashed_nodes.len() < budget,
+            None => self.is_safe_to_kill(node),
+        };
+        if is_allowed {
+            self.crashed_nodes.insert(node);
             self.counts.kills += 1;
             self.brokers[node] = None;
-            let downtime_ms = self.rng.random_range(0..MAX_DOWNTIME_MS);
+            // Half of the restarts are so quick that no peer has suspected the node.
+            let max_downtime_ms = if self.rng.random_bool(0.5) {
+                50
+            } else {
+                MAX_DOWNTIME_MS
+            };
+            let downtime_ms = self.rng.random_range(0..max_downtime_ms);
             self.restart_at[node] = self.now + Duration::from_millis(downtime_ms);
         }
     }

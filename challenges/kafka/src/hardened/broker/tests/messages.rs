@@ -8,14 +8,18 @@ use tokio::time::Instant;
 use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 use crate::Settings;
 use crate::hardened::broker::Broker;
-use crate::hardened::journal::Entry;
+use crate::hardened::journal::{Entry, Payload};
 use crate::hardened::placement;
 use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
-/// Creates a batch that carries a committed consumer offset: offset 5 for key `a`.
-fn batch_with_offset(incarnation: u64) -> Batch {
+/// Creates a batch that forwards a request for shard 0.
+fn batch_with_request(incarnation: u64) -> Batch {
+    let request = ForwardedRequests {
+        first: 1,
+        requests: vec![("a".into(), Payload::Msg(1.into()))],
+    };
     Batch {
-        offsets: [("a".into(), 5)].into(),
+        forwarded: vec![(0, request)],
         ..empty_batch(incarnation)
     }
 }
@@ -24,7 +28,7 @@ fn batch_with_offset(incarnation: u64) -> Batch {
 fn batch_with_entry(epoch: u64) -> Batch {
     let entry = Entry {
         key: "a".into(),
-        msg: 1.into(),
+        payload: Payload::Msg(1.into()),
         origin: first_incarnation_of(0),
         number: 1,
     };
@@ -72,7 +76,9 @@ fn broker_after_leader_change(node: usize) -> SingleBroker {
     let key = keys.find(|key| placement::shard_of(key, 3) == 0);
     let key = key.expect("shard 0 has keys");
     let mut fixture = SingleBroker::start(node, 3);
-    fixture.broker.submit(key.into(), 1.into(), fixture.now);
+    fixture
+        .broker
+        .submit(key.into(), Payload::Msg(1.into()), fixture.now);
     assert_eq!(fixture.take_batch_for(0).forwarded.len(), 1);
     let new_record = fixture.leadership().with_new_leader(
         first_incarnation_of(1),
@@ -85,18 +91,18 @@ fn broker_after_leader_change(node: usize) -> SingleBroker {
 #[test]
 fn message_before_startup_is_ignored() {
     let mut broker = Broker::new(0, 3, Settings::default());
-    broker.receive(1, batch_with_offset(1), Instant::now());
-    assert!(broker.offsets.is_empty());
+    broker.receive(1, batch_with_request(1), Instant::now());
+    assert_eq!(broker.shards[0].journal.len(), 0);
 }
 
 #[test]
 fn message_from_an_earlier_incarnation_is_ignored() {
     let mut n0 = SingleBroker::start(0, 3);
     n0.receive(1, empty_batch(2));
-    n0.receive(1, batch_with_offset(1));
-    assert!(n0.broker.offsets.is_empty());
-    n0.receive(1, batch_with_offset(2));
-    assert_eq!(n0.broker.offsets["a"], 5);
+    n0.receive(1, batch_with_request(1));
+    assert_eq!(n0.broker.shards[0].journal.len(), 0);
+    n0.receive(1, batch_with_request(2));
+    assert_eq!(n0.broker.shards[0].journal.len(), 1);
 }
 
 #[test]
@@ -128,18 +134,7 @@ fn follower_replies_with_leadership_record_only_if_ack_is_stale() {
 #[test]
 fn leader_replicates_forwarded_request_immediately() {
     let mut n0 = SingleBroker::start(0, 3);
-    let request = ForwardedRequests {
-        first: 1,
-        requests: vec![("a".into(), 1.into())],
-    };
-    let forwarded = vec![(0, request)];
-    n0.receive(
-        1,
-        Batch {
-            forwarded,
-            ..empty_batch(1)
-        },
-    );
+    n0.receive(1, batch_with_request(1));
     assert_eq!(entry_count(&n0.take_batch_for(2)), 1);
 }
 

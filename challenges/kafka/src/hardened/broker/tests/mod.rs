@@ -21,6 +21,8 @@ use cluster::{EventCounts, SimulatedCluster};
 use faults::FaultRates;
 use test_support::seeds::{has_default_seeds, seeds};
 
+use crate::Settings;
+
 /// The default fault rates. `cuts` (network partitions), `heals` and `kills` are probabilities per millisecond. `late`
 /// is the fraction of messages whose delay may exceed `max_delay_ms`. `leader_kills` is the probability that the leader
 /// is killed just after a node has joined the in-sync replicas.
@@ -32,6 +34,7 @@ const FAULTS: FaultRates = FaultRates {
     cuts: 0.0004,
     heals: 0.0008,
     kills: 0.0004,
+    crash_budget: None,
     leader_kills: 0.3,
     lin_kv_errors: 0.05,
 };
@@ -107,6 +110,19 @@ fn two_replicas_and_a_spare_agree_under_random_faults() {
 #[test]
 fn three_replicas_on_five_nodes_agree_under_random_faults() {
     assert_replicas_agree(5, 3, FAULTS, 0.01);
+}
+
+#[test]
+fn committed_entries_survive_any_crashes_of_a_minority() {
+    for (nodes, crashes) in [(2, 1), (3, 1), (4, 1), (5, 2), (7, 3)] {
+        let rates = FaultRates {
+            kills: 0.001,
+            crash_budget: Some(crashes),
+            ..FAULTS
+        };
+        let replicas = Settings::for_cluster(nodes).for_nodes(nodes).replicas;
+        assert_replicas_agree(nodes, replicas, rates, 0.005);
+    }
 }
 
 /// An overtaken batch can do harm only with very specific timing, which random faults rarely produce. The tests in

@@ -2,55 +2,10 @@
 //!
 //! `empty_batch(n)` creates a batch from a broker in its `n`th incarnation.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tokio::time::Instant;
-
 use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
-use crate::Settings;
-use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
-
-#[test]
-fn offset_committed_before_startup_is_replicated() {
-    let now = Instant::now();
-    let mut broker = Broker::new(0, 2, Settings::default());
-    let offsets = BTreeMap::from([("k".into(), 5)]);
-    broker.commit_offsets(offsets.clone(), now);
-    broker.start(1, now);
-    assert_eq!(
-        SingleBroker { broker, now }.take_batch_for(1).offsets,
-        offsets
-    );
-}
-
-/// `n1` learns a committed offset from `n0`. It must relay the offset to `n2` in its next heartbeat, but must not send
-/// the offset back to `n0`.
-#[test]
-fn offset_is_relayed_by_next_heartbeat_but_not_sent_back() {
-    for (node, is_relayed) in [(0, false), (2, true)] {
-        let mut n1 = SingleBroker::start(1, 3);
-        // Let 50 ms pass, during which both peers respond.
-        n1.run_until_proposal(50, &[0, 2]);
-        let offsets = BTreeMap::from([("k".into(), 5)]);
-        n1.receive(
-            0,
-            Batch {
-                offsets,
-                ..empty_batch(1)
-            },
-        );
-        assert!(n1.take_batch_for(node).offsets.is_empty());
-        let later_batches = n1.batches_sent_within(500, node);
-        let has_offset = |batch: &Batch| batch.offsets.get("k") == Some(&5);
-        assert_eq!(
-            later_batches.iter().any(has_offset),
-            is_relayed,
-            "to n{node}"
-        );
-    }
-}
 
 /// `n0` learns from lin-kv that `n1` is the new leader. `n1` then restarts and loses its data. Now `n2` is the only
 /// in-sync replica, so only `n2` can take over. `n0` must therefore send the new leadership record to `n2`.

@@ -11,6 +11,7 @@ use super::single_broker::{SingleBroker, empty_batch, first_incarnation_of};
 use crate::hardened::broker::Broker;
 use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::settings::Settings;
+use crate::hardened::wire::{Ack, Batch};
 
 #[test]
 fn healthy_cluster_makes_no_proposals() {
@@ -81,12 +82,73 @@ fn takeover_keeps_unreachable_replicas_if_too_few_others_remain() {
     assert_eq!(record.in_sync, [1, 0, 2].map(first_incarnation_of));
 }
 
-/// In a five-node cluster, `n0` reaches only `n1`, so the two form a minority. `n0` waits 4 s before it removes the
+#[test]
+fn two_of_five_nodes_never_go_on_alone() {
+    assert_eq!(
+        SingleBroker::start(0, 5).run_until_proposal(10_000, &[1]),
+        None
+    );
+}
+
+/// `n0` has heard from two incarnations of `n1`, and from no other node. They are not two replicas.
+#[test]
+fn restarted_follower_is_not_counted_twice() {
+    let mut n0 = SingleBroker::start(0, 5);
+    n0.receive(1, empty_batch(1));
+    assert_eq!(n0.run_until_proposal(5000, &[1]), None);
+    n0.receive(1, caught_up_batch(2));
+    assert_eq!(n0.run_until_proposal(200, &[]), None);
+}
+
+/// `n1` would be the first choice, but it has restarted and has not caught up.
+#[test]
+fn node_that_has_the_journal_replaces_a_restarted_follower() {
+    let mut n0 = SingleBroker::start(0, 5);
+    n0.receive(3, caught_up_batch(1));
+    n0.receive(1, empty_batch(2));
+    let record = n0.run_until_proposal(10, &[]).expect("n3 joins at once");
+    assert_eq!(record.in_sync, [0, 2, 3].map(first_incarnation_of));
+}
+
+/// Creates a batch that acknowledges the initial record and the empty journal of shard 0.
+fn caught_up_batch(incarnation: u64) -> Batch {
+    let ack = Ack {
+        version: 0,
+        epoch: 0,
+        position: 0,
+        committed: 0,
+        resend: false,
+    };
+    Batch {
+        acks: vec![(0, ack)],
+        ..empty_batch(incarnation)
+    }
+}
+
+/// `n1` and `n2` cannot reach each other. `n1` has taken over, and has had to keep `n2` in sync. `n2` must leave it
+/// time to find other followers.
+#[test]
+fn new_leader_is_not_deposed_at_once() {
+    let mut n2 = SingleBroker::start(2, 5);
+    assert_eq!(n2.run_until_proposal(3000, &[0, 3, 4]), None);
+    let new_record = n2.leadership().with_new_leader(
+        first_incarnation_of(1),
+        [1, 0, 2].map(first_incarnation_of).to_vec(),
+    );
+    n2.broker.adopt(0, new_record, n2.now);
+    assert_eq!(n2.run_until_proposal(900, &[0, 3, 4]), None);
+    assert!(n2.run_until_proposal(500, &[0, 3, 4]).is_some());
+}
+
+/// Two replicas are enough here. `n0` reaches only `n1`, so the two form a minority. `n0` waits 4 s before it removes the
 /// unreachable replica. This gives the other three nodes time to take over. Without the wait, the minority
 /// would keep the leadership, and the majority could not accept `send` requests.
 #[test]
 fn minority_waits_for_the_majority_to_act_first() {
     let mut n0 = SingleBroker::start(0, 5);
+    n0.broker
+        .set_min_in_sync(2)
+        .expect("there are three replicas");
     assert_eq!(n0.run_until_proposal(3500, &[1]), None);
     let record = n0
         .run_until_proposal(1000, &[1])
