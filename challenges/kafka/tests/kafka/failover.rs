@@ -1,8 +1,10 @@
 //! Tests whole clusters of `Variant::Failover`, the last step of `FAILOVER.md`.
 
+use std::ops::Range;
+
 use eddy_harness::history::Kind;
 use eddy_harness::nemesis::{Fault, Kill, Target};
-use eddy_harness::net::Latency;
+use eddy_harness::net::{EventKind, Latency};
 use eddy_harness::seed::Seed;
 use eddy_harness::simulation::{FaultKind, Run, Simulation, for_seeds, ms, secs};
 use eddy_harness::steering::Schedule;
@@ -20,6 +22,20 @@ fn three_nodes(seed: Seed) -> Simulation {
     Simulation::new(seed)
         .nodes(3, node)
         .latency(Latency::constant(ms(10)))
+}
+
+fn schedule(commands: &str) -> Schedule {
+    let node_names = ["n0", "n1", "n2", "n3", "n4"].map(str::to_owned);
+    Schedule::parse(commands, &node_names).unwrap()
+}
+
+/// Returns the bodies of the messages that were sent within `window`.
+fn bodies_sent(run: &Run, window: Range<Duration>) -> impl Iterator<Item = Value> {
+    run.journal()
+        .events()
+        .iter()
+        .filter(move |event| event.kind == EventKind::Send && window.contains(&event.time))
+        .map(|event| serde_json::from_str(&event.message.body).unwrap())
 }
 
 #[test]
@@ -70,13 +86,99 @@ fn sends_succeed_at_both_survivors_within_three_seconds_of_any_death() {
 #[test]
 fn follower_that_is_cut_off_does_not_depose_the_leader() {
     let commands = r#"{"at": 2, "do": "cut", "groups": [["n0", "n1"], ["n2"]]}"#;
-    let node_names = ["n0", "n1", "n2"].map(str::to_owned);
     for_seeds(1, |seed| {
         let run = three_nodes(seed)
-            .commands(Schedule::parse(commands, &node_names).unwrap())
+            .commands(schedule(commands))
             .run(load(3, 100.0).time_limit(secs(6)));
         run.assert_valid();
         assert_all_ok(&run, 3, &[0, 1], secs(1), secs(6));
+    });
+}
+
+#[test]
+fn follower_that_cannot_receive_is_not_sent_its_backlog() {
+    let commands = r#"{"at": 2, "do": "cut", "groups": [["n0", "n1"], ["n2"]], "one_way": true}"#;
+    for_seeds(1, |seed| {
+        let run = three_nodes(seed)
+            .commands(schedule(commands))
+            .record_all_messages()
+            .run(load(3, 100.0).time_limit(secs(8)));
+        run.assert_valid();
+        assert_all_ok(&run, 3, &[0, 1], secs(1), secs(8));
+        let longest_batch = bodies_sent(&run, secs(4)..secs(8))
+            .filter_map(|body| body["entries"].as_array().map(Vec::len))
+            .max()
+            .unwrap();
+        // Each of the six clients has at most one entry waiting.
+        assert!(longest_batch <= 6, "{longest_batch} entries");
+    });
+}
+
+#[test]
+fn cluster_without_a_quorum_keeps_its_leader_which_refuses_sends() {
+    let commands = r#"
+        {"at": 6, "do": "cut", "groups": [["n0"], ["n1"], ["n2"]]}
+        {"at": 7, "do": "request", "node": "n0", "body": {"type": "send", "key": "a", "msg": 1}}
+        {"at": 12, "do": "heal"}
+        {"at": 15, "do": "request", "node": "n0", "body": {"type": "send", "key": "a", "msg": 2}}
+    "#;
+    for_seeds(1, |seed| {
+        let run = three_nodes(seed)
+            .commands(schedule(commands))
+            .record_all_messages()
+            .run(load(3, 0.0).time_limit(secs(16)));
+        run.assert_valid();
+        let bodies: Vec<Value> = bodies_sent(&run, secs(6)..secs(12)).collect();
+        assert_eq!(bodies.iter().find(|body| body["type"] == "cas"), None);
+        let error = bodies.iter().find(|body| body["type"] == "error");
+        assert_eq!(error.unwrap()["code"], 11);
+    });
+}
+
+/// n0 has recently heard from two incarnations of n1, which would make three members of five.
+#[test]
+fn follower_that_restarts_counts_once_toward_the_quorum() {
+    let commands = r#"
+        {"at": 6, "do": "cut", "groups": [["n0", "n1"], ["n2", "n3", "n4"]]}
+        {"at": 6.1, "do": "request", "node": "n0", "body": {"type": "send", "key": "a", "msg": 1}}
+        {"at": 6.2, "do": "kill", "node": "n1"}
+        {"at": 6.25, "do": "restart", "node": "n1"}
+        {"at": 6.3, "do": "request", "node": "n1", "body": {"type": "poll", "offsets": {"a": 0}}}
+        {"at": 9, "do": "kill", "node": "n0"}
+        {"at": 9, "do": "kill", "node": "n1"}
+        {"at": 9, "do": "heal"}
+        {"at": 13, "do": "request", "node": "n2", "body": {"type": "send", "key": "a", "msg": 2}}
+    "#;
+    for_seeds(1, |seed| {
+        Simulation::new(seed)
+            .nodes(5, node)
+            .latency(Latency::constant(ms(1)))
+            .commands(schedule(commands))
+            .run(load(5, 0.0).time_limit(secs(15)))
+            .assert_valid();
+    });
+}
+
+#[test]
+fn committed_offset_survives_the_crash_of_the_leader_that_acknowledged_it() {
+    let commands = r#"
+        {"at": 6, "do": "request", "node": "n0", "body": {"type": "send", "key": "a", "msg": 1}}
+        {"at": 7, "do": "request", "node": "n0", "body": {"type": "commit_offsets", "offsets": {"a": 0}}}
+        {"at": 7.05, "do": "kill", "node": "n0"}
+        {"at": 7.1, "do": "restart", "node": "n0"}
+        {"at": 14, "do": "request", "node": "n0", "body": {"type": "list_committed_offsets", "keys": ["a"]}}
+    "#;
+    for_seeds(1, |seed| {
+        let run = three_nodes(seed)
+            .commands(schedule(commands))
+            .record_all_messages()
+            .run(load(3, 0.0).time_limit(secs(15)));
+        assert!(
+            bodies_sent(&run, secs(7)..ms(7050)).any(|body| body["type"] == "commit_offsets_ok")
+        );
+        let listing = bodies_sent(&run, secs(14)..secs(15))
+            .find(|body| body["type"] == "list_committed_offsets_ok");
+        assert_eq!(listing.unwrap()["offsets"], json!({"a": 0}));
     });
 }
 

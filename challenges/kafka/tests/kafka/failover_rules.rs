@@ -32,20 +32,23 @@ impl Cluster {
             loses_proposals: false,
             sent: Vec::new(),
         };
-        cluster.run_until(|it| it.record["epoch"] == 1);
+        cluster.run_until(|cluster| cluster.record["epoch"] == 1);
         for follower in followers {
             cluster.fetch(follower, 1, 0);
         }
-        cluster.run_until(|it| it.in_sync_count() == followers.len() + 1);
+        cluster.run_until(|cluster| cluster.in_sync_count() == followers.len() + 1);
         cluster.sent.clear();
         cluster
     }
 
-    /// Runs n0 for a millisecond, and answers its requests to lin-kv.
+    /// Runs n0 for a millisecond, and answers its probes and its requests to lin-kv.
     fn step(&mut self) {
         self.n0.run_for(Duration::from_millis(1));
-        while let Some(body) = self.n0.next_body() {
+        while let Some(line) = self.n0.next_line() {
+            let message: Value = serde_json::from_str(&line).unwrap();
+            let body = &message["body"];
             let mut reply = match body["type"].as_str().unwrap() {
+                "poll" => json!({"type": "poll_ok", "msgs": {}}),
                 "read" => json!({"type": "read_ok", "value": self.record}),
                 "cas" if self.loses_proposals => continue,
                 "cas" if self.record.is_null() || self.record == body["from"] => {
@@ -54,12 +57,12 @@ impl Cluster {
                 }
                 "cas" => json!({"type": "error", "code": 22}),
                 _ => {
-                    self.sent.push(body);
+                    self.sent.push(body.clone());
                     continue;
                 }
             };
             reply["in_reply_to"] = body["msg_id"].clone();
-            self.n0.send("lin-kv", reply);
+            self.n0.send(message["dest"].as_str().unwrap(), reply);
         }
     }
 
@@ -106,7 +109,7 @@ impl Cluster {
         self.record["version"] = json!(10);
         self.record["epoch"] = json!(2);
         self.record["leader"] = member("n1");
-        self.run_until(|it| it.last("fetch").is_some());
+        self.run_until(|cluster| cluster.last("fetch").is_some());
     }
 
     fn last(&self, kind: &str) -> Option<&Value> {
@@ -127,7 +130,7 @@ fn follower_joins_only_once_it_has_all_committed_entries() {
     cluster.run_for_ms(200);
     assert_eq!(cluster.in_sync_count(), 2);
     cluster.fetch("n2", 1, 1);
-    cluster.run_until(|it| it.in_sync_count() == 3);
+    cluster.run_until(|cluster| cluster.in_sync_count() == 3);
 }
 
 #[test]
@@ -144,7 +147,7 @@ fn leader_commits_nothing_until_it_knows_whether_a_follower_has_joined() {
 
     cluster.loses_proposals = false;
     cluster.fetch("n2", 1, 1);
-    cluster.run_until(|it| it.last("send_ok").is_some());
+    cluster.run_until(|cluster| cluster.last("send_ok").is_some());
 }
 
 /// Otherwise, a late duplicate of the request that added n2 would add it again.
@@ -156,7 +159,7 @@ fn record_does_not_repeat_after_a_follower_joins_and_is_dropped() {
     cluster.run_for_ms(500);
     assert_eq!(cluster.in_sync_count(), 3);
     cluster.fetch("n1", 1, 0);
-    cluster.run_until(|it| it.record["in_sync"] == before["in_sync"]);
+    cluster.run_until(|cluster| cluster.record["in_sync"] == before["in_sync"]);
     assert_ne!(cluster.record, before);
 }
 
@@ -176,7 +179,7 @@ fn deposed_leader_refuses_appends_and_fetches() {
 fn fetch_from_another_epoch_acknowledges_nothing_and_gets_a_new_tail() {
     let mut cluster = Cluster::with_in_sync_followers(&["n1"]);
     cluster.depose_n0();
-    cluster.run_until(|it| it.record["epoch"] == 3);
+    cluster.run_until(|cluster| cluster.record["epoch"] == 3);
     cluster.send(7);
     cluster.fetch("n1", 2, 1);
     assert_eq!(cluster.last("fetch_ok").unwrap()["from"], 0);
@@ -200,7 +203,7 @@ fn leader_forgets_the_acknowledgements_of_its_earlier_epoch() {
         "high_water_mark": 0,
     });
     cluster.n0.send("n1", empty_journal);
-    cluster.run_until(|it| it.record["epoch"] == 3);
+    cluster.run_until(|cluster| cluster.record["epoch"] == 3);
 
     cluster.send(8);
     cluster.fetch("n1", 3, 1);
@@ -215,7 +218,7 @@ fn tail_is_kept_until_a_batch_replaces_it() {
     let mut cluster = Cluster::with_in_sync_followers(&["n1", "n2"]);
     cluster.send(7);
     cluster.depose_n0();
-    cluster.run_until(|it| it.record["epoch"] == 3);
+    cluster.run_until(|cluster| cluster.record["epoch"] == 3);
     cluster.fetch("n2", 1, 0);
     assert_eq!(cluster.last("fetch_ok").unwrap()["entries"][0]["msg"], 7);
 }

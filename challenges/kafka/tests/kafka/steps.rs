@@ -2,6 +2,7 @@
 //! one strategy (a `Variant`) for implementing the logs.
 
 use std::collections::BTreeSet;
+use std::iter;
 use std::time::Duration;
 
 use eddy_harness::check::log::ErrorType;
@@ -14,6 +15,7 @@ use eddy_harness::steering::Schedule;
 use glomers::{AnyNode, Context};
 use kafka::{Strategy, Variant};
 use serde_json::{Value, json};
+use test_support::controlled_node::ControlledNode;
 
 use super::{analysis, load, requests};
 
@@ -141,6 +143,33 @@ fn poll_omits_keys_without_messages() {
             .map(|event| serde_json::from_str::<Value>(&event.message.body).unwrap())
             .find(|body| body["type"] == "poll_ok");
         assert_eq!(reply.unwrap()["msgs"], json!({}), "{step:?}");
+    }
+}
+
+#[test]
+fn message_with_an_integer_beyond_64_bits_is_refused() {
+    let steps = [
+        Variant::Simple,
+        Variant::Synchronous,
+        Variant::Isr,
+        Variant::Takeover,
+        Variant::Incarnations,
+        Variant::Failover,
+    ];
+    let cases = [
+        ("1180591620717411303425", true),
+        (r#"{"ids": [-9223372036854775809]}"#, true),
+        ("[18446744073709551615, -9223372036854775808, 0.5]", false),
+    ];
+    for step in steps {
+        for (msg, is_refused) in cases {
+            let make_node = move |cx: &Context| step.node(cx);
+            let mut node = ControlledNode::start("n0", &["n0"], make_node).unwrap();
+            let body = format!(r#"{{"type": "send", "msg_id": 1, "key": "a", "msg": {msg}}}"#);
+            node.deliver(format!(r#"{{"src": "c1", "dest": "n0", "body": {body}}}"#));
+            let has_refused = iter::from_fn(|| node.next_body()).any(|body| body["code"] == 12);
+            assert_eq!(has_refused, is_refused, "{step:?}: {msg}");
+        }
     }
 }
 

@@ -81,7 +81,10 @@ impl Node for MyNode {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         match request {
-            Request::Send { key, msg } => self.submit(Entry::Send { key, msg }, cx).await,
+            Request::Send { key, msg } => {
+                refuse_huge_numbers(&msg)?;
+                self.submit(Entry::Send { key, msg }, cx).await
+            }
             Request::Poll { offsets } => Ok(Reply::PollOk {
                 msgs: self.replica.borrow().logs.poll(offsets),
             }),
@@ -320,5 +323,19 @@ impl Logs {
         keys.into_iter()
             .filter_map(|key| self.committed.get(&key).map(|&offset| (key, offset)))
             .collect()
+    }
+}
+
+/// Fails if a message may have lost digits, because an integer beyond 64 bits is parsed as a float.
+fn refuse_huge_numbers(msg: &Value) -> Result<()> {
+    match msg {
+        Value::Array(items) => items.iter().try_for_each(refuse_huge_numbers),
+        Value::Object(fields) => fields.values().try_for_each(refuse_huge_numbers),
+        _ => match msg.as_f64() {
+            Some(float) if msg.is_f64() && float.abs() >= 2_f64.powi(63) => {
+                Err(Error::malformed_request("a number is too large to store"))
+            }
+            _ => Ok(()),
+        },
     }
 }

@@ -13,8 +13,13 @@ const HEARTBEAT: Duration = Duration::from_millis(100);
 /// How long a follower waits for a batch. It must exceed a heartbeat plus a round trip.
 const FETCH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long the leader waits for a silent follower. That leaves time to retry one lost fetch.
+/// How long the leader waits for a silent follower. On a fast network, that allows one retry.
 const DROP_AFTER: Duration = Duration::from_millis(750);
+
+/// A request that changes nothing. Its small reply proves that messages pass in both directions.
+const PROBE: Request = Request::Poll {
+    offsets: Offsets::new(),
+};
 
 type Key = String;
 type Offset = u64;
@@ -88,7 +93,10 @@ impl Node for MyNode {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         match request {
-            Request::Send { key, msg } => self.submit(Entry::Send { key, msg }, cx).await,
+            Request::Send { key, msg } => {
+                refuse_huge_numbers(&msg)?;
+                self.submit(Entry::Send { key, msg }, cx).await
+            }
             Request::Poll { offsets } => Ok(Reply::PollOk {
                 msgs: self.replica.borrow().logs.poll(offsets),
             }),
@@ -166,26 +174,34 @@ impl MyNode {
 
     /// Leads for one heartbeat.
     async fn lead(&self, cx: &Context) {
-        self.review_in_sync(cx);
+        self.review_in_sync();
         self.batch_due.notify_waiters();
         cx.sleep(HEARTBEAT).await;
     }
 
     /// Drops the followers that have fallen silent, and adds those that have caught up.
-    fn review_in_sync(&self, cx: &Context) {
+    fn review_in_sync(&self) {
         let mut replica = self.replica.borrow_mut();
         let in_sync = replica.keeping_up();
-        if in_sync.len() > cx.nodes().len() / 2 {
+        if replica.is_quorum(&in_sync) {
             replica.in_sync = in_sync;
             replica.raise_high_water_mark();
         }
     }
 
-    /// Fetches one batch, and pauses if that fails.
+    /// Fetches batches until a request fails, and then pauses.
     async fn follow(&self, cx: &Context) {
-        if self.fetch(cx).await.is_err() {
-            cx.sleep(HEARTBEAT).await;
+        if self.reaches_leader(cx).await {
+            while self.fetch(cx).await.is_ok() {}
         }
+        cx.sleep(HEARTBEAT).await;
+    }
+
+    /// Returns whether the leader's node answers a probe.
+    async fn reaches_leader(&self, cx: &Context) -> bool {
+        let leader = self.leader(cx);
+        let probe = cx.call_within::<Value>(FETCH_TIMEOUT, &leader, &PROBE);
+        probe.await.is_ok()
     }
 
     /// Asks the leader for the entries that this node lacks, and stores them.
@@ -202,6 +218,8 @@ impl MyNode {
 #[derive(Default)]
 struct Replica {
     me: Member,
+    /// The size of a majority of the nodes.
+    quorum: usize,
     is_first_node: bool,
     /// On the leader, the members that must have an entry before it is committed.
     in_sync: BTreeSet<Member>,
@@ -222,6 +240,7 @@ impl Replica {
                 node: cx.id().into(),
             },
             is_first_node: cx.id() == &*cx.nodes()[0],
+            quorum: cx.nodes().len() / 2 + 1,
             ..Replica::default()
         }
     }
@@ -281,7 +300,9 @@ impl Replica {
         if *member == self.me {
             return self.journal.len();
         }
-        self.progress.get(member).map_or(0, |it| it.length)
+        self.progress
+            .get(member)
+            .map_or(0, |progress| progress.length)
     }
 
     /// Returns the leader, and the followers that are fetching and have all committed entries.
@@ -293,6 +314,10 @@ impl Replica {
             .map(|(follower, _)| follower.clone())
             .chain([self.me.clone()])
             .collect()
+    }
+
+    fn is_quorum(&self, members: &BTreeSet<Member>) -> bool {
+        members.len() >= self.quorum
     }
 
     /// Applies the newly committed entries, and answers the requests that wait for them.
@@ -367,5 +392,19 @@ impl Logs {
         keys.into_iter()
             .filter_map(|key| self.committed.get(&key).map(|&offset| (key, offset)))
             .collect()
+    }
+}
+
+/// Fails if a message may have lost digits, because an integer beyond 64 bits is parsed as a float.
+fn refuse_huge_numbers(msg: &Value) -> Result<()> {
+    match msg {
+        Value::Array(items) => items.iter().try_for_each(refuse_huge_numbers),
+        Value::Object(fields) => fields.values().try_for_each(refuse_huge_numbers),
+        _ => match msg.as_f64() {
+            Some(float) if msg.is_f64() && float.abs() >= 2_f64.powi(63) => {
+                Err(Error::malformed_request("a number is too large to store"))
+            }
+            _ => Ok(()),
+        },
     }
 }

@@ -13,7 +13,7 @@ const HEARTBEAT: Duration = Duration::from_millis(100);
 /// How long a follower waits for a batch. It must exceed a heartbeat plus a round trip.
 const FETCH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long the leader waits for a silent follower. That leaves time to retry one lost fetch.
+/// How long the leader waits for a silent follower. On a fast network, that allows one retry.
 const DROP_AFTER: Duration = Duration::from_millis(750);
 
 /// How long a follower waits for a silent leader. It exceeds `DROP_AFTER`, so that a follower that
@@ -22,6 +22,11 @@ const TAKE_OVER_AFTER: Duration = Duration::from_secs(1);
 
 /// The key of the leadership record in lin-kv.
 const RECORD_KEY: &str = "leadership";
+
+/// A request that changes nothing. Its small reply proves that messages pass in both directions.
+const PROBE: Request = Request::Poll {
+    offsets: Offsets::new(),
+};
 
 type Key = String;
 type Offset = u64;
@@ -107,7 +112,10 @@ impl Node for MyNode {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         match request {
-            Request::Send { key, msg } => self.submit(Entry::Send { key, msg }, cx).await,
+            Request::Send { key, msg } => {
+                refuse_huge_numbers(&msg)?;
+                self.submit(Entry::Send { key, msg }, cx).await
+            }
             Request::Poll { offsets } => Ok(Reply::PollOk {
                 msgs: self.replica.borrow().logs.poll(offsets),
             }),
@@ -201,8 +209,7 @@ impl MyNode {
     async fn review_in_sync(&self, cx: &Context) {
         let record = self.record();
         let in_sync = self.replica.borrow().keeping_up();
-        let is_quorum = in_sync.len() > cx.nodes().len() / 2;
-        if !is_quorum {
+        if !self.replica.borrow().is_quorum(&in_sync) {
             // The followers may be silent because they have a new leader.
             self.refresh(cx).await;
         } else if in_sync != record.in_sync {
@@ -217,15 +224,42 @@ impl MyNode {
         let mut heard_at = Instant::now();
         while self.record().leader == leader {
             if heard_at.elapsed() > TAKE_OVER_AFTER {
-                return self.take_over(cx).await;
+                if self.reaches_quorum(cx).await {
+                    self.take_over(cx).await;
+                }
+                return;
             }
-            if leader.is_some() && self.fetch(cx).await.is_ok() {
-                heard_at = Instant::now();
-            } else {
-                cx.sleep(HEARTBEAT).await;
-                self.refresh(cx).await;
+            if leader.is_some() && self.reaches_leader(cx).await {
+                while self.fetch(cx).await.is_ok() {
+                    heard_at = Instant::now();
+                }
+            }
+            cx.sleep(HEARTBEAT).await;
+            self.refresh(cx).await;
+        }
+    }
+
+    /// Returns whether the leader's node answers a probe.
+    async fn reaches_leader(&self, cx: &Context) -> bool {
+        let leader = self.leader(cx);
+        let probe = cx.call_within::<Value>(FETCH_TIMEOUT, &leader, &PROBE);
+        probe.await.is_ok()
+    }
+
+    /// Returns whether this node and the peers that answer a probe are a quorum.
+    async fn reaches_quorum(&self, cx: &Context) -> bool {
+        let probes: Vec<_> = cx
+            .peers()
+            .iter()
+            .map(|peer| cx.call_within::<Value>(FETCH_TIMEOUT, peer, &PROBE))
+            .collect();
+        let mut reached = 1;
+        for probe in probes {
+            if probe.await.is_ok() {
+                reached += 1;
             }
         }
+        reached >= self.replica.borrow().quorum
     }
 
     /// Asks the leader for the entries that this node lacks, and stores them.
@@ -282,6 +316,8 @@ impl MyNode {
 #[derive(Default)]
 struct Replica {
     me: Member,
+    /// The size of a majority of the nodes.
+    quorum: usize,
     /// The leadership record as this node last saw it.
     record: Leadership,
     /// Whether this node is waiting for the outcome of a compare-and-set.
@@ -303,6 +339,7 @@ impl Replica {
                 node: cx.id().into(),
                 incarnation: cx.rng().random(),
             },
+            quorum: cx.nodes().len() / 2 + 1,
             ..Replica::default()
         }
     }
@@ -363,7 +400,9 @@ impl Replica {
         if *member == self.me {
             return self.journal.len();
         }
-        self.progress.get(member).map_or(0, |it| it.length)
+        self.progress
+            .get(member)
+            .map_or(0, |progress| progress.length)
     }
 
     /// Returns the leader, and the followers that are fetching and have all committed entries.
@@ -375,6 +414,12 @@ impl Replica {
             .map(|(follower, _)| follower.clone())
             .chain([self.me.clone()])
             .collect()
+    }
+
+    /// Counts nodes, because two incarnations of one node are not two replicas.
+    fn is_quorum(&self, members: &BTreeSet<Member>) -> bool {
+        let nodes: BTreeSet<&String> = members.iter().map(|member| &member.node).collect();
+        nodes.len() >= self.quorum
     }
 
     /// Applies the newly committed entries, and answers the requests that wait for them.
@@ -457,5 +502,19 @@ impl Logs {
         keys.into_iter()
             .filter_map(|key| self.committed.get(&key).map(|&offset| (key, offset)))
             .collect()
+    }
+}
+
+/// Fails if a message may have lost digits, because an integer beyond 64 bits is parsed as a float.
+fn refuse_huge_numbers(msg: &Value) -> Result<()> {
+    match msg {
+        Value::Array(items) => items.iter().try_for_each(refuse_huge_numbers),
+        Value::Object(fields) => fields.values().try_for_each(refuse_huge_numbers),
+        _ => match msg.as_f64() {
+            Some(float) if msg.is_f64() && float.abs() >= 2_f64.powi(63) => {
+                Err(Error::malformed_request("a number is too large to store"))
+            }
+            _ => Ok(()),
+        },
     }
 }
