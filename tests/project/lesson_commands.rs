@@ -3,11 +3,11 @@
 //! A command's comment starts with its result: an assessment (`solved`, `not solved` or `inconclusive`) or, where only
 //! the checker tells two steps apart, a verdict (`valid` or `invalid`). It ends with `needs Eddy` if Maelstrom cannot
 //! run the test, or would not see the failure. A lesson whose workload only Eddy has says that once instead.
+//!
+//! `LESSON=broadcast` runs only the commands of one challenge.
 
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::process;
-use std::thread;
+use std::{env, fs, process, thread};
 
 use eddy_harness::skip::skipped;
 use serde_json::Value;
@@ -237,6 +237,9 @@ fn run_pages(test: &str, select: fn(&[Step]) -> Vec<(&Command, String)>) {
         let run_page = |(number, steps): (usize, Vec<Step>)| {
             scope.spawn(move || {
                 let (challenge, _) = steps[0].title.split_once(':').unwrap();
+                if env::var("LESSON").is_ok_and(|lesson| lesson != challenge) {
+                    return Vec::new();
+                }
                 let mut reader = Reader {
                     name: format!("{test}-{number}-{challenge}"),
                     build: None,
@@ -301,7 +304,7 @@ fn test_that_maelstrom_cannot_run_is_marked() {
 /// Only the first seed runs, so a command has to reject a step with that seed.
 #[test]
 #[ignore = "compiles and simulates most steps of every lesson"]
-fn test_of_each_fix_rejects_the_step_before_and_accepts_the_step() {
+fn test_of_each_fix_rejects_the_step_before_and_accepts_the_step_for_release() {
     run_pages("fixes", |steps| {
         let fixes = steps
             .iter()

@@ -82,7 +82,8 @@ fn solution_reply(challenge: &str, requests: &[Value]) -> Value {
 
 /// `lesson_commands` runs the one-file solutions that fix a failure. These only lower the cost.
 #[test]
-fn lesson_followed_to_its_one_file_solution_runs_in_the_starter() {
+#[ignore = "compiles six solutions a second time"]
+fn lesson_followed_to_its_one_file_solution_runs_in_the_starter_for_release() {
     let requests = [
         json!({"type": "broadcast", "message": 7}),
         json!({"type": "read"}),

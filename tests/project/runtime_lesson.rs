@@ -94,7 +94,7 @@ fn each_step_fails_a_challenge_and_then_passes_it() {
 
 #[test]
 #[ignore = "compiles and simulates every step"]
-fn each_test_of_the_runtime_lesson_gives_the_result_in_its_comment() {
+fn each_test_of_the_runtime_lesson_gives_the_result_in_its_comment_for_release() {
     if !can_simulate() {
         return skipped("the lessons' commands need ptrace on Linux");
     }

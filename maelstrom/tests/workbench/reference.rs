@@ -159,14 +159,14 @@ fn reference_programs() -> Vec<Program> {
     lists.into_iter().flatten().collect()
 }
 
-/// The challenges with many operations or large messages. Simulating all of their steps would make `make ci` too slow.
-/// For these challenges, `make ci` simulates only two steps: the hardened solution and the one-file solution
+/// The challenges with many operations or large messages. Simulating all of their steps would make `make verify` too
+/// slow. For these challenges, it simulates only two steps: the hardened solution and the one-file solution
 /// (`--strategy simple`).
 const LARGE_CHALLENGES: [&str; 6] = ["2", "5b", "6b", "6c", "lin-kv-partition", "txn-list-append"];
 
 #[test]
 #[ignore = "regenerates stored results"]
-fn first_seed_matches_the_reference_results() {
+fn first_seed_matches_the_reference_results_for_release() {
     let expected: Vec<Reference> =
         serde_json::from_str(include_str!("../../reference.json")).unwrap();
     let programs = reference_programs();
