@@ -68,6 +68,7 @@ impl QueryState {
         let deficit = self.query.deficit(node).ok_or_else(|| {
             EarlyEnd::unsupported("the workload's query has no deficit for a reply")
         })?;
+        wait.has_seen_missing_data |= deficit > 0;
         let is_new_minimum = self
             .lowest_deficit
             .get(&node)
@@ -112,6 +113,7 @@ impl RecoveryCheck<'_, '_> {
             states.retain(|state| !self.pending_nodes(state).is_empty());
             let now = self.runner.now();
             if states.is_empty() {
+                timing.is_first_round |= wait.was_only_impatient(timing.duration);
                 return Ok(WaitOutcome::Succeeded(timing));
             }
             if let Some(stall_time) = wait.stalled_for(now) {

@@ -115,6 +115,7 @@ pub(super) struct SuccessTiming {
     pub round_started_at: Duration,
     /// The latency of the slowest request in that round.
     pub duration: Duration,
+    /// Whether no earlier round showed that the cluster had not recovered.
     pub is_first_round: bool,
 }
 
@@ -184,7 +185,10 @@ pub(super) struct Wait {
     stall_timeout: Duration,
     request_timeout: Duration,
     attempts: Vec<Attempt>,
+    first_late_reply_at: Option<Duration>,
     last_late_reply_at: Option<Duration>,
+    /// Whether a reply has lacked acknowledged data.
+    pub has_seen_missing_data: bool,
 }
 
 impl Wait {
@@ -208,6 +212,20 @@ impl Wait {
             has_reply: result.reply.is_some(),
             is_served,
         });
+    }
+
+    /// Returns whether the earlier rounds failed only because their timeout was shorter than the cluster's usual latency.
+    /// Such rounds do not show that the cluster was still recovering. `latency` is that of the round that succeeded.
+    pub fn was_only_impatient(&self, latency: Duration) -> bool {
+        let has_refusal = self
+            .attempts
+            .iter()
+            .any(|attempt| attempt.has_reply && !attempt.is_served);
+        // The check notices a late reply only at the end of a later round.
+        let deadline = self.started_at + 2 * latency + MIN_REQUEST_TIMEOUT;
+        !has_refusal
+            && !self.has_seen_missing_data
+            && self.first_late_reply_at.is_some_and(|at| at <= deadline)
     }
 
     /// Returns whether a node served a request in the second half of the stall.
@@ -257,6 +275,9 @@ impl Wait {
     /// backlog from before this wait, or if a longer timeout may help. Both can happen only so often, so late replies
     /// cannot keep a wait alive.
     fn record_late_reply(&mut self, timed_out_at: Duration, now: Duration) {
+        if timed_out_at > self.started_at {
+            self.first_late_reply_at.get_or_insert(now);
+        }
         self.last_late_reply_at = Some(now);
         if timed_out_at <= self.started_at || self.request_timeout < MAX_REQUEST_TIMEOUT {
             self.record_progress(now);
@@ -292,7 +313,9 @@ impl RecoveryCheck<'_, '_> {
             stall_timeout,
             request_timeout: MIN_REQUEST_TIMEOUT.max(self.plan.latency.mean() * 10),
             attempts: Vec::new(),
+            first_late_reply_at: None,
             last_late_reply_at: None,
+            has_seen_missing_data: false,
         }
     }
 
