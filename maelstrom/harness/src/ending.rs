@@ -18,6 +18,10 @@ use crate::warning::{RecoveryObservation, Warning, WarningKind, Weight};
 /// that some type of operation never succeeded, and `empty-transaction-graph` means that no `kafka` send succeeded.
 const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-graph"];
 
+/// A search is inconclusive if fewer than one in this many runs has a verdict.
+#[doc(hidden)]
+pub const MAX_RUNS_PER_VERDICT: usize = 4;
+
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
@@ -58,7 +62,8 @@ pub enum Ending {
     NotSimulated,
     /// The harness could not complete the run.
     HarnessError,
-    /// Too few requests of a swarm run succeeded. Its faults can cause that in a correct cluster.
+    /// Too few requests of a swarm run succeeded for a verdict, or for an aimed crash. Its faults can cause that in a
+    /// correct cluster.
     UnservedInSwarm,
     /// Maelstrom's checker crashes on a history that Eddy's checker accepts.
     CheckerCrash,
@@ -101,12 +106,20 @@ pub struct Observations<'a> {
 impl Ending {
     /// Returns how a checked run ended, outside a swarm and without `--deny-warnings`.
     pub fn of(results: &Results, warnings: &[Warning]) -> Ending {
+        Ending::of_checked_run(results, warnings, false)
+    }
+
+    pub(crate) fn of_checked_run(
+        results: &Results,
+        warnings: &[Warning],
+        is_swarm_run: bool,
+    ) -> Ending {
         let observations = Observations {
             verdict: results.verdict(),
             failures: &results.failures(),
             warnings,
             recovery: results.recovery_observation(),
-            is_swarm_run: false,
+            is_swarm_run,
             is_valid_in_eddy: false,
             has_denied_warnings: false,
         };
@@ -205,6 +218,7 @@ impl Observations<'_> {
             Verdict::Valid if self.has_denied_warnings => Ending::DeniedWarning,
             Verdict::Valid if self.has_warning(WarningKind::BuildToolOutput) => Ending::BuildTool,
             _ if self.has_suspicion() => Ending::Unconfirmed,
+            _ if self.has_warning(WarningKind::NoAimedCrash) => Ending::UnservedInSwarm,
             Verdict::Valid if self.recovery == RecoveryObservation::Worked => Ending::Worked,
             Verdict::Valid => Ending::ValidHistory,
             Verdict::Unknown if self.is_valid_in_eddy => Ending::CheckerCrash,

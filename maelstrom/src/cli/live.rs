@@ -211,6 +211,7 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         "junit",
         "seeds",
         "swarm",
+        "crashes",
         "preempt",
         "require_failover",
         "shrunk",
@@ -252,6 +253,9 @@ fn reject_unsupported_options(
     config: &TestConfig,
     reporting: &Reporting,
 ) -> Result<(), &'static str> {
+    if config.crashes.is_some() {
+        return Err("--crashes is an option of eddy test, not of eddy live");
+    }
     if config.seeds.is_some() || config.swarm || config.shrunk.is_some() || config.vary {
         return Err(
             "--seeds, --swarm, --shrunk and --vary are options of eddy test, not of eddy live",

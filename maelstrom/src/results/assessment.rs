@@ -6,17 +6,13 @@
 
 use std::slice;
 
-use eddy_harness::ending::Conclusion;
+use eddy_harness::ending::{Conclusion, MAX_RUNS_PER_VERDICT};
 use eddy_harness::text::counted;
 use eddy_harness::warning::WarningKind;
 
 use super::targets::missed_targets;
 use super::{MachineLoad, Metric, RunResult};
 use crate::suite::Suite;
-
-/// The assessment is inconclusive if fewer than one in four runs has a verdict. This matters for a swarm (a search over
-/// many randomized runs), in which some runs may end without a verdict.
-const MAX_RUNS_PER_VERDICT: usize = 4;
 
 /// The conclusion that a set of runs supports about a program.
 #[derive(Clone, Debug, PartialEq, Eq)]

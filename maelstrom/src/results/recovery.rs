@@ -75,6 +75,9 @@ impl RunResult {
                 "An anomaly, but no verdict because Maelstrom's checker crashes on this run",
                 explanation,
             ),
+            Ending::UnservedInSwarm if self.verdict() == Some(Verdict::Valid) => {
+                ("Not counted", evidence(WarningKind::NoAimedCrash))
+            }
             Ending::Anomaly | Ending::Unserved | Ending::UnservedInSwarm => match self.verdict() {
                 Some(Verdict::Unknown) => ("Unknown verdict", explanation),
                 _ => ("Invalid", explanation),

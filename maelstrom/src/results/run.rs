@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use eddy_harness::ending::{self, Conclusion, Ending, Observations};
 use eddy_harness::host::{Hang, Interrupted};
+use eddy_harness::nemesis::count_aimed_crashes;
 use eddy_harness::phases::Recovery;
 use eddy_harness::text::cut_off;
 use eddy_harness::warning::{RecoveryObservation, Warning, WarningKind};
@@ -72,6 +73,8 @@ pub struct RunResult {
     pub is_valid_in_eddy: bool,
     /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
+    /// The number of crashes that were aimed at a write.
+    pub aimed_crashes: usize,
     /// The number of failed operations that are correct answers of a key-value store; see [`count_mismatches`].
     pub mismatches: usize,
     /// How many requests the nodes refused.
@@ -121,6 +124,7 @@ impl RunResult {
             breach: breach.cloned(),
             is_valid_in_eddy: is_valid_in_eddy(&edn),
             recovery_observation: results.recovery_observation(),
+            aimed_crashes: count_aimed_crashes(history),
             mismatches: count_mismatches(history),
             refusals: Refusals::count(history),
             explanation: results.explanation(),

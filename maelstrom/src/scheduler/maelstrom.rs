@@ -276,6 +276,7 @@ pub(super) fn unsupported_feature(
 /// Returns an error message if the test uses an option that only Eddy supports. Only the first such option is reported.
 pub(super) fn unsupported_option(options: &TestConfig) -> Option<String> {
     let eddy_only_options = [
+        ("--crashes", options.crashes.is_some()),
         ("--swarm", options.swarm),
         ("--seed", options.seed.is_some()),
         ("--label", options.label.is_some()),

@@ -72,6 +72,7 @@ impl Task {
             nodes: suite_spec.settings.nodes.len(),
             faults: [suite_spec.config.faults(), extra_faults].concat(),
             must_tolerate_partitions,
+            crashes: overrides.crashes,
         };
         let mut strategies = requirements.rotation();
         // A token of `--shrunk` describes the run of one seed, and may not fit the clusters of the other strategies.
@@ -93,6 +94,7 @@ impl Task {
         // user's rate and time limit may be too low to reach a verdict.
         let control = resolve(TestConfig {
             swarm: false,
+            crashes: None,
             shrunk: None,
             ..requirements
                 .config(Strategy::NoFaults)
@@ -134,6 +136,7 @@ impl Strategies {
     pub fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
         let (strategy, mut spec) = select_for_seed(&self.rotation, seed).clone();
         spec.config.preempt |= spec.config.simulate
+            && strategy != Strategy::Crashes
             && (strategy == Strategy::HighLoad || seed.0.is_multiple_of(PREEMPTION_SEED_INTERVAL));
         (strategy, spec)
     }

@@ -6,8 +6,9 @@
 //! | adversary | attacks the node that is in charge | bugs that need several events in a row |
 //! | random faults | enables a random subset of the faults, at random times | missing retries, wrong timeouts, and bugs of any kind of operation |
 //! | high load | sends many requests to few nodes, without faults | races between the handlers of one node |
+//! | crashes | crashes the nodes that hold a write; `--crashes` gives it every seed | acknowledged writes that are not durable |
 //!
-//! In simulation, a high load always runs with preemption, and so does every fourth seed of the others. Clusters have
+//! In simulation, a high load always runs with preemption, and so does every fourth seed of the first two. Clusters have
 //! up to 5 nodes, 12 for broadcast and g-set, and 16 for unique IDs, or as many as the official test if that is more. A
 //! single-node challenge keeps its one node. Workloads whose solutions usually have a leader give most of their seeds
 //! to the adversary, unless their test has no partitions.
@@ -29,6 +30,10 @@ const UNRELIABLE_NETWORK_FAULTS: [&str; 4] = ["partition", "one-way", "loss", "d
 /// The fault that every solution must survive. No challenge promises that messages arrive promptly or in order.
 const SLOW_NETWORK_FAULT: &str = "delay";
 
+/// The length of a run with `--crashes`, which has room for about three rounds. The first round is the most useful,
+/// because it chooses the nodes that may crash, so longer runs would find less in the same time.
+const CRASH_RUN_SECONDS: u32 = 15;
+
 /// A way of searching for bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Strategy {
@@ -40,6 +45,8 @@ pub enum Strategy {
     RandomFaults,
     /// Sends many concurrent requests, without faults. Finds race conditions within a node.
     HighLoad,
+    /// Aims a limited number of crashes at the nodes that hold a write.
+    Crashes,
     /// Injects no faults. If another strategy's run is inconclusive, a run without faults shows whether the cluster
     /// works at all.
     NoFaults,
@@ -51,6 +58,7 @@ impl Strategy {
             Strategy::Adversary => "adversary",
             Strategy::RandomFaults => "random faults",
             Strategy::HighLoad => "high load",
+            Strategy::Crashes => "crashes",
             Strategy::NoFaults => "no faults",
         }
     }
@@ -67,12 +75,17 @@ pub struct Requirements {
     /// Whether the solution must tolerate partitions, even if `faults` does not include them. For example, challenge 3d
     /// has no partitions, but it builds on 3c, which does.
     pub must_tolerate_partitions: bool,
+    /// How many different nodes may crash, if the search is for lost writes.
+    pub crashes: Option<u64>,
 }
 
 impl Requirements {
     /// Returns the sequence of strategies that successive seeds cycle through.
     pub fn rotation(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
+        if self.crashes.is_some() {
+            return &[Strategy::Crashes];
+        }
         let scale = self.scale;
         // Every fourth seed also enables `--preempt`, which pauses threads at random. Each sequence has an odd length,
         // so those seeds fall on every position in turn, and every strategy gets some of them.
@@ -94,10 +107,10 @@ impl Requirements {
     /// run samples its own values up to those bounds.
     pub fn config(&self, strategy: Strategy) -> TestConfig {
         let scale = self.scale;
-        let nodes = if self.nodes == 1 {
-            1
-        } else {
-            self.nodes.max(scale.nodes_max)
+        let nodes = match self.crashes {
+            _ if self.nodes == 1 => 1,
+            Some(crashes) => 2 * crashes as usize + 1,
+            None => self.nodes.max(scale.nodes_max),
         };
         let build_config = |nodes: usize, clients: usize, rate: u32, seconds: u32| TestConfig {
             node_count: Some(nodes as u64),
@@ -121,6 +134,7 @@ impl Requirements {
                 build_config(nodes, 2, rate / 2, 2 * seconds)
             }
             Strategy::Adversary => build_config(nodes, 2, rate / 2, seconds),
+            Strategy::Crashes => build_config(nodes, 2, rate / 2, CRASH_RUN_SECONDS),
             Strategy::RandomFaults => build_config(nodes, 4, rate, seconds),
             // A cluster with a leader gets 3 s instead of 1 s, because the initial election uses up part of the time.
             Strategy::HighLoad if scale.has_leader => {
@@ -133,7 +147,7 @@ impl Requirements {
 
     fn fault_names(&self, strategy: Strategy) -> Vec<String> {
         let strategy_faults: &[&str] = match strategy {
-            Strategy::HighLoad | Strategy::NoFaults => return Vec::new(),
+            Strategy::HighLoad | Strategy::Crashes | Strategy::NoFaults => return Vec::new(),
             Strategy::Adversary => &[Adversary::NAME],
             Strategy::RandomFaults if self.may_lose_messages() => &UNRELIABLE_NETWORK_FAULTS,
             Strategy::RandomFaults => &[SLOW_NETWORK_FAULT],
@@ -181,6 +195,7 @@ mod tests {
             nodes: 5,
             faults: requested.iter().map(ToString::to_string).collect(),
             must_tolerate_partitions,
+            crashes: None,
         };
         let lists: BTreeSet<String> = requirements
             .rotation()

@@ -90,7 +90,7 @@ impl TestConfig {
         });
         let flags = [
             ("--simulate", self.simulate),
-            ("--swarm", self.swarm),
+            ("--swarm", self.swarm && self.crashes.is_none()),
             ("--preempt", self.preempt),
             ("--require-failover", self.require_failover),
             ("--vary", self.vary),
@@ -115,6 +115,7 @@ impl TestConfig {
         };
         add_option("-w", self.workload.clone());
         add_option("--bin", path(&self.bin));
+        add_option("--crashes", text(self.crashes));
         add_option("--node-count", text(self.node_count));
         add_option("--nodes-file", path(&self.nodes_file));
         add_option("--nodes", self.nodes.clone());
@@ -174,6 +175,7 @@ impl TestSpec {
         let mut canonical = TestConfig {
             simulate: config.is_simulated(),
             swarm: config.swarm,
+            crashes: config.crashes,
             preempt: config.preempt,
             require_failover: config.require_failover,
             workload: Some(self.workload.name().to_owned()),
@@ -187,10 +189,10 @@ impl TestSpec {
             nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval())
                 .filter(|_| !config.periodic_faults().is_empty() || config.adversary().is_none()),
             // Omit an empty list of faults, because that is the default. The exception is `--swarm`, where the default
-            // is all faults.
+            // is all faults unless `--crashes` is given.
             nemesis: config
                 .nemesis
-                .filter(|list| config.swarm || !list.is_empty()),
+                .filter(|list| (config.swarm && config.crashes.is_none()) || !list.is_empty()),
             // `upstream` is the default mode of the `lww-kv` service. In that mode, the service behaves like
             // Maelstrom's.
             lww_kv: config.lww_kv.filter(|mode| mode != "upstream"),
@@ -215,7 +217,10 @@ impl TestSpec {
         } else if node_count == 1 {
             // Use `--node` for a single node, because `--nodes` would mistake a numeric name for a count.
             canonical.node.clone_from(&settings.nodes);
-        } else if node_count != 5 || !are_numbered_from(&settings.nodes, 1) {
+        } else if node_count != 5
+            || config.crashes.is_some()
+            || !are_numbered_from(&settings.nodes, 1)
+        {
             canonical.nodes = Some(settings.nodes.join(","));
         }
         canonical

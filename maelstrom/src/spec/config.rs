@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use eddy_harness::host::Command;
 
 use super::Seeds;
@@ -47,8 +48,21 @@ pub struct TestConfig {
     /// For a challenge, Eddy decides what a seed may choose, and --nemesis allows more faults. Eddy stops at the first
     /// bug, or after 1 minute (3 minutes if not simulated). With -w, the options --node-count, --concurrency, --latency
     /// and --nemesis limit what a seed may choose.
-    #[arg(long, conflicts_with = "schedule", display_order = 2)]
+    #[arg(
+        long,
+        conflicts_with = "schedule",
+        default_value_if("crashes", ArgPredicate::IsPresent, "true"),
+        display_order = 2
+    )]
     pub swarm: bool,
+
+    /// Search for an acknowledged write that the crash of N nodes destroys
+    ///
+    /// At most N different nodes crash in a run, each any number of times. They lose their memory, and keep
+    /// $EDDY_DATA_DIR. Eddy aims the crashes at the nodes that hold a write, and mixes them with partitions. The cluster
+    /// has 2N + 1 nodes unless you give --node-count. Implies --swarm.
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_node_count, conflicts_with_all = ["schedule", "nemesis", "nemesis_interval"], display_order = 2)]
+    pub crashes: Option<u64>,
 
     /// Run N seeds, or seeds A to B, in parallel
     ///
@@ -191,6 +205,7 @@ impl TestConfig {
         TestConfig {
             bin: self.bin.or(base.bin),
             swarm: self.swarm || base.swarm,
+            crashes: self.crashes.or(base.crashes),
             seeds: self.seeds.or(base.seeds),
             workload: self.workload.or(base.workload),
             rate: self.rate.or(base.rate),
@@ -280,7 +295,7 @@ impl TestConfig {
 
     /// Returns whether any fault kills or pauses nodes. A killed or paused node cannot answer its clients.
     pub fn stops_nodes(&self) -> bool {
-        self.has_fault(KILL_FAULT) || self.has_fault("pause")
+        self.crashes.is_some() || self.has_fault(KILL_FAULT) || self.has_fault("pause")
     }
 
     /// Returns the mean duration of a fault, and of the gap between two faults.

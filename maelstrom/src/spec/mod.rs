@@ -44,6 +44,8 @@ use crate::session::{Monitor, Program, Session};
 use crate::steering;
 use crate::suite::Suite;
 use crate::workload::{AnyWorkload, DataModel, Settings};
+use eddy_harness::generator::Access;
+use eddy_harness::text::counted;
 use node_names::node_names;
 use values::{Concurrency, reject_typographic_dashes};
 
@@ -208,6 +210,7 @@ impl TestConfig {
         values::check_client_count(&settings)?;
         self.check_faults(&available_faults(&workbench.faults, &workload, &settings))?;
         self.check_adversary(&settings)?;
+        self.check_crashes(&workload, &settings)?;
         workload.validate(&settings)?;
         let commands = match &self.schedule {
             Some(path) => Some(read_commands(path, &settings)?),
@@ -244,6 +247,36 @@ impl TestConfig {
             return Err(format!(
                 "--nemesis adversary needs a client for each node, but --concurrency is {clients} with {nodes} nodes \
                  (try --concurrency 1n)"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks that `--crashes` has enough nodes, a client for each, and writes to aim at.
+    fn check_crashes(&self, workload: &AnyWorkload, settings: &Settings) -> Result<(), String> {
+        let Some(crashes) = self.crashes else {
+            return Ok(());
+        };
+        let (clients, nodes) = (settings.concurrency, settings.nodes.len());
+        if workload
+            .probe(Access::Write(0, 1), &settings.nodes[0], settings)
+            .is_empty()
+        {
+            return Err(format!(
+                "--crashes needs a workload with writes, and {} has none: use --swarm --nemesis kill to crash its nodes",
+                workload.name()
+            ));
+        }
+        if crashes > nodes as u64 {
+            return Err(format!(
+                "--crashes {crashes} is impossible with {}: expected at most {nodes}, or a higher --node-count",
+                counted(nodes, "node")
+            ));
+        }
+        if clients < nodes {
+            return Err(format!(
+                "--crashes needs a client for each node, but --concurrency is {clients} with {nodes} nodes \
+                 (try --concurrency 2n)"
             ));
         }
         Ok(())

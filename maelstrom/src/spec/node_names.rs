@@ -11,13 +11,19 @@ const NAME_BYTES_MAX: usize = 64;
 
 /// Returns the node names of a test. As in Maelstrom, `--node-count` takes precedence, and gives the names `n0`, `n1`
 /// and so on. Without it, the names come from `--node`, `--nodes` and `--nodes-file`. If none of these options is
-/// given, the names are Maelstrom's defaults, `n1` to `n5`.
+/// given, the names are Maelstrom's defaults, `n1` to `n5`, except that `--crashes N` needs 2N + 1 nodes.
 ///
 /// # Errors
 ///
 /// Returns an error if the `--nodes-file` is unreadable or lists no nodes, or if a name is invalid or repeated.
 pub fn node_names(config: &TestConfig) -> Result<Vec<String>, String> {
-    let names = match config.node_count {
+    let has_names =
+        config.nodes_file.is_some() || config.nodes.is_some() || !config.node.is_empty();
+    let default_count = match config.crashes {
+        Some(crashes) if !has_names => Some(2 * crashes + 1),
+        _ => None,
+    };
+    let names = match config.node_count.or(default_count) {
         Some(count) => (0..count).map(|node| format!("n{node}")).collect(),
         None => explicit_names(config)?,
     };

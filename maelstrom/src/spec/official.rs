@@ -118,13 +118,20 @@ pub struct Conditions {
 
 impl Conditions {
     /// Returns the conditions of an Eddy or Maelstrom run. Returns `None` if the run used `--schedule`, `--from`,
-    /// `--swarm`, `--preempt` or `--shrunk`, because `record` does not fully describe such a run.
+    /// `--swarm`, `--crashes`, `--preempt` or `--shrunk`, because `record` does not fully describe such a run.
     pub fn of(record: &RunRecord) -> Option<Conditions> {
         let words = shlex::split(record.command.as_deref().unwrap_or_default())?;
         let mut options = words.iter().take_while(|word| *word != "--");
         if options.any(|word| {
-            ["--schedule", "--from", "--swarm", "--preempt", "--shrunk"]
-                .contains(&word.split('=').next().unwrap_or_default())
+            [
+                "--schedule",
+                "--from",
+                "--swarm",
+                "--crashes",
+                "--preempt",
+                "--shrunk",
+            ]
+            .contains(&word.split('=').next().unwrap_or_default())
         }) {
             return None;
         }

@@ -15,6 +15,8 @@
 //! If `--nemesis` names the adversary, it replaces the partitions, loss, delays and kills in half of the seeds, or in
 //! all if no such fault of the network is named. Most of those seeds have three or five nodes, a mean latency of up to
 //! 25 ms, and no requests but the adversary's.
+//!
+//! With `--crashes`, every seed has all nodes, and the adversary's crashes and partitions are the only faults.
 
 use super::TestSpec;
 use crate::simulation::{FaultKind, Swarm};
@@ -30,6 +32,9 @@ impl TestSpec {
     /// Returns the fault kinds that a swarm samples from. These are the kinds listed in `--nemesis`. If that option is
     /// absent, simulated runs use all kinds, and other runs use all kinds except clock skew.
     pub(super) fn swarm_fault_kinds(&self) -> Vec<FaultKind> {
+        if self.config.crashes.is_some() {
+            return Vec::new();
+        }
         let is_allowed = |kind: &FaultKind| {
             let is_possible = self.config.is_simulated() || *kind != FaultKind::ClockSkew;
             (self.config.nemesis.is_none() && is_possible)
@@ -91,6 +96,10 @@ impl TestSpec {
             .time_limit(time_limit, time_limit / 3)
             .adversary(adversary_fraction)
             .without(&excluded_kinds);
+        let swarm = match self.config.crashes {
+            Some(crashes) => swarm.nodes(nodes_max..=nodes_max).crashes(crashes as usize),
+            None => swarm,
+        };
         if self.latency.mean().is_zero() {
             swarm
         } else {

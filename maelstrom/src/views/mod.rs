@@ -3,6 +3,7 @@
 
 pub mod challenge;
 mod challenge_metrics;
+mod crashes;
 pub mod json;
 pub mod junit;
 pub mod list;

@@ -78,7 +78,15 @@ impl Report<'_> {
     fn description(&self) -> String {
         let Job { spec, seeds, .. } = self.job;
         // With `--swarm`, each seed generates its own random configuration.
-        let test = if spec.config.swarm {
+        let test = if let Some(budget) = spec.config.crashes {
+            format!(
+                "{}, {} for {} s, aimed crashes of up to {}",
+                spec.workload.name(),
+                counted(spec.settings.nodes.len(), "node"),
+                spec.settings.time_limit.as_secs(),
+                counted(budget as usize, "node"),
+            )
+        } else if spec.config.swarm {
             format!(
                 "{}, {} op/s for {} s; each seed chooses up to {} nodes, the latency and the faults",
                 spec.workload.name(),
@@ -156,6 +164,9 @@ impl Report<'_> {
             },
             self.result.wall_time.as_secs_f64(),
         )];
+        if let Some(budget) = self.job.spec.config.crashes {
+            footer.push(super::crashes::summary(&self.result.runs, budget));
+        }
         // A warning can prove a bug without changing the verdict. If the verdict is not already `Invalid`, point out
         // such a bug.
         let bug = self.result.runs.iter().find_map(RunResult::bug_warning);

@@ -11,9 +11,9 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::challenge::{build_error, crash_details, replay_command};
-use super::headline_status;
 use super::recovery::Recoveries;
 use super::warnings::warning_lines;
+use super::{crashes, headline_status};
 use crate::results::{Bench, RunResult, SuiteResult, is_handler_problem};
 use crate::run::detail_lines;
 use crate::scheduler::{Strategies, Strategy};
@@ -72,7 +72,10 @@ impl Coverage {
         self.clients_per_node = widen(self.clients_per_node, settings.concurrency / node_count);
         self.latency_ms = widen(self.latency_ms, settings.latency.as_millis() as usize);
         self.operations += run.operations;
-        self.faults = plan.test.config.faults();
+        self.faults = match strategy {
+            Strategy::Crashes => vec!["kill".to_owned(), "partition".to_owned()],
+            _ => plan.test.config.faults(),
+        };
     }
 }
 
@@ -92,8 +95,12 @@ impl SwarmReport<'_> {
         } else {
             "in real time".to_owned()
         };
+        let search = match self.config.crashes {
+            Some(budget) => format!("with --crashes {budget}"),
+            None => "under the swarm".to_owned(),
+        };
         let headline = format!(
-            "{} under the swarm: {status} ({} in {:.0} s, {clock})",
+            "{} {search}: {status} ({} in {:.0} s, {clock})",
             self.name,
             counted(self.result.runs.len(), "run"),
             self.result.wall_time.as_secs_f64()
@@ -122,6 +129,7 @@ impl SwarmReport<'_> {
             "reason": self.failing_run().and_then(RunResult::bug_reason).as_deref().or(assessment.reason()),
             "caveat": self.result.handler_caveat(),
             "runs": self.result.runs.len(),
+            "aimed-crashes": crashes::survived_count(&self.result.runs),
             "inconclusive": self.inconclusive_count(),
             "discarded": self.discarded_count(),
             "bench": self.result.bench.name(),
@@ -195,6 +203,9 @@ impl SwarmReport<'_> {
             remarks.extend(problems.map(|warning| wrap_text(&warning.text, "")));
         }
         if self.failing_run().is_none() {
+            if let Some(budget) = self.config.crashes {
+                remarks.push(crashes::summary(&self.result.runs, budget));
+            }
             // Summarize how the clusters recovered from faults.
             let recoveries = Recoveries(&self.result.runs);
             let lines = recoveries.summary().into_iter().chain(recoveries.notes());
@@ -264,7 +275,11 @@ impl SwarmReport<'_> {
         };
         if self.inconclusive_count() > 0 {
             let runs = counted(self.inconclusive_count(), "run");
-            notes += &format!(" In {runs}, too few requests succeeded for a verdict.");
+            let purpose = match self.config.crashes {
+                Some(_) => "a verdict or an aimed crash",
+                None => "a verdict",
+            };
+            notes += &format!(" In {runs}, too few requests succeeded for {purpose}.");
         }
         if self.discarded_count() > 0 {
             let runs = counted(self.discarded_count(), "run");
@@ -282,7 +297,13 @@ impl SwarmReport<'_> {
                 ..self.config.clone()
             };
             let (eddy, name) = (own_program_name(), shell_quote(self.name));
-            format!("{eddy} test {name} {flags} {}", config.to_shell())
+            // `--crashes` implies the swarm.
+            let swarm = if config.crashes.is_some() {
+                ""
+            } else {
+                " --swarm"
+            };
+            format!("{eddy} test {name}{swarm}{flags} {}", config.to_shell())
         };
         let mut steps = Vec::new();
         let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
@@ -301,7 +322,7 @@ impl SwarmReport<'_> {
                 && self.config.shrunk.is_none()
                 && (run.has_anomaly() || run.has_shrinkable_finding())
             {
-                let shrink_command = command("--swarm --shrink", run.seed, None);
+                let shrink_command = command(" --shrink", run.seed, None);
                 steps.push((
                     "next:",
                     format!("{shrink_command}  # the smallest run that fails"),
@@ -311,9 +332,9 @@ impl SwarmReport<'_> {
             let extra_seeds = LONGER_SEARCH_FACTOR * self.result.runs.len() as u64;
             let (from, to) = (last.saturating_add(1), last.saturating_add(extra_seeds));
             let flags = if self.is_simulated() {
-                "--swarm"
+                ""
             } else {
-                "--swarm --bench eddy"
+                " --bench eddy"
             };
             let search_command = command(flags, None, Some(Seeds::Range(from..=to)));
             steps.push(("next:", format!("{search_command}  # a longer search")));

@@ -37,6 +37,7 @@ causes! {
     OverwroteAfterRestart = "overwrote-after-restart",
     Overwritten = "overwritten",
     StaleServiceRead = "stale-service-read",
+    HoldersCrashed = "holders-crashed",
     CountedTwice = "counted-twice",
     AdditionsDropped = "additions-dropped",
     OwnAdditionsOnly = "own-additions-only",

@@ -30,6 +30,7 @@ mod anomaly;
 mod cause;
 mod commit;
 mod conflict;
+mod crash;
 mod draft;
 mod exchange;
 mod experiment;

@@ -5,8 +5,8 @@ use super::finding::Cause;
 use super::onset::cited_operation;
 use super::records::Records;
 use super::{
-    Evidence, Explanation, MISSING_VALUE_ANOMALIES, Picture, Replayer, commit, conflict, exchange,
-    stall,
+    Evidence, Explanation, MISSING_VALUE_ANOMALIES, Picture, Replayer, commit, conflict, crash,
+    exchange, stall,
 };
 use crate::check::set_full::SetAnalysis;
 use crate::check::{Results, Verdict};
@@ -162,6 +162,7 @@ impl Results {
                 has_conflict
                     .then(|| conflict::explain(&records, whole.states))
                     .flatten()
+                    .or_else(|| crash::explain_denial(&records, run.warnings))
                     .or_else(|| commit::explain_lost(&records, run.warnings))
                     .or_else(|| commit::explain_uncommitted(&records, run.warnings))
                     .or_else(|| may_hang.then(|| stall::explain_hang(&records, run.warnings))?)

@@ -24,9 +24,9 @@ use std::time::Duration;
 use rand::RngExt;
 
 pub use adversary::Adversary;
+pub(crate) use adversary::{Aim, Attack, Attacker, CrashAttack, Delivery, Move, MoveId, Request};
 #[doc(hidden)]
-pub use adversary::Moves;
-pub(crate) use adversary::{Attack, Move, MoveId, Request};
+pub use adversary::{Moves, count_aimed_crashes};
 pub use catalog::{FaultSpec, Faults};
 pub use network::{Delays, Duplication, LatencySpike, Loss};
 pub(crate) use partition::{Blocked, end_partition};
@@ -94,6 +94,9 @@ pub enum Action {
     StartAdversary(Adversary),
     /// Stops the adversary, and ends the faults that it injected.
     StopAdversary,
+    /// Drops the node's messages to other servers that are still in flight.
+    #[doc(hidden)]
+    LoseMessagesFrom(usize),
 }
 
 /// A history entry that records the start or stop of a fault.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Fate, InFlight, Message, Net};
+use super::{EndpointId, Fate, InFlight, Message, Net};
 
 /// The minimum latency between servers while an adversary is active. When a server sends the same kind of message to
 /// several peers at once, the adversary does not recognize the broadcast until it sees the second message. The minimum
@@ -24,6 +24,18 @@ impl Net {
     /// Returns the minimum latency that interception requires, which is zero while interception is off.
     pub(super) fn intercept_delay(&self) -> Duration {
         INTERCEPT_DELAY * u32::from(self.is_intercepting)
+    }
+
+    /// Drops the messages that `sender` has written to other servers, and that have not arrived.
+    pub(crate) fn lose_messages_from(&mut self, sender: EndpointId) {
+        let Some(in_flight) = &self.in_flight else {
+            return;
+        };
+        for (number, message) in in_flight.list() {
+            if message.writer == sender {
+                in_flight.drop_message(number);
+            }
+        }
     }
 
     pub(super) fn drop_message(&mut self, now: Duration, message: Message, fate: Fate) {

@@ -280,6 +280,10 @@ impl Runner<'_> {
                 self.call_once(node, request, Purpose::Notification);
                 Ok(())
             }
+            Action::LoseMessagesFrom(node) => {
+                self.net.lose_messages_from(EndpointId::of_node(node));
+                Ok(())
+            }
             Action::SetClock(node, offset_ms) => {
                 self.host.set_clock_offset(node, offset_ms);
                 Ok(())

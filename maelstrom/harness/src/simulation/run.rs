@@ -194,6 +194,15 @@ impl Run {
         Ending::of(&self.results, self.warnings())
     }
 
+    /// Returns how the run ended, by the rules for a run of a swarm.
+    #[doc(hidden)]
+    pub fn ending_in_swarm(&self) -> Ending {
+        match self.failure() {
+            Some(_) => self.ending(),
+            None => Ending::of_checked_run(&self.results, self.warnings(), true),
+        }
+    }
+
     /// Asserts that no node crashed, even after the history, and that all checkers accept the run. The panic message
     /// explains the failure.
     pub fn assert_valid(&self) {

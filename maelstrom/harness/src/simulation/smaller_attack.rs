@@ -34,6 +34,8 @@ pub(super) struct RecordedAttack {
     /// The round in which the last witness completed. Witnesses from the workload's final phase do not count, because
     /// that phase starts after the attack has ended.
     failure_round: u64,
+    /// Whether the attack is fair only in a cluster of its size.
+    pub needs_all_nodes: bool,
 }
 
 impl RecordedAttack {
@@ -57,6 +59,7 @@ impl RecordedAttack {
             .filter(|(_, time)| **time <= failure_time);
         Some(RecordedAttack {
             failure_round: earlier_moves.map(|(id, _)| id.round()).max()?,
+            needs_all_nodes: moves.has_crash_budget,
             moves: moves.first_move_times.keys().copied().collect(),
             witness_moves: invocations
                 .filter_map(|invocation| moves.moves_by_invocation.get(&invocation.index).copied())

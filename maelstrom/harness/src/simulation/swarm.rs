@@ -35,8 +35,9 @@ use rand::seq::IndexedRandom;
 
 use super::fault_kind::{FaultKind, ScheduledFault};
 use super::{Load, Run, Simulation, for_seeds, ms, secs};
+use crate::ending::{Conclusion, MAX_RUNS_PER_VERDICT};
 use crate::generator::Access;
-use crate::nemesis::{Adversary, Fault, Schedule};
+use crate::nemesis::{Adversary, Fault, Schedule, count_aimed_crashes};
 use crate::net::Latency;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::workload::{AnyWorkload, Workload};
@@ -63,12 +64,14 @@ const ADVERSARY_ONLY_PROBABILITY: f64 = 0.8;
 pub struct Swarm {
     /// The load settings that all configurations share.
     load: Load,
-    nodes: RangeInclusive<usize>,
+    /// The range of the node count, if the caller has chosen one.
+    nodes: Option<RangeInclusive<usize>>,
     clients_per_node: RangeInclusive<usize>,
     rate: RangeInclusive<f64>,
     latency_max: Duration,
     fault_kinds: Vec<FaultKind>,
     adversary_probability: f64,
+    crash_budget: Option<usize>,
 }
 
 impl Swarm {
@@ -85,18 +88,22 @@ impl Swarm {
             load: Load::of_any(workload)
                 .time_limit(secs(15))
                 .fault_free_tail(secs(5)),
-            nodes: 1..=7,
+            nodes: None,
             clients_per_node: 1..=3,
             rate: 10.0..=100.0,
             latency_max: ms(100),
             fault_kinds: FaultKind::ALL.to_vec(),
             adversary_probability: 0.0,
+            crash_budget: None,
         }
     }
 
     /// Sets the range of the node count.
     pub fn nodes(self, nodes: RangeInclusive<usize>) -> Swarm {
-        Swarm { nodes, ..self }
+        Swarm {
+            nodes: Some(nodes),
+            ..self
+        }
     }
 
     /// Sets the range of the number of clients per node.
@@ -153,10 +160,53 @@ impl Swarm {
         }
     }
 
+    /// Turns the swarm into the search of `eddy test --crashes`, which tries to destroy an acknowledged write.
+    ///
+    /// In each run, at most `crashes` different nodes crash, each of them any number of times. The adversary aims the
+    /// crashes at the nodes that hold a write, and mixes them with partitions. There are no other faults. The cluster has
+    /// 2 · `crashes` + 1 nodes, unless you [choose the number](Swarm::nodes). Run the search with
+    /// [`assert_survives`](Swarm::assert_survives).
+    ///
+    /// # Panics
+    ///
+    /// Panics if `crashes` is 0, or if the workload has no [write](Workload::probe). Sampling a configuration panics if
+    /// the cluster can have fewer nodes than `crashes`.
+    pub fn crashes(self, crashes: usize) -> Swarm {
+        assert!(crashes > 0, "the number of crashes must be at least 1");
+        let Load {
+            workload, settings, ..
+        } = &self.load;
+        assert!(
+            !workload
+                .probe(Access::Write(0, 1), "n0", settings)
+                .is_empty(),
+            "the workload {} has no writes that a crash could destroy",
+            workload.name()
+        );
+        Swarm {
+            crash_budget: Some(crashes),
+            ..self
+        }
+    }
+
+    fn node_counts(&self) -> RangeInclusive<usize> {
+        match (self.nodes.clone(), self.crash_budget) {
+            (Some(counts), Some(crashes)) if *counts.start() < crashes => {
+                panic!(
+                    "{crashes} nodes cannot crash in a cluster of {}",
+                    counts.start()
+                )
+            }
+            (Some(counts), _) => counts,
+            (None, Some(crashes)) => 2 * crashes + 1..=2 * crashes + 1,
+            (None, None) => 1..=7,
+        }
+    }
+
     /// Samples a configuration from a seed.
     pub fn sample(&self, seed: Seed) -> Configuration {
         let mut rng = seed.stream("configuration");
-        let nodes = rng.random_range(self.nodes.clone());
+        let nodes = rng.random_range(self.node_counts());
         let clients_per_node = rng.random_range(self.clients_per_node.clone());
         let rate = rng.random_range(self.rate.clone()).round();
         let latency = sample_latency(self.latency_max, &mut rng);
@@ -181,7 +231,13 @@ impl Swarm {
                 .rate(rate)
                 .concurrency(nodes * clients_per_node),
         };
-        if rng.random_bool(self.adversary_probability) {
+        if let Some(crashes) = self.crash_budget {
+            Configuration {
+                adversary: Some(Adversary::with_crash_budget(crashes)),
+                faults: Vec::new(),
+                ..self.with_adversary(configuration, &mut rng)
+            }
+        } else if rng.random_bool(self.adversary_probability) {
             self.with_adversary(configuration, &mut rng)
         } else {
             configuration
@@ -191,7 +247,7 @@ impl Swarm {
     /// Adds the adversary to a configuration, and removes the fault kinds that the adversary replaces.
     fn with_adversary(&self, mut config: Configuration, rng: &mut ChaCha8Rng) -> Configuration {
         let mut sizes = [&ADVERSARY_CLUSTER_SIZES[..], &[config.nodes]].concat();
-        sizes.retain(|size| self.nodes.contains(size));
+        sizes.retain(|size| self.node_counts().contains(size));
         let nodes = *sizes.choose(rng).expect("the sampled size is in range");
         let client_count = nodes * config.clients_per_node();
         let mut load = config.load.concurrency(client_count);
@@ -247,6 +303,55 @@ impl Swarm {
         }
     }
 
+    /// Asserts that the nodes pass every run of the swarm, by the rules of `eddy test --swarm`, and returns the number of
+    /// [aimed crashes](Swarm::crashes) that they survived. `seeds` is the number of seeds, which `EDDY_SEEDS` overrides.
+    ///
+    /// A run does not count if too few of its requests succeed, or if a search with crashes finds no write to aim at.
+    ///
+    /// ```no_run
+    /// # use eddy_harness::simulation::Swarm;
+    /// # use eddy_harness::workload::Kafka;
+    /// # fn make(_: &glomers::Context) -> impl glomers::Node + use<> { Silent }
+    /// # struct Silent;
+    /// # impl glomers::Node for Silent {
+    /// #     type Request = serde_json::Value;
+    /// #     type Reply = ();
+    /// #     async fn handle(&self, _: serde_json::Value, _: &glomers::Context) -> glomers::Result<()> { Ok(()) }
+    /// # }
+    /// Swarm::of(Kafka)
+    ///     .crashes(2)
+    ///     .assert_survives(200, |config| config.simulation().nodes(config.nodes, make).run(config.load()));
+    /// ```
+    ///
+    /// # Panics
+    ///
+    /// Panics if a run shows a bug or leaves a doubt, or if fewer than a quarter of the runs count.
+    pub fn assert_survives(&self, seeds: u64, run: impl Fn(&Configuration) -> Run + Sync) -> usize {
+        // For each run that counts, the number of its aimed crashes.
+        let results: Mutex<Vec<Option<usize>>> = Mutex::default();
+        self.for_each(seeds, |configuration| {
+            let run = run(configuration);
+            let conclusion = run.ending_in_swarm().conclusion();
+            if matches!(conclusion, Conclusion::Failed | Conclusion::Inconclusive) {
+                run.assert_passed();
+            }
+            let result =
+                (conclusion == Conclusion::Passed).then(|| count_aimed_crashes(run.history()));
+            results
+                .lock()
+                .expect("counting does not panic")
+                .push(result);
+        });
+        let results = results.into_inner().expect("counting does not panic");
+        let passed_count = results.iter().flatten().count();
+        assert!(
+            passed_count * MAX_RUNS_PER_VERDICT >= results.len(),
+            "only {passed_count} of {} runs had a verdict",
+            results.len()
+        );
+        results.into_iter().flatten().sum()
+    }
+
     /// Asserts that two runs with the same seed send identical messages. This holds if the nodes use only the simulated
     /// randomness and clocks. `seeds` is the number of seeds to test.
     ///
@@ -300,6 +405,13 @@ impl Configuration {
         let mut simulation = simulation.reordering();
         if self.records_all_messages {
             simulation = simulation.record_all_messages();
+        }
+        // Some workloads have no final reads, so only this check shows what the last crash destroyed.
+        if self
+            .adversary
+            .is_some_and(|adversary| adversary.crash_budget.is_some())
+        {
+            simulation = simulation.check_convergence();
         }
         self.schedules().fold(simulation, Simulation::nemesis)
     }

@@ -251,6 +251,8 @@ warning_kinds! {
     /// A message that a node wrote with a client's `src`. As in Maelstrom, it crosses partitions and does not count in
     /// msgs/op.
     RelayedMessage => Note("relayed-message", "message with a client's src", "messages with a client's src"),
+    /// A run of a search with `--crashes` in which no crash followed a write. Such a run does not count.
+    NoAimedCrash => Note("no-aimed-crash", "run without an aimed crash", "runs without an aimed crash"),
 }
 
 impl WarningKind {

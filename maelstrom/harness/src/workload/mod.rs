@@ -214,6 +214,13 @@ pub trait Workload: Send + Sync {
         None
     }
 
+    /// Returns whether a killed node may lose acknowledged writes. By default, that holds for transactions, whose weaker
+    /// consistency models say nothing about durability.
+    #[doc(hidden)]
+    fn may_lose_writes_in_crash(&self, _settings: &Settings) -> bool {
+        self.data_model().is_some_and(DataModel::is_transactional)
+    }
+
     /// Returns what an entry of the history writes and reads, in order. The recovery check reads acknowledged writes
     /// back if their keys and values are integers, and the audits look for reads of impossible values.
     fn effects<'a>(&self, _operation: &'a Operation) -> Vec<Effect<'a>> {

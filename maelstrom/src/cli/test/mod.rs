@@ -51,6 +51,9 @@ Once it is solved, --swarm searches for deeper bugs for a minute. It takes a cha
   eddy test 3c --bin ./my-node --swarm
   eddy test lin-kv --bin ./my-raft --swarm --nemesis kill --shrink
 
+--crashes searches for an acknowledged write that the crash of some nodes destroys:
+  eddy test 5b --bin ./my-node --crashes 2
+
 With -w, the options are Maelstrom's:
   eddy test -w echo --bin ./my-node --node-count 1 --time-limit 10
   eddy test -w broadcast --bin ./my-node --node-count 25 --rate 100 --latency 100 --time-limit 20

@@ -16,7 +16,7 @@ use crate::check::log::LogAnalysis;
 use crate::edn::Value;
 use crate::explanation::draft::Draft;
 use crate::explanation::phrases::{describe_operation, list};
-use crate::explanation::records::Records;
+use crate::explanation::records::{Records, Row};
 use crate::explanation::{Cell, Event, Grid, GridRow, Picture, Record, Tone};
 use crate::history::{Kind, Operation};
 use crate::trace::MessageRow;
@@ -232,6 +232,36 @@ fn describe_in_grid<'a>(
     })
 }
 
+/// Returns the request of the history's last poll that should have returned `value` at `offset`, but did not.
+pub(in crate::explanation) fn last_poll_that_missed(
+    records: &Records<'_>,
+    key: &Value,
+    offset: i64,
+    value: &Value,
+) -> Option<Row> {
+    let table = records.table;
+    let name = key.as_str()?;
+    let misses_it = |poll: &MessageRow| {
+        let requested = table.data(poll).get("offsets")?.get(name)?.as_i64()?;
+        let reply = table.data(&table.rows[poll.answer?]);
+        let pairs = reply.get("msgs")?[name]
+            .as_array()
+            .map_or(&[][..], Vec::as_slice);
+        // A reply may end early, so it misses a message only if it is empty or passes the offset.
+        let is_due = pairs
+            .last()
+            .is_none_or(|last| last[0].as_i64() >= Some(offset));
+        Some(
+            requested <= offset
+                && is_due
+                && pairs.iter().all(|pair| pair[1] != value.to_plain_json()),
+        )
+    };
+    table.rows.iter().rposition(|row| {
+        row.operation.is_some() && records.kind(row) == "poll" && misses_it(row) == Some(true)
+    })
+}
+
 /// The messages that an anomaly affects, such as the lost or duplicated messages.
 struct AffectedMessages<'a> {
     records: &'a Records<'a>,
@@ -283,7 +313,6 @@ impl<'a> AffectedMessages<'a> {
 
     /// If the anomaly is a message that polls never returned, returns its send and the last poll that asked for it.
     fn lost_message(&self, key: &'a Value, views: &[LogView<'a>]) -> Option<Symptom<'a>> {
-        let (records, table) = (self.records, self.records.table);
         let mut values = self.contradiction.values.iter();
         let polled = views
             .iter()
@@ -297,33 +326,12 @@ impl<'a> AffectedMessages<'a> {
             }
             _ => return None,
         };
-        let name = key.as_str()?;
         let send = views
             .iter()
             .find(|view| view.is_send && view.messages[0].1 == value)?;
-        let offset = send.messages[0].0;
-        let misses_it = |poll: &MessageRow| {
-            let requested = table.data(poll).get("offsets")?.get(name)?.as_i64()?;
-            let reply = table.data(&table.rows[poll.answer?]);
-            let pairs = reply.get("msgs")?[name]
-                .as_array()
-                .map_or(&[][..], Vec::as_slice);
-            // A reply may end early, so it misses a message only if it is empty or passes the offset.
-            let is_due = pairs
-                .last()
-                .is_none_or(|last| last[0].as_i64() >= Some(offset));
-            Some(
-                requested <= offset
-                    && is_due
-                    && pairs.iter().all(|pair| pair[1] != value.to_plain_json()),
-            )
-        };
-        let read = table.rows.iter().rposition(|row| {
-            row.operation.is_some() && records.kind(row) == "poll" && misses_it(row) == Some(true)
-        });
         Some(Symptom::LostWrite {
             write: send.operation,
-            read,
+            read: last_poll_that_missed(self.records, key, send.messages[0].0, value),
             key,
             value,
         })

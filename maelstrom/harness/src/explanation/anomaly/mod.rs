@@ -14,8 +14,8 @@ mod sum;
 use std::time::Duration;
 
 pub(super) use generic::{draft_from_first_operations, draft_from_last_operations};
-pub(super) use log::INCONSISTENT_OFFSETS;
 pub(super) use log::view::{LogView, sent_keys};
+pub(super) use log::{INCONSISTENT_OFFSETS, last_poll_that_missed};
 
 use super::draft::{Diagnosis, Draft};
 use super::finding::Finding;

@@ -26,6 +26,7 @@ pub(super) use handling::execution_on_last_node;
 
 use super::Record;
 use super::anomaly::{Anomaly, INCONSISTENT_OFFSETS, Symptom};
+use super::crash;
 use super::draft::Draft;
 use super::finding::{Cause, Finding};
 use super::loss::{Loss, Lost};
@@ -44,9 +45,19 @@ pub(super) fn find<'a, 'e>(
     let mut findings = Vec::new();
     for example in examples {
         for symptom in &example.symptoms {
-            let detected = run_detectors(&example.draft, symptom, fields.as_ref());
+            let mut detected = run_detectors(&example.draft, symptom, fields.as_ref());
+            detected.push(crash::detect(&example.draft, symptom));
             findings.extend(detected.into_iter().flatten().map(|it| (it, example)));
         }
+    }
+    let blames_crash =
+        |(finding, _): &(Finding<'_>, _)| finding.cause == Some(Cause::HoldersCrashed);
+    if let Some(example) = examples.first()
+        && !findings.iter().any(blames_crash)
+    {
+        findings.extend(
+            crash::detect_missing_value(example.draft.records).map(|finding| (finding, example)),
+        );
     }
     // Following one lost message displaces the colliding sends that the headline names, which only a cause justifies.
     findings.retain(|(finding, example)| {

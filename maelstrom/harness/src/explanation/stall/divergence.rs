@@ -9,7 +9,7 @@ use crate::edn::Value;
 use crate::explanation::access::KEY_DOES_NOT_EXIST;
 use crate::explanation::loss::{Loss, Lost};
 use crate::explanation::records::Row;
-use crate::explanation::{Spread, Tone};
+use crate::explanation::{Spread, Tone, crash};
 use crate::history::{Kind, Process};
 use crate::values::{ValueKind, entry};
 use crate::workload::read_back::describe_missing;
@@ -44,6 +44,9 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>, claim: &str) -> Opt
     let mut draft = draft.clone();
     draft.subject.key = (name != Effect::NO_KEY).then(|| name.clone());
     draft.subject.member = Some(value.clone());
+    if let Some(finding) = crash::detect_between(&draft, requests) {
+        return Some(finding);
+    }
     let follow = || {
         let holder = key.reads.iter().find(|(_, (held, _))| held == value);
         holder

@@ -18,15 +18,15 @@ mod freeze;
 mod network;
 mod trickle;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rand::RngExt;
 
+use super::agenda::Agenda;
+use super::interface::{description, format_node_names};
 use super::round::{Crash, Cut, EndCondition, Probabilities, Round, Trickle, TrickleEnding};
 use super::traffic::{Observation, TrafficAnalyzer};
-use super::{Adversary, Move, MoveId, Moves};
-use crate::edn::Value;
+use super::{Adversary, Attacker, Move, MoveId, Moves, Request};
 use crate::nemesis::partition::Blocked;
 use crate::nemesis::{FaultContext, FaultRecord, Loss, kill_and_restart};
 use crate::net::{FaultId, Message};
@@ -47,20 +47,6 @@ const INITIAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// A round times out if its end condition is not met within this multiple of the failover time. The first rounds use
 /// `INITIAL_TIMEOUT` instead.
 const ROUND_TIMEOUT_FACTOR: f64 = 3.0;
-
-/// A client request that the adversary wants the test runner to send.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Request {
-    pub node: usize,
-    /// The key to read or write. The adversary's keys are numbered from 0.
-    pub key: u64,
-    /// True for a write of a new value, and false for a read.
-    pub is_write: bool,
-    /// Whether the node is isolated, in which case no reply is expected.
-    pub is_node_isolated: bool,
-    /// The move that caused the request.
-    pub cause: MoveId,
-}
 
 /// A scheduled task of the attack. A `usize` field is a node's index.
 #[derive(Clone, Copy, Debug)]
@@ -103,11 +89,9 @@ pub(crate) struct Attack {
     choice_seed: Seed,
     rng: ChaCha8Rng,
     probabilities: Probabilities,
-    pub moves: Moves,
+    moves: Moves,
     traffic: TrafficAnalyzer,
-    /// The scheduled tasks, ordered by due time and then by the order in which they were scheduled.
-    tasks: BTreeMap<(Duration, u64), Task>,
-    next_task_id: u64,
+    agenda: Agenda<Task>,
     now: Duration,
     /// The failover time, once it is known. The adversary's delays scale with this time, so that the attack works
     /// equally well on slow and fast clusters.
@@ -160,8 +144,7 @@ impl Attack {
             probabilities: Probabilities::sample(seed, adversary.kills_nodes),
             moves,
             traffic: TrafficAnalyzer::default(),
-            tasks: BTreeMap::new(),
-            next_task_id: 0,
+            agenda: Agenda::new(),
             now,
             failover_time: None,
             has_failed_over: false,
@@ -187,112 +170,6 @@ impl Attack {
         };
         attack.schedule(Duration::ZERO, Task::StartAttack);
         attack
-    }
-
-    /// Observes a message between two nodes.
-    pub fn on_message_sent(&mut self, now: Duration, message: &Message) {
-        self.now = now;
-        let (from, observation) = (message.src.index(), self.traffic.observe(now, message));
-        if observation == Observation::Candidacy && self.round.has_late_messages_at_candidacy {
-            self.schedule(Duration::ZERO, Task::CandidacySeen(from));
-        }
-        self.update_trickle(observation == Observation::Candidacy);
-        if self.isolated_nodes.contains(&from) {
-            return;
-        }
-        self.sent_count += 1;
-        // `Crash::Sender(n)` kills the node that sends the round's `n`th message.
-        if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.try_move(Move::Kill) {
-            self.schedule(Duration::ZERO, Task::Crash(from));
-        }
-        if self.round.end_condition == EndCondition::VoteReply
-            && self.candidate == Some(message.dest.index())
-        {
-            self.schedule_round_end();
-        }
-        if observation == Observation::NoBroadcast {
-            return;
-        }
-        // In the setup round, the first broadcast suggests that the cluster has a leader or is electing one.
-        if self.last_broadcaster.replace(from).is_none() && self.round.number == 0 {
-            self.start_probing();
-        }
-        match observation {
-            Observation::Candidacy => {
-                self.candidate = Some(from);
-                self.update_freeze_on_election();
-                if self.is_leader_muted {
-                    self.schedule(Duration::ZERO, Task::Unmute);
-                }
-            }
-            // Ignore a repeated takeover by the same node. It may be a false alarm, because a leader's replies to
-            // several late messages can look like a new election.
-            Observation::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
-                self.schedule(Duration::ZERO, Task::TakeoverSeen(from, first_id));
-            }
-            _ => {}
-        }
-    }
-
-    /// Records that one of the adversary's writes was acknowledged.
-    pub fn on_write_acknowledged(&mut self, now: Duration, request: Request) {
-        self.now = now;
-        self.schedule(Duration::ZERO, Task::Acknowledged(request));
-    }
-
-    /// Returns the time of the next task, or `None` if all rounds have finished.
-    pub fn next_at(&self) -> Option<Duration> {
-        self.tasks.first_key_value().map(|((at, _), _)| *at)
-    }
-
-    /// Runs the earliest task, and returns the records to add to the history. Call
-    /// [`take_requests`](Attack::take_requests) afterward to collect any requests that the task produced.
-    pub fn run_next_task(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
-        self.now = now;
-        let round = self.round.number;
-        match self.tasks.pop_first().map(|(_, task)| task) {
-            Some(Task::StartAttack) => self.start_setup_round(),
-            Some(Task::StartFreeze(number, length)) if number == round => {
-                self.start_freeze(length, cx)
-            }
-            Some(Task::EndFreeze(number)) if number == round => self.end_freeze(cx),
-            Some(Task::TimeOut(number)) if number == round && self.awaits_end_condition => {
-                self.on_timeout(cx)
-            }
-            Some(Task::EndRound(number)) if number == round => self.start_next_round(cx),
-            Some(Task::Probe(generation)) => self.send_probe(generation, cx),
-            Some(Task::Send(request)) => self.requests.push(request),
-            Some(Task::CandidacySeen(node)) if self.try_move(Move::LateAtCandidacy) => {
-                self.deliver_messages_to(node, cx);
-            }
-            Some(Task::TakeoverSeen(node, first_id)) => self.on_takeover(node, first_id, cx),
-            Some(Task::Acknowledged(request)) => self.on_acknowledgement(request, cx),
-            Some(Task::Crash(node)) => {
-                self.crash_nodes(&[node], "right after it sent a message", cx)
-            }
-            Some(Task::Unmute) => self.unmute_leader(cx),
-            Some(Task::Trickle(number, step)) if number == round => self.run_trickle_step(step, cx),
-            _ => {}
-        }
-        std::mem::take(&mut self.records)
-    }
-
-    pub fn take_requests(&mut self) -> Vec<Request> {
-        std::mem::take(&mut self.requests)
-    }
-
-    /// If the connected nodes have stopped serving, hands over the partition, which then outlasts the attack.
-    pub fn take_held_partition(&mut self) -> Option<FaultId> {
-        self.partition.take_if(|_| self.held_since.is_some())
-    }
-
-    /// Ends the attack and all its faults. Returns the records to add to the history.
-    pub fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
-        self.end_freeze(cx);
-        self.heal_partition(cx);
-        self.set_loss(false, cx);
-        self.tasks.clear();
-        std::mem::take(&mut self.records)
     }
 
     fn start_setup_round(&mut self) {
@@ -485,9 +362,7 @@ impl Attack {
     }
 
     fn schedule(&mut self, delay: Duration, task: Task) {
-        self.tasks
-            .insert((self.now + delay, self.next_task_id), task);
-        self.next_task_id += 1;
+        self.agenda.add(self.now + delay, task);
     }
 
     /// Returns `factor` times the failover time.
@@ -505,15 +380,111 @@ impl Attack {
 
     /// Adds a sentence to the history. The sentence describes what the adversary did or observed.
     fn record_description(&mut self, kind: &'static str, sentence: String) {
-        self.records.push(FaultRecord {
-            f: Adversary::NAME,
-            request: Value::keyword(kind),
-            result: sentence.into(),
-        });
+        self.records.push(description(kind, sentence));
     }
 }
 
-/// Formats a list of nodes, such as `n0, n1 and n4`.
-fn format_node_names(nodes: &[usize], cx: &FaultContext<'_>) -> String {
-    crate::text::list(nodes.iter().map(|node| cx.nodes[*node].clone()))
+impl Attacker for Attack {
+    fn on_message_sent(&mut self, now: Duration, message: &Message) {
+        self.now = now;
+        let (from, observation) = (message.src.index(), self.traffic.observe(now, message));
+        if observation == Observation::Candidacy && self.round.has_late_messages_at_candidacy {
+            self.schedule(Duration::ZERO, Task::CandidacySeen(from));
+        }
+        self.update_trickle(observation == Observation::Candidacy);
+        if self.isolated_nodes.contains(&from) {
+            return;
+        }
+        self.sent_count += 1;
+        // `Crash::Sender(n)` kills the node that sends the round's `n`th message.
+        if self.round.crash == Some(Crash::Sender(self.sent_count)) && self.try_move(Move::Kill) {
+            self.schedule(Duration::ZERO, Task::Crash(from));
+        }
+        if self.round.end_condition == EndCondition::VoteReply
+            && self.candidate == Some(message.dest.index())
+        {
+            self.schedule_round_end();
+        }
+        if observation == Observation::NoBroadcast {
+            return;
+        }
+        // In the setup round, the first broadcast suggests that the cluster has a leader or is electing one.
+        if self.last_broadcaster.replace(from).is_none() && self.round.number == 0 {
+            self.start_probing();
+        }
+        match observation {
+            Observation::Candidacy => {
+                self.candidate = Some(from);
+                self.update_freeze_on_election();
+                if self.is_leader_muted {
+                    self.schedule(Duration::ZERO, Task::Unmute);
+                }
+            }
+            // Ignore a repeated takeover by the same node. It may be a false alarm, because a leader's replies to
+            // several late messages can look like a new election.
+            Observation::Takeover(first_id) if self.new_leader.replace(from) != Some(from) => {
+                self.schedule(Duration::ZERO, Task::TakeoverSeen(from, first_id));
+            }
+            _ => {}
+        }
+    }
+
+    fn on_write_acknowledged(&mut self, now: Duration, request: Request) {
+        self.now = now;
+        self.schedule(Duration::ZERO, Task::Acknowledged(request));
+    }
+
+    fn next_at(&self) -> Option<Duration> {
+        self.agenda.next_at()
+    }
+
+    fn run_next_task(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+        self.now = now;
+        let round = self.round.number;
+        match self.agenda.pop() {
+            Some(Task::StartAttack) => self.start_setup_round(),
+            Some(Task::StartFreeze(number, length)) if number == round => {
+                self.start_freeze(length, cx)
+            }
+            Some(Task::EndFreeze(number)) if number == round => self.end_freeze(cx),
+            Some(Task::TimeOut(number)) if number == round && self.awaits_end_condition => {
+                self.on_timeout(cx)
+            }
+            Some(Task::EndRound(number)) if number == round => self.start_next_round(cx),
+            Some(Task::Probe(generation)) => self.send_probe(generation, cx),
+            Some(Task::Send(request)) => self.requests.push(request),
+            Some(Task::CandidacySeen(node)) if self.try_move(Move::LateAtCandidacy) => {
+                self.deliver_messages_to(node, cx);
+            }
+            Some(Task::TakeoverSeen(node, first_id)) => self.on_takeover(node, first_id, cx),
+            Some(Task::Acknowledged(request)) => self.on_acknowledgement(request, cx),
+            Some(Task::Crash(node)) => {
+                self.crash_nodes(&[node], "right after it sent a message", cx)
+            }
+            Some(Task::Unmute) => self.unmute_leader(cx),
+            Some(Task::Trickle(number, step)) if number == round => self.run_trickle_step(step, cx),
+            _ => {}
+        }
+        std::mem::take(&mut self.records)
+    }
+
+    fn take_requests(&mut self) -> Vec<Request> {
+        std::mem::take(&mut self.requests)
+    }
+
+    fn take_held_partition(&mut self) -> Option<FaultId> {
+        self.partition.take_if(|_| self.held_since.is_some())
+    }
+
+    fn end(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+        self.end_freeze(cx);
+        self.heal_partition(cx);
+        self.set_loss(false, cx);
+        self.agenda.clear();
+        std::mem::take(&mut self.records)
+    }
+
+    fn moves(&mut self) -> &mut Moves {
+        &mut self.moves
+    }
 }

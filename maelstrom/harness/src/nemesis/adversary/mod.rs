@@ -25,6 +25,8 @@
 //! ms. With `--nemesis adversary,kill`, the adversary also makes the kills. It restarts a node right after that node
 //! has sent a message, or restarts the victim or all nodes at the end of a round.
 //!
+//! With a budget of crashes, the adversary plays the rounds of the [`crashes`] module instead.
+//!
 //! The first failover sets the pace of all later rounds. If messages are opaque, or the cluster has no leader, the
 //! adversary attacks the busiest sender, and rounds end on acknowledgements and timers.
 //!
@@ -43,17 +45,24 @@
 //! | `leader-election` | the question who leads, acknowledged if a node names itself | the same question |
 //! | `orders` | a restock, or an order of two products | a read of the stock |
 
+mod agenda;
 mod attack;
+mod crashes;
+mod interface;
 mod moves;
 mod round;
 mod traffic;
 
-pub(crate) use attack::{Attack, Request};
+pub(crate) use attack::Attack;
+pub use crashes::count_aimed_crashes;
+pub(crate) use crashes::{Aim, CrashAttack};
+pub(crate) use interface::{Attacker, Delivery, Request};
 pub use moves::Moves;
 pub(crate) use moves::{Move, MoveId};
 
 use super::{Action, Fault, FaultContext, FaultRecord};
 use crate::edn::Value;
+use crate::text::counted;
 
 /// A nemesis that watches the network traffic of a run, and attacks whichever node appears to be the leader.
 ///
@@ -70,6 +79,8 @@ use crate::edn::Value;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Adversary {
     kills_nodes: bool,
+    /// How many different nodes may crash, if the adversary aims crashes at writes.
+    pub(crate) crash_budget: Option<usize>,
 }
 
 impl Adversary {
@@ -85,7 +96,18 @@ impl Adversary {
     /// Lets the adversary also kill nodes and restart them immediately, for example right after a vote or an
     /// acknowledgement. It sometimes kills all nodes at once, so the nodes must persist their state.
     pub fn with_kills(self) -> Adversary {
-        Adversary { kills_nodes: true }
+        Adversary {
+            kills_nodes: true,
+            crash_budget: None,
+        }
+    }
+
+    /// Creates an adversary that tries to destroy acknowledged writes, and crashes at most `crashes` different nodes.
+    pub(crate) fn with_crash_budget(crashes: usize) -> Adversary {
+        Adversary {
+            kills_nodes: false,
+            crash_budget: Some(crashes),
+        }
     }
 }
 
@@ -109,6 +131,13 @@ impl Fault for Adversary {
     }
 
     fn name(&self) -> String {
+        if let Some(crashes) = self.crash_budget {
+            return format!(
+                "{} with {} that may crash",
+                Adversary::NAME,
+                counted(crashes, "node")
+            );
+        }
         let suffix = if self.kills_nodes { " with kills" } else { "" };
         format!("{}{suffix}", Adversary::NAME)
     }

@@ -54,6 +54,14 @@ pub(crate) enum Move {
     TrickleRead,
     /// Keeps the partition until the connected nodes acknowledge a write, instead of timing out.
     Hold,
+    /// Starts the partition in which a round waits for an aimed crash.
+    Trap,
+    /// Reads after each write during that partition.
+    ReadInTrap,
+    /// Starts another partition at the aimed crash.
+    CutAfterCrash,
+    /// Writes after the aimed crash.
+    WriteAfterCrash,
 }
 
 /// The ID of a move.
@@ -80,6 +88,11 @@ impl MoveId {
             Move::Trickle => 29,
             Move::TrickleRead => 30,
             Move::Hold => 31,
+            // An attack with aimed crashes makes none of the other moves that have these numbers.
+            Move::Trap => 1,
+            Move::ReadInTrap => 2,
+            Move::CutAfterCrash => 3,
+            Move::WriteAfterCrash => 5,
         };
         debug_assert!(offset < IDS_PER_ROUND);
         MoveId(round * IDS_PER_ROUND + offset)
@@ -109,6 +122,9 @@ pub struct Moves {
     pub(crate) first_move_times: BTreeMap<MoveId, Duration>,
     /// The move that caused each client operation, keyed by the index of the operation's invocation in the history.
     pub(crate) moves_by_invocation: BTreeMap<usize, MoveId>,
+    /// Whether the moves spend a budget of crashes. The nodes must then keep every acknowledged write, but only in a
+    /// cluster of this size.
+    pub(crate) has_crash_budget: bool,
 }
 
 impl Moves {

@@ -15,12 +15,16 @@ use anyhow::{Result, ensure};
 use crate::check::evidence::TO_ISOLATED_NODE;
 use crate::generator::{Access, Invocation};
 use crate::history::{Kind, Operation};
-use crate::nemesis::{Adversary, Attack, Moves, Request, end_partition};
-use crate::net::{FaultId, Message};
-use crate::observer::{Event, Observer};
+use crate::nemesis::{
+    Adversary, Attack, Attacker, CrashAttack, Delivery, Moves, Request, count_aimed_crashes,
+    end_partition,
+};
+use crate::net::{FaultId, Message, Role};
+use crate::observer::{Endpoint, Event, Observer};
 use crate::phases::Plan;
 use crate::runner::{Runner, Task};
 use crate::seed::Seed;
+use crate::warning::WarningKind;
 use crate::workload::{AnyWorkload, Settings};
 
 /// The timeout for the adversary's requests. An isolated leader may send incorrect replies, but they arrive only after
@@ -44,16 +48,30 @@ pub(super) struct Attacks {
     pub held_partition: Option<FaultId>,
 }
 
-struct CurrentAttack(Option<Attack>);
+struct CurrentAttack(Option<Box<dyn Attacker>>);
 
 impl Observer for CurrentAttack {
     fn observe(&mut self, event: Event<'_>) {
-        if let (Some(attack), Event::Sent(sent)) = (&mut self.0, event)
-            && sent.peers().is_some()
-            && !sent.is_relayed()
-        {
-            let message = Message::new(sent.id, sent.src.id, sent.dest.id, sent.body.clone());
-            attack.on_message_sent(sent.at, &message);
+        let Some(attack) = &mut self.0 else {
+            return;
+        };
+        let node = |server: Endpoint<'_>| (server.role == Role::Node).then(|| server.id.index());
+        match event {
+            Event::Sent(sent) if sent.peers().is_some() && !sent.is_relayed() => {
+                let message = Message::new(sent.id, sent.src.id, sent.dest.id, sent.body.clone());
+                attack.on_message_sent(sent.at, &message);
+            }
+            Event::Delivered(message)
+                if message.src.role != Role::Client && message.dest.role != Role::Client =>
+            {
+                attack.on_message_delivered(Delivery {
+                    id: message.id,
+                    from: node(message.src),
+                    to: node(message.dest),
+                    body: message.body,
+                });
+            }
+            _ => {}
         }
     }
 }
@@ -93,7 +111,7 @@ impl Attacks {
 
     pub fn into_moves(self) -> Moves {
         let attack = self.current.borrow_mut().0.take();
-        attack.map_or(self.moves, |attack| attack.moves)
+        attack.map_or(self.moves, |mut attack| std::mem::take(attack.moves()))
     }
 
     pub fn start(&mut self, runner: &mut Runner<'_>, adversary: Adversary) -> Result<()> {
@@ -113,7 +131,18 @@ impl Attacks {
         self.count += 1;
         let seeds = self.seeds.map(|seed| seed.derive(&stream));
         let moves = std::mem::take(&mut self.moves);
-        self.current.borrow_mut().0 = Some(Attack::new(adversary, seeds, moves, runner.now()));
+        let attack: Box<dyn Attacker> = match adversary.crash_budget {
+            Some(crashes) => Box::new(CrashAttack::new(
+                crashes,
+                runner.settings.nodes.len(),
+                self.first_unused_number,
+                seeds,
+                moves,
+                runner.now(),
+            )),
+            None => Box::new(Attack::new(adversary, seeds, moves, runner.now())),
+        };
+        self.current.borrow_mut().0 = Some(attack);
         Ok(())
     }
 
@@ -127,7 +156,11 @@ impl Attacks {
             self.held_partition = attack.take_held_partition();
         }
         runner.update_faults(|cx| attack.end(cx))?;
-        self.moves = attack.moves;
+        self.moves = std::mem::take(attack.moves());
+        if self.moves.has_crash_budget && count_aimed_crashes(&runner.history) == 0 {
+            let text = "no node crashed right after a client had seen a write, so this run does not test durability";
+            runner.warnings.add(WarningKind::NoAimedCrash, None, text);
+        }
         runner.net.intercept(false);
         let deadline = runner.host.now() + runner.request_timeout();
         runner.calls.cap_operation_deadlines(deadline);
@@ -139,7 +172,13 @@ impl Attacks {
     pub fn run_due(&mut self, runner: &mut Runner<'_>, end: Duration) -> Result<Option<Duration>> {
         loop {
             let now = runner.now();
-            let Some(next_step_at) = self.current.borrow().0.as_ref().map(Attack::next_at) else {
+            let Some(next_step_at) = self
+                .current
+                .borrow()
+                .0
+                .as_ref()
+                .map(|attack| attack.next_at())
+            else {
                 return Ok(None);
             };
             match next_step_at {
@@ -169,7 +208,8 @@ impl Attacks {
         let base = self.first_unused_number;
         let access = if request.is_write {
             self.probe_write_count += 1;
-            Access::Write(base + request.key, base + self.probe_write_count)
+            let value = request.value.unwrap_or(base + self.probe_write_count);
+            Access::Write(base + request.key, value)
         } else {
             Access::Read(base + request.key)
         };
@@ -221,9 +261,10 @@ impl Task for Probe {
         }
         if let Some(attack) = &mut self.attack.borrow_mut().0 {
             attack
-                .moves
+                .moves()
                 .moves_by_invocation
                 .insert(index, self.request.cause);
+            attack.on_invocation(self.request, index);
         }
         Some(invocation)
     }
@@ -238,10 +279,18 @@ impl Task for Probe {
     fn on_completion(&mut self, completion: &Operation) {
         if completion.kind != Kind::Ok {
             self.remaining_operations.clear();
-        } else if self.remaining_operations.is_empty() && self.workload.shows_progress(completion) {
-            self.attack
-                .borrow_mut()
-                .acknowledge_write(completion.time, self.request);
+            return;
+        }
+        if !self.remaining_operations.is_empty() {
+            return;
+        }
+        let Some(attack) = &mut self.attack.borrow_mut().0 else {
+            return;
+        };
+        if !self.request.is_write {
+            attack.on_read_completed(completion);
+        } else if self.workload.shows_progress(completion) {
+            attack.on_write_acknowledged(completion.time, self.request);
         }
     }
 }

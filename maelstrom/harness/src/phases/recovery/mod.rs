@@ -26,6 +26,7 @@
 
 mod after_history;
 mod conditions;
+mod crash;
 mod early_end;
 mod findings;
 mod ledger;
@@ -255,9 +256,10 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
                 check.record_writes(node, completion.unwrap_or(invocation));
             }
         }
-        // The transaction challenges allow a killed node to lose writes. If the run killed a node, do not expect to
-        // read the writes back.
-        if outcome.kills > 0 && model.is_transactional() {
+        let may_have_lost_writes = outcome.kills > 0
+            && !outcome.moves.has_crash_budget
+            && plan.workload.may_lose_writes_in_crash(settings);
+        if may_have_lost_writes {
             check.ledger.clear_writes();
         }
         check.all_nodes_accept_writes = check.have_all_nodes_accepted_writes();
@@ -322,6 +324,9 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         }
         self.recovery.time = self.recovery_time_in_history();
         self.await_recovery_from_run(outcome).await?;
+        if outcome.moves.has_crash_budget && self.is_healthy() {
+            self.crash_after_dependent_writes().await?;
+        }
         if self.runner.host.is_real_time() || !self.is_healthy() {
             return Ok(());
         }

@@ -173,7 +173,7 @@ impl Outage {
     }
 
     /// Returns the links that this outage cuts.
-    fn blocked_links(self, minority: &[usize], majority: &[usize]) -> Blocked {
+    pub(super) fn blocked_links(self, minority: &[usize], majority: &[usize]) -> Blocked {
         let directions = match self {
             Outage::Partition(_) | Outage::BusyPartition(_) | Outage::EachMinority => {
                 vec![(minority, majority), (majority, minority)]
@@ -337,7 +337,7 @@ impl RecoveryCheck<'_, '_> {
         minority
     }
 
-    fn other_nodes(&self, minority: &[usize]) -> Vec<usize> {
+    pub(super) fn other_nodes(&self, minority: &[usize]) -> Vec<usize> {
         let nodes = self.nodes.iter().copied();
         nodes.filter(|node| !minority.contains(node)).collect()
     }

@@ -239,6 +239,7 @@ impl Search<'_> {
                 candidate.variation = self.trials;
             }
             if self.best_summary.nodes > 3
+                && !attack.needs_all_nodes
                 && !self.best_summary.has_fault_scripts
                 && rng.random_bool(0.3)
             {

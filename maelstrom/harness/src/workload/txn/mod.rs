@@ -26,7 +26,7 @@ use crate::history::{History, Operation};
 use crate::limits::{KEYS, STEPS, WRITES_PER_KEY};
 use crate::seed::ChaCha8Rng;
 use altered_writes::AlteredWrites;
-use models::{parse_models, validate_models};
+use models::{parse_models, requires_real_time_order, validate_models};
 
 /// The txn-list-append workload: each key holds a list, and transactions append to the lists.
 #[derive(Clone, Copy, Debug)]
@@ -95,6 +95,10 @@ impl Workload for TxnListAppend {
     }
     fn data_model(&self) -> Option<DataModel> {
         Some(DataModel::Lists)
+    }
+
+    fn may_lose_writes_in_crash(&self, settings: &Settings) -> bool {
+        !requires_real_time_order(settings.options.text("consistency-models"))
     }
 
     fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {
@@ -173,6 +177,10 @@ impl Workload for TxnRwRegister {
     }
     fn data_model(&self) -> Option<DataModel> {
         Some(DataModel::TxnRegisters)
+    }
+
+    fn may_lose_writes_in_crash(&self, settings: &Settings) -> bool {
+        TxnListAppend.may_lose_writes_in_crash(settings)
     }
 
     fn effects<'a>(&self, operation: &'a Operation) -> Vec<Effect<'a>> {

@@ -48,6 +48,20 @@ pub(super) fn parse_models(text: &str) -> Vec<String> {
         .collect()
 }
 
+/// Returns whether one of the models in the option's value requires a read to see every write that was acknowledged
+/// before the read began. Such a model leaves no room for losing a write.
+pub(super) fn requires_real_time_order(text: &str) -> bool {
+    parse_models(text)
+        .iter()
+        .filter_map(|name| txn::canonical_model_name(name))
+        .any(|name| {
+            matches!(
+                name,
+                "strong-serializable" | "strong-snapshot-isolation" | "linearizable"
+            )
+        })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -57,6 +71,13 @@ mod tests {
         assert_eq!(parse_models("a , b"), ["a", "b"]);
         assert_eq!(parse_models("a,b"), ["a,b"]);
         assert_eq!(parse_models("a, b"), ["a, b"]);
+    }
+
+    #[test]
+    fn real_time_order_is_recognized_under_any_name() {
+        assert!(requires_real_time_order("read-committed , PL-SS"));
+        assert!(requires_real_time_order("strict-serializable"));
+        assert!(!requires_real_time_order("strong-session-serializable"));
     }
 
     #[test]

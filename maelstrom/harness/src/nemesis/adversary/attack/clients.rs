@@ -209,6 +209,7 @@ impl Attack {
                 node,
                 key,
                 is_write: matches!(access, Access::Write(_)),
+                value: None,
                 is_node_isolated: self.isolated_nodes.contains(&node),
                 cause: self.move_id(kind),
             };

@@ -1,0 +1,173 @@
+//! Sends the requests of each stage.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use super::{CrashAttack, Stage, Task};
+use crate::nemesis::adversary::{Move, MoveId, Request};
+
+/// The values start here, above most counters, ports and timers in milliseconds. From a million on, some languages would
+/// print them with an exponent.
+const FIRST_VALUE: u64 = 700_000;
+
+/// Consecutive values could travel as a range, which shows only its ends. The step has no factor in common with the small
+/// numbers by which workloads divide a value to derive an operation.
+const VALUE_STEP: u64 = 13;
+
+/// The time between two probes starts here, and grows to a share of the stage's age. A cluster that does not answer would
+/// otherwise collect so many open writes that the history would be slow to check.
+const PROBE_INTERVAL_MIN: Duration = Duration::from_millis(150);
+const PROBES_PER_STAGE_AGE: u32 = 4;
+
+/// A read follows a write within this time, which is a few network delays.
+const READ_DELAY_MAX: Duration = Duration::from_millis(100);
+
+/// The keys that the writes after all crashes share, so that a restarted node writes a key that it has written before.
+/// A workload may combine two keys in one write.
+const SHARED_KEYS: Range<u64> = 0..2;
+
+pub(super) struct Clients {
+    next_value: u64,
+    /// The key of the write at which the last crash was aimed.
+    pub target_key: Option<u64>,
+    /// The node that got the last request in the rotation. Some clusters serve clients only at the leader.
+    rotation: usize,
+    /// The requests that the runner has not collected yet.
+    pub requests: Vec<Request>,
+}
+
+impl Clients {
+    pub fn new(first_unused_value: u64) -> Clients {
+        Clients {
+            next_value: first_unused_value + FIRST_VALUE,
+            target_key: None,
+            rotation: 0,
+            requests: Vec::new(),
+        }
+    }
+}
+
+impl CrashAttack {
+    pub(super) fn probe(&mut self) {
+        match self.stage {
+            Stage::Scouting => {
+                let node = self.next_in_rotation();
+                self.write(Move::Round, node, self.plan.scouting_key);
+            }
+            Stage::Confined => {
+                for node in self.targets.clone() {
+                    self.probe_trap(node);
+                }
+            }
+            Stage::Aiming => {
+                let node = self.choose_node();
+                self.probe_trap(node);
+            }
+            Stage::Down | Stage::Restarted => self.probe_aftermath(),
+        }
+        let age = self.now - self.stage_start;
+        let interval = PROBE_INTERVAL_MIN.max(age / PROBES_PER_STAGE_AGE);
+        self.schedule(interval, Task::Probe);
+    }
+
+    /// Writes to a node, and sometimes reads from a suspect before the write can be safe.
+    pub(super) fn probe_trap(&mut self, node: usize) {
+        let key = self.plan.trap_key;
+        self.write(Move::Round, node, key);
+        if self.plan.reads_in_trap
+            && let Some(&reader) = self.targets.choose(&mut self.rng)
+            && let Some(read) = self.request(Move::ReadInTrap, reader, key)
+        {
+            let delay = READ_DELAY_MAX.mul_f64(self.rng.random());
+            self.schedule(delay, Task::Send(read));
+        }
+    }
+
+    fn probe_aftermath(&mut self) {
+        let (Some(target_key), Some(node)) = (self.clients.target_key, self.choose_running_node())
+        else {
+            return;
+        };
+        self.read(node, target_key);
+        let key = if self.plan.rewrites_target_key {
+            target_key
+        } else {
+            self.rng.random_range(SHARED_KEYS)
+        };
+        self.write(Move::WriteAfterCrash, node, key);
+    }
+
+    /// Reads a key that has just been written, because a restarted node may acknowledge a write that has no effect.
+    pub(super) fn read_back(&mut self, key: u64) {
+        if let Some(node) = self.choose_running_node()
+            && let Some(read) = self.request(Move::ReadBack, node, key)
+        {
+            self.schedule(Duration::ZERO, Task::Send(read));
+        }
+    }
+
+    /// Looks for the last crash's write once more, now that the cluster serves again.
+    pub(super) fn read_last_target_everywhere(&mut self) {
+        if let Some(key) = self.clients.target_key.take() {
+            for node in 0..self.node_count {
+                self.read(node, key);
+            }
+        }
+    }
+
+    /// Chooses one of the targets, or half of the time the next of all nodes.
+    fn choose_node(&mut self) -> usize {
+        match self.targets.choose(&mut self.rng) {
+            Some(&target) if self.rng.random() => target,
+            _ => self.next_in_rotation(),
+        }
+    }
+
+    fn choose_running_node(&mut self) -> Option<usize> {
+        if self.stage != Stage::Down {
+            return Some(self.choose_node());
+        }
+        let running_nodes = self.nodes_except(&self.targets);
+        running_nodes.choose(&mut self.rng).copied()
+    }
+
+    fn next_in_rotation(&mut self) -> usize {
+        self.clients.rotation = if self.now == self.stage_start {
+            self.rng.random_range(0..self.node_count)
+        } else {
+            (self.clients.rotation + 1) % self.node_count
+        };
+        self.clients.rotation
+    }
+
+    fn read(&mut self, node: usize, key: u64) {
+        let read = self.request(Move::ReadBack, node, key);
+        self.clients.requests.extend(read);
+    }
+
+    fn write(&mut self, kind: Move, node: usize, key: u64) {
+        if let Some(request) = self.request(kind, node, key) {
+            self.clients.next_value += VALUE_STEP;
+            self.clients.requests.push(Request {
+                is_write: true,
+                value: Some(self.clients.next_value),
+                ..request
+            });
+        }
+    }
+
+    /// Returns a read that belongs to a move, or `None` if shrinking has removed that move.
+    fn request(&mut self, kind: Move, node: usize, key: u64) -> Option<Request> {
+        self.try_move(kind).then(|| Request {
+            node,
+            key,
+            is_write: false,
+            value: None,
+            is_node_isolated: self.isolated_nodes.contains(&node),
+            cause: MoveId::new(self.plan.number, kind),
+        })
+    }
+}
