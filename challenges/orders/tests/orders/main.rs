@@ -1,6 +1,7 @@
 //! Simulation tests for the `orders` challenge, a shop with orders, stock and payments.
 
 mod adversary;
+mod broken_invariant;
 mod cluster;
 mod compat;
 mod cost;

@@ -13,6 +13,7 @@ mod replicated;
 use std::cell::{Cell, RefCell};
 use std::future::Future;
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
@@ -43,6 +44,9 @@ const MAX_PENDING_REQUESTS: usize = 10_000;
 
 /// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
+
+/// The reason why a replica stops after a panic in its server.
+const BROKEN_INVARIANT: &str = "a message from another replica revealed a broken invariant";
 
 /// A replicated state machine: every server applies the same commands in the same order, so all
 /// have the same state. The state must depend only on the commands, not on clocks or random numbers.
@@ -100,6 +104,8 @@ pub struct Replica<M: StateMachine> {
     wal: Cell<Option<Wal>>,
     /// Notified when a request or a message has arrived.
     input_arrived: Notify,
+    /// Notified when a message has revealed a broken invariant.
+    invariant_broke: Notify,
     started_at: Instant,
     options: Options,
 }
@@ -159,6 +165,7 @@ impl<M: StateMachine> Replica<M> {
             state: RefCell::new(state),
             wal: Cell::new(Some(wal)),
             input_arrived: Notify::new(),
+            invariant_broke: Notify::new(),
             started_at: Instant::now(),
             options,
         })
@@ -212,26 +219,46 @@ impl<M: StateMachine> Replica<M> {
     }
 
     /// Handles a message from another replica.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the message reveals that one of Raft's invariants is broken, for example that two servers lead one
+    /// term. The replica then sends and applies nothing more, and [`run`](Self::run) terminates the node.
     pub fn receive(&self, from: &str, message: Message<M>) {
         let state = &mut *self.state.borrow_mut();
-        if state.failure.is_none() {
-            let (from, (packet, admission_note)) =
-                (NodeId::from(from), message.into_packet_and_note());
+        if state.failure.is_some() {
+            return;
+        }
+        let from = NodeId::from(from);
+        let (packet, admission_note) = message.into_packet_and_note();
+        let outcome = catch_unwind(AssertUnwindSafe(|| {
             state
                 .admission
                 .receive(&mut state.raft, self.now(), &from, packet, admission_note);
-            self.input_arrived.notify_one();
+        }));
+        if let Err(panic) = outcome {
+            // The runtime logs a handler's panic, but lets the node go on.
+            state.failure = Some(BROKEN_INVARIANT.to_owned());
+            self.invariant_broke.notify_one();
+            resume_unwind(panic);
         }
+        self.input_arrived.notify_one();
     }
 
     /// Runs the replica. A node calls this from its `background` method. If the disk fails, this method terminates the
     /// node, because the disk's contents are then unknown and the replica must stop participating. It does the same if
-    /// [admission fails](Admission::failure), for example because the other nodes belong to a different cluster.
+    /// [admission fails](Admission::failure), for example because the other nodes belong to a different cluster, and
+    /// if [an invariant is broken](Self::receive).
     pub async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a replica is run once");
-        let text = match self.run_event_loop(cx, wal).await {
-            Ok(admission_failure) => admission_failure,
-            Err(e) => format!("the disk failed: {e}"),
+        let text = tokio::select! {
+            // With this order, the event loop takes no further step once an invariant is broken.
+            biased;
+            () = self.invariant_broke.notified() => BROKEN_INVARIANT.to_owned(),
+            outcome = self.run_event_loop(cx, wal) => match outcome {
+                Ok(admission_failure) => admission_failure,
+                Err(e) => format!("the disk failed: {e}"),
+            },
         };
         let mut state = self.state.borrow_mut();
         state.failure = Some(text.clone());

@@ -1,4 +1,4 @@
-//! Tests how a node reacts to a failing or slow disk. The node is a list that is built on a Raft `Replica`.
+//! Tests how a node reacts to a failing or slow disk, and to a broken invariant. The node is a list that is built on a Raft `Replica`.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -8,8 +8,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use glomers::{Context, Link, Seams, serve};
-use raft::{Disk, DiskWriteFuture, Disks, MemoryDisk, Options, Replica};
-use serde_json::json;
+use raft::{Disk, DiskWriteFuture, Disks, MemoryDisk, Options, Replica, StartMode};
+use serde_json::{Value, json};
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
@@ -152,4 +152,48 @@ fn replica_sleeps_during_a_slow_write_after_hours_of_uptime() {
     node.run_for(Duration::from_secs(30));
     let reply = node.next_body().expect("the node replies");
     assert_eq!(reply["type"], "append_ok", "{reply}");
+}
+
+/// Returns the next message that contains the given kind of RPC, and drops the messages before it.
+fn next_rpc(node: &mut ControlledNode, kind: &str) -> Value {
+    for _ in 0..1000 {
+        let mut bodies = std::iter::from_fn(|| node.next_body());
+        if let Some(body) = bodies.find(|body| body["rpc"].get(kind).is_some()) {
+            return body;
+        }
+        node.run_for(Duration::from_millis(10));
+    }
+    panic!("the node sends no {kind}");
+}
+
+/// Two servers can lead one term if a third has forgotten its vote, for example after a restored backup.
+#[test]
+fn leader_that_learns_of_a_second_leader_stops() {
+    let make_node = |cx: &Context| {
+        let disk = Disks::default()
+            .open(cx.id(), &mut cx.rng())
+            .with_start_mode(StartMode::Found);
+        let options = Options::with_request_timeout(Duration::from_secs(60));
+        Replica::new(cx, disk, options).map(ListNode)
+    };
+    let mut n1 = ControlledNode::start("n1", &["n0", "n1", "n2"], make_node).expect("it starts");
+    let raft = |term: &Value, rpc: Value| json!({"type": "raft", "term": term, "rpc": rpc});
+    n1.send("c1", json!({"type": "append", "msg_id": 1, "element": 5}));
+    next_rpc(&mut n1, "pre_vote");
+    n1.send(
+        "n0",
+        raft(&json!(0), json!({"pre_vote_reply": {"granted": true}})),
+    );
+    let term = next_rpc(&mut n1, "request_vote")["term"].take();
+    n1.send(
+        "n0",
+        raft(&term, json!({"request_vote_reply": {"vote_granted": true}})),
+    );
+    next_rpc(&mut n1, "append_entries");
+    while n1.next_line().is_some() {}
+
+    let heartbeat = json!({"prev_log_index": 0, "prev_log_term": 0, "entries": [], "leader_commit": 0, "round": 0});
+    n1.send("n2", raft(&term, json!({"append_entries": heartbeat})));
+    n1.run_for(Duration::from_secs(10));
+    assert_eq!(n1.next_line(), None);
 }

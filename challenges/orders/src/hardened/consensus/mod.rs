@@ -12,6 +12,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
@@ -240,8 +241,12 @@ impl Groups {
         self.input_arrived.notify_one();
     }
 
-    /// Handles a message from another node.
+    /// Handles a message from another node. Stops this node if the message reveals a broken invariant.
     pub(crate) fn receive(&self, cx: &Context, message: Message) {
+        stop_on_panic(cx, || self.pass_to_groups(cx, message));
+    }
+
+    fn pass_to_groups(&self, cx: &Context, message: Message) {
         self.add_missing_replicas(cx, &message);
         self.answer_roll_calls_without_replica(cx, &message);
         let (now, from) = (self.start.elapsed(), NodeId::from(cx.sender()));
@@ -423,23 +428,23 @@ impl Groups {
 impl Replicas for Groups {
     fn propose(
         &self,
-        _: &Context,
+        cx: &Context,
         shard: ShardId,
         command: Command,
     ) -> Option<oneshot::Receiver<Output>> {
         let mut groups = self.groups.borrow_mut();
         self.input_arrived.notify_one();
-        groups
-            .get_mut(&shard)?
-            .propose(self.start.elapsed(), command)
+        let group = groups.get_mut(&shard)?;
+        stop_on_panic(cx, || group.propose(self.start.elapsed(), command))
     }
 
-    fn read(&self, _: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>> {
+    fn read(&self, cx: &Context, shard: ShardId) -> Option<oneshot::Receiver<()>> {
         let mut groups = self.groups.borrow_mut();
         let read_id = self.last_read_id.get() + 1;
         self.last_read_id.set(read_id);
         self.input_arrived.notify_one();
-        groups.get_mut(&shard)?.read(self.start.elapsed(), read_id)
+        let group = groups.get_mut(&shard)?;
+        stop_on_panic(cx, || group.read(self.start.elapsed(), read_id))
     }
 
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T> {
@@ -499,6 +504,16 @@ impl Replicas for Groups {
         };
         cx.fail(Error::crash(text));
     }
+}
+
+/// Calls `update`, and stops the node if it panics, because an invariant of a group is then broken. The runtime does
+/// that only for the background task. After a handler's panic, it would let the node go on acknowledging orders.
+fn stop_on_panic<T>(cx: &Context, update: impl FnOnce() -> T) -> T {
+    catch_unwind(AssertUnwindSafe(update)).unwrap_or_else(|panic| {
+        cx.fail(Error::crash("a Raft group has found a broken invariant"));
+        // The runtime logs the panic's message.
+        resume_unwind(panic)
+    })
 }
 
 fn add_packets(messages: &mut Messages, shard: ShardId, packets: Packets) {
