@@ -1,8 +1,9 @@
 //! Runs the lessons' `eddy test` commands on the programs that a reader has typed at that point.
 //!
 //! A command's comment starts with its result: an assessment (`solved`, `not solved` or `inconclusive`) or, where only
-//! the checker tells two steps apart, a verdict (`valid` or `invalid`). It ends with `needs Eddy` if Maelstrom cannot
-//! run the test, or would not see the failure. A lesson whose workload only Eddy has says that once instead.
+//! the checker tells two steps apart, a verdict (`valid`, `invalid` or `unknown`). It ends with `needs Eddy` if
+//! Maelstrom cannot run the test, or would not see the failure. A lesson whose workload only Eddy has says that once
+//! instead. A search that passes, such as one with `--crashes`, has the comment `no bug found`.
 //!
 //! `LESSON=broadcast` runs only the commands of one challenge.
 
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, process, thread};
 
 use eddy_harness::skip::skipped;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::compile::{compile_in_starter, eddy};
@@ -41,34 +42,36 @@ enum Claim {
     Inconclusive,
     Valid,
     Invalid,
+    Unknown,
 }
 
 impl Claim {
     fn of(command: &Command) -> Claim {
         let Command { line, comment, .. } = command;
         match comment.split([',', ':']).next().unwrap() {
-            "solved" => Claim::Solved,
+            "solved" | "no bug found" => Claim::Solved,
             "not solved" => Claim::NotSolved,
             "inconclusive" => Claim::Inconclusive,
             "valid" => Claim::Valid,
             "invalid" => Claim::Invalid,
+            "unknown" => Claim::Unknown,
             _ => panic!("the comment of `{line}` should start with its result: {comment}"),
         }
     }
 
     /// Returns whether the claim is true of one challenge in the output of `--json`.
     fn holds(self, challenge: &Value) -> bool {
-        let mut verdicts = challenge["runs"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|run| &run["valid?"]);
+        let verdicts = || {
+            let runs = challenge["runs"].as_array().unwrap();
+            runs.iter().map(|run| &run["valid?"])
+        };
         match self {
             Claim::Solved => challenge["status"] == "solved",
             Claim::NotSolved => challenge["status"] == "not solved",
             Claim::Inconclusive => challenge["status"] == "inconclusive",
-            Claim::Valid => verdicts.all(|verdict| verdict == true),
-            Claim::Invalid => verdicts.any(|verdict| verdict == false),
+            Claim::Valid => verdicts().all(|verdict| verdict == true),
+            Claim::Invalid => verdicts().any(|verdict| verdict == false),
+            Claim::Unknown => verdicts().all(|verdict| verdict == "unknown"),
         }
     }
 }
@@ -145,8 +148,8 @@ impl Reader {
         }
         let challenges = report["challenges"].as_array().unwrap();
         if Claim::of(command) == Claim::NotSolved
-            && challenges.iter().any(only_eddy_rejects)
             && !is_marked(command)
+            && challenges.iter().any(only_eddy_rejects)
         {
             return Err(format!(
                 "{}: the comment of `{arguments}` should end with `{NEEDS_EDDY}`",
@@ -178,7 +181,7 @@ pub fn accepts(command: &Command, line: &str, program: &Path) -> bool {
 pub fn rejection(command: &Command, line: &str, program: &Path) -> Option<Value> {
     let failure = match Claim::of(command) {
         Claim::Solved => Claim::NotSolved,
-        Claim::Valid => Claim::Invalid,
+        Claim::Valid | Claim::Unknown => Claim::Invalid,
         _ => panic!("`{}` is not expected to pass", command.line),
     };
     let challenge = eddy_report(line, project_for(command, program).path())["challenges"][0].take();
@@ -215,7 +218,13 @@ fn eddy_report(line: &str, directory: &Path) -> Value {
         .current_dir(directory)
         .output()
         .unwrap();
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("`{line}`: {output:?}"))
+    let mut report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("`{line}`: {output:?}"));
+    // A search, such as `--crashes`, reports a single assessment instead of a list of challenges.
+    if let Some(assessment) = report.get("assessment") {
+        report["challenges"] = json!([{"status": assessment, "reason": report["reason"]}]);
+    }
+    report
 }
 
 /// Returns whether Eddy chooses simulation for a challenge. The results in the lessons depend on its seeds.

@@ -5,6 +5,10 @@
 //! the unchanged program, and every command must give the result in its comment with the answer. Only the first seed
 //! runs. `LESSON=broadcast` selects one challenge.
 //!
+//! Each exercise also has wrong answers, which a command must reject. They are in the challenge's `tests/rules.toml`,
+//! under a heading such as `[[exercise.README]]`, so a page has only one coding exercise. Each is an edit of the right
+//! answer, in the format of [`Rule`]. Its `name` describes the mistake, and its `symptom` is required.
+//!
 //! A line that starts with `@@` begins a hunk, and the rest of that line is for the reader. A hunk that only adds lines
 //! has whole items, which are pasted like those of a step. Any other hunk must match one place within one item,
 //! whatever its indentation.
@@ -16,6 +20,7 @@ use eddy_harness::skip::skipped;
 
 use crate::compile::compile_in_starter;
 use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
+use crate::lesson_rules::{Rule, Rules};
 use crate::lesson_steps::{Command, files_in, follow_section, project_after};
 use crate::program::Program;
 
@@ -27,6 +32,7 @@ struct Exercise {
     before: String,
     after: String,
     commands: Vec<Command>,
+    wrong_answers: Vec<Rule>,
 }
 
 impl Exercise {
@@ -87,7 +93,9 @@ fn apply(diff: &str, mut program: Program) -> String {
 }
 
 fn exercises_of(page: &Path, challenges: &Path) -> Vec<Exercise> {
-    fs::read_to_string(page)
+    let name = page.file_stem().unwrap().to_str().unwrap();
+    let mut wrong_answers = Rules::of(page.parent().unwrap()).exercise.remove(name);
+    let exercises = fs::read_to_string(page)
         .unwrap()
         .split("\n## ")
         .filter(|section| section.starts_with("Exercise"))
@@ -102,9 +110,12 @@ fn exercises_of(page: &Path, challenges: &Path) -> Vec<Exercise> {
                 before: project.program.source(),
                 after: apply(diff, project.program),
                 commands,
+                wrong_answers: wrong_answers.take().unwrap_or_default(),
             }
         })
-        .collect()
+        .collect();
+    assert!(wrong_answers.is_none(), "{page:?} has no coding exercise");
+    exercises
 }
 
 fn exercises() -> Vec<Exercise> {
@@ -131,6 +142,22 @@ fn each_answer_applies_and_has_a_command() {
 }
 
 #[test]
+fn each_exercise_has_a_wrong_answer_with_a_command_and_a_symptom() {
+    for exercise in exercises() {
+        let page = &exercise.page;
+        assert!(
+            !exercise.wrong_answers.is_empty(),
+            "{page}: no wrong answer"
+        );
+        for wrong in &exercise.wrong_answers {
+            wrong.remove_from(&exercise.after);
+            wrong.command(&exercise.commands);
+            assert!(wrong.symptom.is_some(), "{page}: {}", wrong.name);
+        }
+    }
+}
+
+#[test]
 #[ignore = "compiles and simulates two programs for each exercise; `make ci` runs it"]
 fn command_of_an_exercise_fails_before_its_answer_and_passes_after() {
     if !can_simulate() {
@@ -149,6 +176,25 @@ fn command_of_an_exercise_fails_before_its_answer_and_passes_after() {
         for command in &exercise.commands {
             if !accepts(command, &with_one_seed(&command.line), &after) {
                 failures.push(format!("{page}: the answer fails `{}`", command.line));
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+#[ignore = "compiles and simulates a program for each wrong answer; `make ci` runs it"]
+fn wrong_answer_is_rejected_by_a_command_of_its_exercise() {
+    if !can_simulate() {
+        return skipped("the lessons' commands need ptrace on Linux");
+    }
+    let mut failures = Vec::new();
+    for exercise in exercises() {
+        for wrong in &exercise.wrong_answers {
+            let program = compile_in_starter("wrong-answer", &wrong.remove_from(&exercise.after));
+            let command = wrong.command(&exercise.commands);
+            if let Err(problem) = wrong.rejecting_line(&program, command) {
+                failures.push(format!("{}, if {}: {problem}", exercise.page, wrong.name));
             }
         }
     }

@@ -14,10 +14,30 @@ use crate::compile::compile_in_starter;
 use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
 use crate::lesson_steps::{Command, Step, files_in, follow_lesson};
 
+/// The contents of a `rules.toml`. The keys are the names of pages.
+#[derive(Default, Deserialize)]
+pub struct Rules {
+    /// The wrong answers to each page's coding exercise, as edits of the right answer.
+    #[serde(default)]
+    pub exercise: BTreeMap<String, Vec<Rule>>,
+    #[serde(flatten)]
+    pages: BTreeMap<String, Vec<Rule>>,
+}
+
+impl Rules {
+    pub fn of(challenge: &Path) -> Rules {
+        let file = challenge.join("tests/rules.toml");
+        if !file.exists() {
+            return Rules::default();
+        }
+        toml::from_str(&fs::read_to_string(file).unwrap()).unwrap()
+    }
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Rule {
-    name: String,
+pub struct Rule {
+    pub name: String,
     /// Code that occurs once in the program. Its lines are not indented.
     correct: String,
     /// The code that takes its place.
@@ -25,30 +45,29 @@ struct Rule {
     /// A part of the command that must fail, such as the name of its schedule. The last match on the page counts.
     command: String,
     /// Text that the failure's JSON report must contain, such as the message of a panic.
-    symptom: Option<String>,
+    pub symptom: Option<String>,
 }
 
 impl Rule {
-    fn remove_from(&self, source: &str) -> String {
+    pub fn remove_from(&self, source: &str) -> String {
         assert_eq!(source.matches(&self.correct).count(), 1, "{}", self.name);
         let source = source.replace(&self.correct, &self.wrong);
         format!("#![allow(unused)]\n{source}")
     }
 
-    fn command<'a>(&self, steps: &'a [Step]) -> &'a Command {
-        steps
-            .iter()
-            .flat_map(|step| &step.commands)
-            .rfind(|command| command.line.contains(&self.command))
+    pub fn command<'a>(&self, commands: impl IntoIterator<Item = &'a Command>) -> &'a Command {
+        commands
+            .into_iter()
+            .filter(|command| command.line.contains(&self.command))
+            .last()
             .unwrap_or_else(|| panic!("no command has `{}`", self.command))
     }
 
-    /// Returns the line that rejects `source` without this rule. That is only the command's first seed, if it suffices.
-    fn rejecting_line(&self, source: &str, command: &Command) -> Result<String, String> {
-        let program = compile_in_starter("missing-rule", &self.remove_from(source));
+    /// Returns the line that rejects a program without this rule. That is only the command's first seed, if it suffices.
+    pub fn rejecting_line(&self, program: &Path, command: &Command) -> Result<String, String> {
         let mut problem = format!("`{}` does not fail", command.line);
         for line in [with_one_seed(&command.line), command.line.clone()] {
-            let Some(report) = rejection(command, &line, &program) else {
+            let Some(report) = rejection(command, &line, program) else {
                 continue;
             };
             match &self.symptom {
@@ -66,12 +85,10 @@ impl Rule {
 fn pages() -> Vec<(Vec<Step>, Vec<Rule>)> {
     let mut pages = Vec::new();
     for folder in files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("challenges")) {
-        let file = folder.join("tests/rules.toml");
-        if !file.exists() || env::var_os("LESSON").is_some_and(|name| !folder.ends_with(name)) {
+        if env::var_os("LESSON").is_some_and(|name| !folder.ends_with(name)) {
             continue;
         }
-        let text = fs::read_to_string(file).unwrap();
-        for (name, rules) in toml::from_str::<BTreeMap<String, Vec<Rule>>>(&text).unwrap() {
+        for (name, rules) in Rules::of(&folder).pages {
             let page = folder.join(format!("{name}.md"));
             let steps: Vec<Step> = follow_lesson(&folder)
                 .into_iter()
@@ -90,7 +107,7 @@ fn each_rule_names_one_place_and_a_command() {
     for (steps, rules) in pages() {
         for rule in rules {
             rule.remove_from(&steps.last().unwrap().source);
-            rule.command(&steps);
+            rule.command(steps.iter().flat_map(|step| &step.commands));
         }
     }
 }
@@ -108,8 +125,9 @@ fn program_without_a_rule_is_rejected_by_a_command_of_its_lesson_for_release() {
         let correct = compile_in_starter("all-rules", source);
         let mut tried = BTreeSet::new();
         for rule in rules.iter().filter(|rule| rule.name.contains(&selection)) {
-            let command = rule.command(&steps);
-            match rule.rejecting_line(source, command) {
+            let command = rule.command(steps.iter().flat_map(|step| &step.commands));
+            let program = compile_in_starter("missing-rule", &rule.remove_from(source));
+            match rule.rejecting_line(&program, command) {
                 Ok(line) => {
                     if tried.insert(line.clone()) && !accepts(command, &line, &correct) {
                         failures.push(format!("{title} fails `{line}`"));

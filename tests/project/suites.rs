@@ -53,7 +53,7 @@ pub fn runs_on_maelstrom(options: &str) -> bool {
     words.windows(2).all(|pair| match pair {
         ["-w", workload] => MAELSTROM_WORKLOADS.contains(workload),
         ["--nemesis", faults] => *faults == "partition",
-        ["--schedule", _] => false,
+        ["--schedule" | "--crashes", _] => false,
         _ => true,
     })
 }
