@@ -8,6 +8,7 @@ mod check;
 mod classic_mistakes;
 mod comparing;
 mod console;
+mod crashes;
 mod documented_commands;
 mod executable;
 mod interruption;

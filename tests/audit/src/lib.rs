@@ -8,6 +8,7 @@
 // Only our own tests use this crate.
 #![doc(hidden)]
 
+mod crash_rules;
 mod exchange_rules;
 mod link_rules;
 mod record;
@@ -38,7 +39,9 @@ const GENERALIZATIONS: [&str; 12] = [
 
 /// Returns the rules of all files, each with its pattern.
 pub fn rules() -> impl Iterator<Item = &'static (&'static str, Rule)> {
-    [rules::RULES, link_rules::RULES].into_iter().flatten()
+    [rules::RULES, link_rules::RULES, crash_rules::RULES]
+        .into_iter()
+        .flatten()
 }
 
 /// Stores a run, and asserts that its sentences are true. The run must have recorded all its messages.

@@ -76,7 +76,7 @@ fn overwrites_linked_write(s: &Sentence<'_>, _: &[&str]) -> bool {
 }
 
 impl<'a> Sentence<'a> {
-    fn story(&self) -> &'a Json {
+    pub(super) fn story(&self) -> &'a Json {
         &self.record.results["story"]
     }
 

@@ -24,7 +24,9 @@ use std::time::Duration;
 use rand::RngExt;
 
 pub use adversary::Adversary;
-pub(crate) use adversary::{Aim, Attack, Attacker, CrashAttack, Delivery, Move, MoveId, Request};
+pub(crate) use adversary::{
+    Aim, Attack, Attacker, CrashAttack, Delivery, Move, MoveId, Request, numbers_in,
+};
 #[doc(hidden)]
 pub use adversary::{Moves, count_aimed_crashes};
 pub use catalog::{FaultSpec, Faults};

@@ -1,6 +1,7 @@
 //! Integration tests of the harness, through its public API.
 
 mod adversary;
+mod crashes;
 mod endings;
 mod evidence;
 mod exchanges;

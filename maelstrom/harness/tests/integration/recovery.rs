@@ -105,6 +105,8 @@ enum SetBehavior {
     PanicsLater,
     /// Like `Gossip`, but a read shows only one element for each 20 s of uptime.
     Trickles,
+    /// Like `Gossip`, but every reply takes this long.
+    RepliesAfter(Duration),
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -181,6 +183,9 @@ impl Node for SetNode {
     type Reply = Value;
 
     async fn handle(&self, request: SetRequest, cx: &Context) -> Result<Value> {
+        if let SetBehavior::RepliesAfter(delay) = self.behavior {
+            cx.sleep(delay).await;
+        }
         let mut elements = self.elements.borrow_mut();
         Ok(match request {
             SetRequest::Add { element } => {
@@ -371,6 +376,15 @@ fn recovery_time_reflects_the_gossip_interval() {
     assert!(recovery.measured_time > Some(secs(1)), "{recovery:?}");
     recovery.assert_fails_over_within(ms(10));
     assert_eq!(recovery.failovers.len(), 2);
+}
+
+#[test]
+fn node_that_is_always_slow_does_not_recover_slowly() {
+    for delay in [ms(1_200), ms(3_500)] {
+        let cluster = g_set_cluster(SetBehavior::RepliesAfter(delay));
+        let run = with_partition(cluster).run(g_set_load());
+        assert_status(&run, RecoveryStatus::Recovered);
+    }
 }
 
 #[test]

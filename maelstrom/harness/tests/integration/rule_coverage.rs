@@ -18,6 +18,7 @@ fn rejects(rule: Rule, sentence: &Sentence<'_>, words: &[&str]) -> bool {
 #[test]
 fn every_rule_accepts_a_printed_sentence_and_rejects_a_false_one() {
     let runs = [
+        crate::crashes::audited_runs(),
         crate::onset::audited_runs(),
         crate::relays::audited_runs(),
         crate::sentences::audited_runs(),

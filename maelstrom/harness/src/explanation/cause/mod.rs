@@ -56,7 +56,7 @@ pub(super) fn find<'a, 'e>(
         && !findings.iter().any(blames_crash)
     {
         findings.extend(
-            crash::detect_missing_value(example.draft.records).map(|finding| (finding, example)),
+            crash::detect_missing_target(example.draft.records).map(|finding| (finding, example)),
         );
     }
     // Following one lost message displaces the colliding sends that the headline names, which only a cause justifies.

@@ -55,7 +55,7 @@ mod traffic;
 
 pub(crate) use attack::Attack;
 pub use crashes::count_aimed_crashes;
-pub(crate) use crashes::{Aim, CrashAttack};
+pub(crate) use crashes::{Aim, CrashAttack, numbers_in};
 pub(crate) use interface::{Attacker, Delivery, Request};
 pub use moves::Moves;
 pub(crate) use moves::{Move, MoveId};
@@ -132,11 +132,7 @@ impl Fault for Adversary {
 
     fn name(&self) -> String {
         if let Some(crashes) = self.crash_budget {
-            return format!(
-                "{} with {} that may crash",
-                Adversary::NAME,
-                counted(crashes, "node")
-            );
+            return format!("crash {} ({})", Adversary::NAME, counted(crashes, "node"));
         }
         let suffix = if self.kills_nodes { " with kills" } else { "" };
         format!("{}{suffix}", Adversary::NAME)

@@ -80,13 +80,7 @@ impl CrashAttack {
         let aim = Aim {
             write: write.invocation,
             read: exposure.read,
-            holders: reach
-                .nodes
-                .iter()
-                .map(|node| cx.nodes[*node].clone())
-                .collect(),
             is_traced: self.lineage.is_traced(),
-            has_reached_service: reach.has_service,
         };
         self.clients.target_key = Some(write.key);
         self.budget.spend(&victims);

@@ -32,26 +32,23 @@ pub(super) struct Write {
     first_message_ids: BTreeMap<usize, u64>,
 }
 
-/// The servers that a write has reached.
+/// The nodes that a write has reached.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reach {
     /// The nodes in the order of arrival, starting with the one that got the client's request.
     pub nodes: Vec<usize>,
-    pub has_service: bool,
     /// For each later node, the node from which it first got the write, if that was not a service.
     sources: BTreeMap<usize, usize>,
 }
 
 impl Reach {
     fn add(&mut self, delivery: Delivery<'_>) {
-        match delivery.to {
-            Some(node) if self.nodes.contains(&node) => {}
-            Some(node) => {
-                self.nodes.push(node);
-                self.sources
-                    .extend(delivery.from.map(|source| (node, source)));
-            }
-            None => self.has_service = true,
+        if let Some(node) = delivery.to
+            && !self.nodes.contains(&node)
+        {
+            self.nodes.push(node);
+            self.sources
+                .extend(delivery.from.map(|source| (node, source)));
         }
     }
 
@@ -78,7 +75,6 @@ impl Lineage {
     pub fn add(&mut self, value: u64, key: u64, node: usize, invocation: usize) {
         let reach = Reach {
             nodes: vec![node],
-            has_service: false,
             sources: BTreeMap::new(),
         };
         let write = Write {
@@ -158,7 +154,7 @@ impl Lineage {
 }
 
 /// Returns each run of digits as a number. That also finds a value in a string, in a key or with a fraction of `.0`.
-fn numbers_in(text: &str) -> impl Iterator<Item = u64> {
+pub(crate) fn numbers_in(text: &str) -> impl Iterator<Item = u64> {
     text.as_bytes()
         .split(|byte| !byte.is_ascii_digit())
         .filter(|digits| !digits.is_empty())

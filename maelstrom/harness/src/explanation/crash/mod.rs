@@ -1,0 +1,170 @@
+//! Explains a write that a run with aimed crashes destroyed: a client saw it, and then all nodes that had it crashed.
+//!
+//! Few holders are not a bug by themselves, so each detector starts from a request that missed the write.
+
+mod holders;
+
+use super::Tone;
+use super::anomaly::{Symptom, last_poll_that_missed};
+use super::draft::{Diagnosis, Draft};
+use super::finding::Finding;
+use super::onset::cited_operation;
+use super::records::{Records, Row, amount, to_history_time};
+use crate::check::counter::CounterAnalysis;
+use crate::edn::Value;
+use crate::history::{Kind, Operation};
+use crate::warning::{Warning, WarningKind};
+use crate::workload::{DataModel, Effect, normalize};
+use holders::{Aims, FatalCrash};
+
+/// Detects that a crash destroyed the write that `symptom` misses.
+pub(super) fn detect<'a>(draft: &Draft<'a>, symptom: &Symptom<'_>) -> Option<Finding<'a>> {
+    let records = draft.records;
+    let aims = Aims::of(records)?;
+    let (write, read) = match *symptom {
+        Symptom::MissingElement(missing) => (missing.add, records.request_row(missing.read)),
+        Symptom::MissedWrite(miss) | Symptom::MissingFromPoll(miss) => {
+            (miss.write, records.request_row(miss.missed_by))
+        }
+        Symptom::LostWrite { write, read, .. } => (write, read),
+        Symptom::WrongSum { read } => return detect_missing_adds(draft, &aims, read),
+        _ => return None,
+    };
+    blame_if_before(draft, &aims.fatal_crash(write)?, read?)
+}
+
+/// Detects a fatal crash between the request of a write and a request that missed the write.
+pub(super) fn detect_between<'a>(
+    draft: &Draft<'a>,
+    [write, read]: [Row; 2],
+) -> Option<Finding<'a>> {
+    let records = draft.records;
+    let write = records.history.get(records.table.rows[write].operation?)?;
+    blame_if_before(draft, &Aims::of(records)?.fatal_crash(write)?, read)
+}
+
+fn blame_if_before<'a>(
+    draft: &Draft<'a>,
+    crash: &FatalCrash<'_>,
+    read: Row,
+) -> Option<Finding<'a>> {
+    let records = draft.records;
+    let read = &records.table.rows[read];
+    if to_history_time(records.answer(read)?.sent_us) < crash.fault.from {
+        return None;
+    }
+    let mut draft = if draft.has_room_for(FatalCrash::EVENTS_MAX + 1) && draft.picture.is_none() {
+        draft.clone()
+    } else {
+        Draft::new(records)
+    };
+    draft.add_client_request(read, Tone::Wrong);
+    Some(crash.blame(draft))
+}
+
+/// Detects a targeted write to a set or a log that no read returned after its holders had crashed. The checker's examples
+/// may be about other writes, which cannot be traced.
+pub(super) fn detect_missing_target<'a>(records: &'a Records<'a>) -> Option<Finding<'a>> {
+    let aims = Aims::of(records)?;
+    let model = records.workload.data_model()?;
+    aims.writes().find_map(|write| {
+        let crash = aims.fatal_crash(write)?;
+        let (read, claim) = request_that_missed(records, model, &crash)?;
+        Some(blame_if_before(&Draft::new(records), &crash, read)?.with_claim(claim))
+    })
+}
+
+/// If no read returned the write after the crash, returns one that should have, and a sentence that says so.
+fn request_that_missed(
+    records: &Records<'_>,
+    model: DataModel,
+    crash: &FatalCrash<'_>,
+) -> Option<(Row, String)> {
+    let Effect { key, value, .. } = records.workload.writes(crash.write).next()?;
+    let is_written_value = |other: &Value| *normalize(other) == *value;
+    let shows_write = |effect: &Effect<'_>| {
+        effect.key == key && model.values_in(effect.value).iter().any(is_written_value)
+    };
+    let later_operations: Vec<&Operation> = records
+        .history
+        .clients()
+        .filter(|entry| entry.kind == Kind::Ok && entry.index > crash.fault.index)
+        .collect();
+    let mut later_reads = later_operations
+        .iter()
+        .flat_map(|entry| records.workload.reads(entry));
+    if later_reads.any(|read| shows_write(&read)) {
+        return None;
+    }
+    match model {
+        DataModel::Set => {
+            let read = later_operations.iter().rfind(|entry| entry.is_final())?;
+            let claim = format!("{} did not return the value {value}", records.node(read));
+            Some((records.request_row(read)?, claim))
+        }
+        DataModel::Logs => {
+            let effects = records.workload.effects(crash.witness);
+            let offset = effects.into_iter().find(shows_write)?.offset?;
+            let poll = last_poll_that_missed(records, key, offset, value)?;
+            let [_, node] = records.table.ends(&records.table.rows[poll]);
+            let key = key.to_prose();
+            Some((
+                poll,
+                format!("a poll on {node} did not return message {value} of key {key}"),
+            ))
+        }
+        _ => None,
+    }
+}
+
+/// A sum does not show which adds it lacks, so this detector says how much of the gap the crashes can account for.
+fn detect_missing_adds<'a>(
+    draft: &Draft<'a>,
+    aims: &Aims<'_>,
+    read: &Operation,
+) -> Option<Finding<'a>> {
+    let records = draft.records;
+    let gap = records.results.workload_as::<CounterAnalysis>()?.certain - amount(read);
+    let crashes: Vec<FatalCrash<'_>> = records
+        .history
+        .clients()
+        .filter(|entry| entry.kind == Kind::Ok && records.workload.writes(entry).next().is_some())
+        .filter_map(|add| aims.fatal_crash(add))
+        .collect();
+    let example = crashes
+        .iter()
+        .find(|crash| (1..=gap).contains(&amount(crash.write)))?;
+    if !draft.has_room_for(FatalCrash::EVENTS_MAX) {
+        return None;
+    }
+    let finding = example.blame(draft.clone());
+    let total: i128 = crashes.iter().map(|crash| amount(crash.write)).sum();
+    if crashes.len() == 1 && total == gap {
+        return Some(finding);
+    }
+    let remark = format!("the adds whose holders all crashed sum to {total}");
+    Some(finding.with_extent(&remark, total == gap))
+}
+
+/// Explains a `denied-write` warning, if a crash destroyed a write to its key before that reply.
+pub(super) fn explain_denial<'a>(
+    records: &'a Records<'a>,
+    warnings: &[Warning],
+) -> Option<Diagnosis> {
+    let aims = Aims::of(records)?;
+    let warning = warnings
+        .iter()
+        .find(|warning| warning.kind == WarningKind::DeniedWrite)?;
+    let denial = records
+        .history
+        .get(cited_operation(std::slice::from_ref(warning))?)?;
+    let key = records.workload.effects(denial).first()?.key;
+    let crash = records
+        .history
+        .clients()
+        .filter(|entry| entry.kind == Kind::Ok && entry.index < denial.index)
+        .filter(|entry| records.workload.writes(entry).any(|write| write.key == key))
+        .find_map(|write| aims.fatal_crash(write))?;
+    let finding = blame_if_before(&Draft::new(records), &crash, records.request_row(denial)?)?;
+    Some(finding.explain(warning.kind.name(), &warning.first))
+}

@@ -1,0 +1,127 @@
+//! Tests `eddy test --crashes` on real programs, and which kills excuse lost transactions.
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use crate::comparing::{
+    can_simulate, create_test_directory, run_eddy, run_eddy_json, write_python_program,
+};
+
+/// A node of txn-list-append without any replication. With the argument `disk`, it stores its lists before it replies.
+const LIST_NODE: &str = r#"
+import json, os, sys
+path, lists = os.environ["EDDY_DATA_DIR"] + "/lists", {}
+if os.path.exists(path):
+    lists = json.load(open(path))
+for line in sys.stdin:
+    message = json.loads(line)
+    body = message["body"]
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    if body["type"] == "txn":
+        for step in body["txn"]:
+            if step[0] == "append":
+                lists.setdefault(str(step[1]), []).append(step[2])
+            else:
+                step[2] = list(lists.get(str(step[1]), [])) or None
+        reply["txn"] = body["txn"]
+    if "disk" in sys.argv:
+        with open(path + ".new", "w") as file:
+            json.dump(lists, file)
+        os.rename(path + ".new", path)
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
+"#;
+
+const SEARCH: &str =
+    "test txn-list-append --bin node --crashes 1 --node-count 1 --time-limit 6 --seeds 2";
+
+fn directory_with_list_node() -> TempDir {
+    let dir = create_test_directory();
+    write_python_program(&dir, "node", LIST_NODE);
+    dir
+}
+
+#[test]
+#[ignore = "needs Python and ptrace"]
+fn write_in_memory_is_lost_and_the_replay_shows_the_same_loss() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = directory_with_list_node();
+    let result = run_eddy_json(&dir, &format!("{SEARCH} --json"), 1);
+    let cause = "but only n0 had received it when n0 crashed";
+    assert!(
+        result["reason"].as_str().unwrap().contains(cause),
+        "{result:#}"
+    );
+
+    let replay = result["failure"]["replay"].as_str().unwrap();
+    let output = run_eddy(&dir, replay.strip_prefix("eddy ").unwrap(), 1);
+    let words: Vec<&str> = output.split_whitespace().collect();
+    assert!(words.join(" ").contains(cause), "{output}");
+}
+
+#[test]
+#[ignore = "needs Python and ptrace"]
+fn write_on_disk_survives_although_one_node_holds_it() {
+    if !can_simulate() {
+        return;
+    }
+    let result = run_eddy_json(
+        &directory_with_list_node(),
+        &format!("{SEARCH} --json -- disk"),
+        0,
+    );
+    assert!(result["aimed-crashes"].as_u64().unwrap() >= 2, "{result:#}");
+}
+
+#[test]
+#[ignore = "needs Python and ptrace"]
+fn kill_excuses_lost_transactions_only_under_a_weak_model() {
+    if !can_simulate() {
+        return;
+    }
+    let dir = directory_with_list_node();
+    fs::write(
+        dir.path().join("kill.jsonl"),
+        r#"{"at":1.9,"do":"kill","node":"n0"}"#,
+    )
+    .unwrap();
+    for (model, is_lost) in [("strict-serializable", true), ("read-committed", false)] {
+        let command = format!(
+            "test --simulate -w txn-list-append --bin node --node-count 1 --rate 20 --time-limit 2 --seed 1 \
+             --schedule kill.jsonl --consistency-models {model}"
+        );
+        let output = run_eddy(&dir, &command, 0);
+        assert_eq!(output.contains("lost value"), is_lost, "{output}");
+    }
+}
+
+#[test]
+fn impossible_search_is_refused() {
+    let dir = create_test_directory();
+    for (options, expected) in [
+        ("5b --crashes 0", "positive integer"),
+        (
+            "5b --crashes 3 --node-count 2",
+            "--crashes 3 is impossible with 2 nodes",
+        ),
+        ("5a --crashes 2", "--crashes 2 is impossible with 1 node"),
+        (
+            "-w kafka --crashes 3 --nodes a,b",
+            "--crashes 3 is impossible with 2 nodes",
+        ),
+        (
+            "1 --crashes 1",
+            "needs a workload with writes, and echo has none",
+        ),
+        ("5b --crashes 1 --nemesis kill", "cannot be used with"),
+        (
+            "5b --crashes 1 --concurrency 2",
+            "needs a client for each node",
+        ),
+    ] {
+        let error = run_eddy(&dir, &format!("test {options} --bin /bin/sh"), 254);
+        assert!(error.contains(expected), "{options}: {error}");
+    }
+}
