@@ -2,6 +2,7 @@
 
 mod backlog;
 mod combined_faults;
+mod crashes;
 mod lasting_fault;
 mod table;
 

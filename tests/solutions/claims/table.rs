@@ -78,45 +78,53 @@ pub struct Row {
 }
 
 pub fn rows() -> Vec<Row> {
+    let headings = COLUMNS.map(|column| column.heading).join(" | ");
+    let rows = cells_under(&format!("| solution | {headings} |"));
+    rows.iter().map(|cells| parse_row(cells)).collect()
+}
+
+/// Returns the cells of each row of the table in `challenges/README.md` that starts with the line `headings`.
+pub fn cells_under(headings: &str) -> Vec<Vec<String>> {
     let page = fs::read_to_string(challenges().join("README.md")).expect("the page exists");
-    let headings = format!(
-        "| solution | {} |",
-        COLUMNS.map(|it| it.heading).join(" | ")
-    );
     let (_, table) = page
-        .split_once(&headings)
+        .split_once(headings)
         .expect("the table has these columns");
+    let cells = |line: &str| {
+        line.trim_matches('|')
+            .split('|')
+            .map(|cell| cell.trim().to_owned())
+            .collect()
+    };
     table
         .lines()
         .skip(2)
         .take_while(|line| line.starts_with('|'))
-        .map(parse_row)
+        .map(cells)
         .collect()
 }
 
-fn parse_row(line: &str) -> Row {
-    let cells: Vec<&str> = line.trim_matches('|').split('|').map(str::trim).collect();
-    assert_eq!(cells.len(), 1 + COLUMNS.len(), "cells in {line}");
+fn parse_row(cells: &[String]) -> Row {
+    assert_eq!(cells.len(), 1 + COLUMNS.len(), "cells in {cells:?}");
     let mut faults = BTreeMap::new();
-    for (column, &cell) in COLUMNS.iter().zip(&cells[1..]) {
-        let service = match cell {
+    for (column, cell) in COLUMNS.iter().zip(&cells[1..]) {
+        let service = match cell.as_str() {
             "all" => Service::All,
             "all, lossy" => Service::AllButLossy,
             "quorum" => Service::Quorum,
             "some" => Service::Partial,
             "may stall" => Service::MayStall,
             "–" => continue,
-            _ => panic!("{cell:?} is not in the table's legend: {line}"),
+            _ => panic!("{cell:?} is not in the table's legend: {cells:?}"),
         };
         faults.insert(column.fault, service);
     }
     Row {
-        challenge: cells[0].to_owned(),
+        challenge: cells[0].clone(),
         faults,
     }
 }
 
-fn challenges() -> PathBuf {
+pub fn challenges() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges")
 }
 
