@@ -232,13 +232,8 @@ impl Link {
 
     /// If the peer is unreachable, returns the time at which it timed out.
     pub fn unreachable_since(&self, now: Instant) -> Option<Instant> {
-        let unreachable_at = self.acked_at + self.failure_timeout();
+        let unreachable_at = self.acked_at + UNREACHABLE_AFTER + 2 * self.round_trip;
         (unreachable_at < now).then_some(unreachable_at)
-    }
-
-    /// Returns how long the peer may acknowledge nothing before it is unreachable.
-    pub fn failure_timeout(&self) -> Duration {
-        UNREACHABLE_AFTER + 2 * self.round_trip
     }
 
     /// Returns the moving average of the round-trip time.

@@ -88,23 +88,11 @@ impl Broker {
         } else {
             self.links[leader.node].unreachable_since(now)?
         };
-        if !current_record.is_in_sync(self.me) {
-            return self.refresh(shard_index, current_record, leader_failed_at, now);
+        if current_record.is_in_sync(self.me) {
+            self.take_over(current_record, leader_failed_at, now)
+        } else {
+            self.refresh(shard_index, current_record, leader_failed_at, now)
         }
-        if self.is_leader_settling_in(shard_index, leader, now) {
-            return None;
-        }
-        self.take_over(current_record, leader_failed_at, now)
-    }
-
-    /// Returns whether the leader has taken over so recently that it may still be replacing its failed followers.
-    ///
-    /// Two replicas that cannot reach each other may each have to keep the other in sync at a takeover. Without this
-    /// delay, they could depose each other forever.
-    fn is_leader_settling_in(&self, shard_index: usize, leader: Member, now: Instant) -> bool {
-        let timeout = self.links[leader.node].failure_timeout();
-        let adopted_at = self.shards[shard_index].epoch_adopted_at;
-        !self.has_restarted(leader) && adopted_at.is_some_and(|at| now < at + timeout)
     }
 
     /// Returns a record that makes this node the leader of a new epoch, or `None` if this node should keep waiting.
@@ -275,9 +263,6 @@ impl Broker {
             });
         }
         let is_new_epoch = shard.adopt(new_record, self.me, node_count);
-        if is_new_epoch {
-            shard.epoch_adopted_at = Some(now);
-        }
         if self.is_recovering && self.is_back_in_sync() {
             self.is_recovering = false;
             self.events.push(Event::BackInSync);

@@ -26,8 +26,6 @@ pub struct Shard {
     pub pending: Option<PendingProposal>,
     /// When this node last asked lin-kv for the current record, or `None` if it has never asked.
     pub last_refresh_at: Option<Instant>,
-    /// When this node adopted the current epoch, or `None` while it has no record.
-    pub epoch_adopted_at: Option<Instant>,
     pub journal: Journal,
     pub requests: Requests,
     pub role: Role,
@@ -55,7 +53,6 @@ impl Shard {
             leadership: None,
             pending: None,
             last_refresh_at: None,
-            epoch_adopted_at: None,
             journal: Journal::default(),
             requests: Requests::default(),
             role: Role::Follower(Follower::default()),

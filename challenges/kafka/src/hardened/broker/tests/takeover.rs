@@ -125,21 +125,6 @@ fn caught_up_batch(incarnation: u64) -> Batch {
     }
 }
 
-/// `n1` and `n2` cannot reach each other. `n1` has taken over, and has had to keep `n2` in sync. `n2` must leave it
-/// time to find other followers.
-#[test]
-fn new_leader_is_not_deposed_at_once() {
-    let mut n2 = SingleBroker::start(2, 5);
-    assert_eq!(n2.run_until_proposal(3000, &[0, 3, 4]), None);
-    let new_record = n2.leadership().with_new_leader(
-        first_incarnation_of(1),
-        [1, 0, 2].map(first_incarnation_of).to_vec(),
-    );
-    n2.broker.adopt(0, new_record, n2.now);
-    assert_eq!(n2.run_until_proposal(900, &[0, 3, 4]), None);
-    assert!(n2.run_until_proposal(500, &[0, 3, 4]).is_some());
-}
-
 /// Two replicas are enough here. `n0` reaches only `n1`, so the two form a minority. `n0` waits 4 s before it removes the
 /// unreachable replica. This gives the other three nodes time to take over. Without the wait, the minority
 /// would keep the leadership, and the majority could not accept `send` requests.
