@@ -56,6 +56,7 @@ causes! {
     ClockIds = "clock-ids",
     RoundedIds = "rounded-ids",
     SameIdSequence = "same-id-sequence",
+    SomeHoldersCrashed = "some-holders-crashed",
     UnansweredRequest = "unanswered-request",
     SilentNode = "silent-node",
     RepeatsWithoutProgress = "repeats-without-progress",

@@ -1,17 +1,17 @@
-//! Finds the crash that hit every node which had a write, and tells its story.
+//! Finds the crash that hit the nodes which had a write, and tells its story.
 
 use crate::explanation::Tone;
 use crate::explanation::draft::Draft;
 use crate::explanation::finding::{Cause, Finding};
 use crate::explanation::records::{Records, to_history_time};
-use crate::history::Operation;
+use crate::history::{Kind, Operation};
 use crate::nemesis::{Aim, numbers_in};
 use crate::text::list;
 use crate::trace::{FaultInterval, MessageRow};
-use crate::workload::DataModel;
+use crate::workload::{DataModel, Effect, normalize};
 
-/// A crash of all nodes that held a write which a client had seen.
-pub(super) struct FatalCrash<'a> {
+/// A crash of nodes that held a write which a client had seen.
+pub(super) struct Crash<'a> {
     /// The invocation of the write.
     pub write: &'a Operation,
     /// The completion with which a client saw the write: its own, or that of a read.
@@ -25,12 +25,17 @@ pub(super) struct FatalCrash<'a> {
 /// The aimed crashes of a run. They show whether values can be traced in its protocol.
 pub(super) struct Aims<'a> {
     records: &'a Records<'a>,
-    aims: Vec<Aim>,
+    /// Each aim, with the history index of its crash.
+    aims: Vec<(usize, Aim)>,
 }
 
 impl<'a> Aims<'a> {
     pub fn of(records: &'a Records<'a>) -> Option<Aims<'a>> {
-        let aims: Vec<Aim> = records.history.iter().filter_map(Aim::of).collect();
+        let aims: Vec<(usize, Aim)> = records
+            .history
+            .iter()
+            .filter_map(|entry| Some((entry.index, Aim::of(entry)?)))
+            .collect();
         (!aims.is_empty()).then_some(Aims { records, aims })
     }
 
@@ -38,26 +43,28 @@ impl<'a> Aims<'a> {
     pub fn writes(&self) -> impl Iterator<Item = &'a Operation> {
         self.aims
             .iter()
-            .filter_map(|aim| self.records.history.get(aim.write))
+            .filter_map(|(_, aim)| self.records.history.get(aim.write))
     }
 
-    /// Returns the next crash of the node that got `write`, if that crash left no holder. It may have been aimed at another
-    /// write.
-    pub fn fatal_crash(&self, write: &Operation) -> Option<FatalCrash<'a>> {
+    /// Returns the crash that was aimed at `write`, or else the next crash of the node that got the write.
+    pub fn crash_after(&self, write: &Operation) -> Option<Crash<'a>> {
         let records = self.records;
         let (write, _) = records.invocation_and_completion(write);
-        let aim = self.aims.iter().find(|aim| aim.write == write.index);
-        let witness = match aim.and_then(|aim| aim.read) {
+        let aimed_crash = self.aims.iter().find(|(_, aim)| aim.write == write.index);
+        let witness = match aimed_crash.and_then(|(_, aim)| aim.read) {
             Some(read) => records.history.get(read)?,
             None => records.ok_completion(write)?,
         };
         let node = records.node(write);
-        let fault = records.faults.iter().find(|fault| {
-            fault.name == "kill" && fault.index > witness.index && fault.nodes.contains(&node)
+        let fault = records.faults.iter().find(|fault| match aimed_crash {
+            Some((index, _)) => fault.index == *index,
+            None => {
+                fault.name == "kill" && fault.index > witness.index && fault.nodes.contains(&node)
+            }
         })?;
-        let is_traced = self.aims.iter().any(|aim| aim.is_traced);
+        let is_traced = self.aims.iter().any(|(_, aim)| aim.is_traced);
         let holders = self.holders(write, fault, is_traced)?;
-        Some(FatalCrash {
+        Some(Crash {
             write,
             witness,
             fault,
@@ -66,7 +73,7 @@ impl<'a> Aims<'a> {
         })
     }
 
-    /// Returns the nodes that `write` had reached before `crash`, or `None` if it had reached a server that survived.
+    /// Returns the nodes that `write` had reached before `crash`, or `None` if it had reached a service.
     fn holders(
         &self,
         write: &Operation,
@@ -99,7 +106,7 @@ impl<'a> Aims<'a> {
             };
             let is_new = holders.iter().all(|(holder, _)| *holder != receiver);
             if is_new && is_from_holder && (!is_traced || may_show_value()) {
-                if !crash.nodes.iter().any(|victim| victim == receiver) {
+                if !self.records.is_to_node(message) {
                     return None;
                 }
                 holders.push((receiver, at_us));
@@ -109,9 +116,44 @@ impl<'a> Aims<'a> {
     }
 }
 
-impl FatalCrash<'_> {
+impl Crash<'_> {
     /// The write, the read that returned it, and the crash.
     pub const EVENTS_MAX: usize = 3;
+
+    /// Returns whether every holder crashed.
+    pub fn is_fatal(&self) -> bool {
+        self.victims().count() == self.holders.len()
+    }
+
+    /// Returns the holders that crashed.
+    fn victims(&self) -> impl Iterator<Item = &String> {
+        self.fault
+            .nodes
+            .iter()
+            .filter(|node| self.holders.contains(&node.as_str()))
+    }
+
+    /// Returns whether `effect` has the written key and value.
+    pub fn is_shown_by(&self, records: &Records<'_>, effect: &Effect<'_>) -> bool {
+        let (Some(model), Some(write)) = (
+            records.workload.data_model(),
+            records.workload.writes(self.write).next(),
+        ) else {
+            return false;
+        };
+        let is_written_value = |value| *normalize(value) == *write.value;
+        effect.key == write.key && model.values_in(effect.value).iter().any(is_written_value)
+    }
+
+    /// Returns whether a read of the history returned the write after the crash.
+    pub fn has_survived(&self, records: &Records<'_>) -> bool {
+        records
+            .history
+            .clients()
+            .filter(|entry| entry.kind == Kind::Ok && entry.index > self.fault.index)
+            .flat_map(|entry| records.workload.reads(entry))
+            .any(|read| self.is_shown_by(records, &read))
+    }
 
     /// Adds the events to `draft`, and blames the crash.
     pub fn blame<'d>(&self, mut draft: Draft<'d>) -> Finding<'d> {
@@ -138,6 +180,12 @@ impl FatalCrash<'_> {
             format!("{node} showed {subject} to a reader")
         };
         let names = list(self.holders.iter().map(ToString::to_string));
+        if !self.is_fatal() {
+            let verb = if self.is_traced { "had" } else { "could have" };
+            let victims = list(self.victims().cloned());
+            let clause = format!("{exposure}, which {verb} reached {names} when {victims} crashed");
+            return draft.blame(Cause::SomeHoldersCrashed, clause);
+        }
         let reach = if self.is_traced || self.holders.len() == 1 {
             format!("only {names} had received it")
         } else {

@@ -1,6 +1,7 @@
-//! Explains a write that a run with aimed crashes destroyed: a client saw it, and then all nodes that had it crashed.
+//! Explains a write that a run with aimed crashes destroyed: a client saw it, and then nodes that had it crashed.
 //!
-//! Few holders are not a bug by themselves, so each detector starts from a request that missed the write.
+//! Few holders are not a bug by themselves, so each detector starts from a request that missed the write. If a holder
+//! survived, the crash is named only if the write never appeared again. The restarted nodes then usually outvoted that holder.
 
 mod holders;
 
@@ -11,11 +12,10 @@ use super::finding::Finding;
 use super::onset::cited_operation;
 use super::records::{Records, Row, amount, to_history_time};
 use crate::check::counter::CounterAnalysis;
-use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::warning::{Warning, WarningKind};
-use crate::workload::{DataModel, Effect, normalize};
-use holders::{Aims, FatalCrash};
+use crate::workload::{DataModel, Effect};
+use holders::{Aims, Crash};
 
 /// Detects that a crash destroyed the write that `symptom` misses.
 pub(super) fn detect<'a>(draft: &Draft<'a>, symptom: &Symptom<'_>) -> Option<Finding<'a>> {
@@ -30,30 +30,30 @@ pub(super) fn detect<'a>(draft: &Draft<'a>, symptom: &Symptom<'_>) -> Option<Fin
         Symptom::WrongSum { read } => return detect_missing_adds(draft, &aims, read),
         _ => return None,
     };
-    blame_if_before(draft, &aims.fatal_crash(write)?, read?)
+    blame_if_before(draft, &aims.crash_after(write)?, read?)
 }
 
-/// Detects a fatal crash between the request of a write and a request that missed the write.
+/// Detects the crash of all holders between the request of a write and a request that missed the write.
 pub(super) fn detect_between<'a>(
     draft: &Draft<'a>,
     [write, read]: [Row; 2],
 ) -> Option<Finding<'a>> {
     let records = draft.records;
     let write = records.history.get(records.table.rows[write].operation?)?;
-    blame_if_before(draft, &Aims::of(records)?.fatal_crash(write)?, read)
+    let crash = Aims::of(records)?
+        .crash_after(write)
+        .filter(Crash::is_fatal)?;
+    blame_if_before(draft, &crash, read)
 }
 
-fn blame_if_before<'a>(
-    draft: &Draft<'a>,
-    crash: &FatalCrash<'_>,
-    read: Row,
-) -> Option<Finding<'a>> {
+fn blame_if_before<'a>(draft: &Draft<'a>, crash: &Crash<'_>, read: Row) -> Option<Finding<'a>> {
     let records = draft.records;
     let read = &records.table.rows[read];
-    if to_history_time(records.answer(read)?.sent_us) < crash.fault.from {
+    let is_before_crash = to_history_time(records.answer(read)?.sent_us) < crash.fault.from;
+    if is_before_crash || (!crash.is_fatal() && crash.has_survived(records)) {
         return None;
     }
-    let mut draft = if draft.has_room_for(FatalCrash::EVENTS_MAX + 1) && draft.picture.is_none() {
+    let mut draft = if draft.has_room_for(Crash::EVENTS_MAX + 1) && draft.picture.is_none() {
         draft.clone()
     } else {
         Draft::new(records)
@@ -67,44 +67,40 @@ fn blame_if_before<'a>(
 pub(super) fn detect_missing_target<'a>(records: &'a Records<'a>) -> Option<Finding<'a>> {
     let aims = Aims::of(records)?;
     let model = records.workload.data_model()?;
-    aims.writes().find_map(|write| {
-        let crash = aims.fatal_crash(write)?;
-        let (read, claim) = request_that_missed(records, model, &crash)?;
-        Some(blame_if_before(&Draft::new(records), &crash, read)?.with_claim(claim))
-    })
+    aims.writes()
+        .filter_map(|write| {
+            let crash = aims.crash_after(write)?;
+            let (read, claim) = request_that_missed(records, model, &crash)?;
+            Some(blame_if_before(&Draft::new(records), &crash, read)?.with_claim(claim))
+        })
+        .min_by_key(|finding| finding.cause)
 }
 
 /// If no read returned the write after the crash, returns one that should have, and a sentence that says so.
 fn request_that_missed(
     records: &Records<'_>,
     model: DataModel,
-    crash: &FatalCrash<'_>,
+    crash: &Crash<'_>,
 ) -> Option<(Row, String)> {
     let Effect { key, value, .. } = records.workload.writes(crash.write).next()?;
-    let is_written_value = |other: &Value| *normalize(other) == *value;
-    let shows_write = |effect: &Effect<'_>| {
-        effect.key == key && model.values_in(effect.value).iter().any(is_written_value)
-    };
-    let later_operations: Vec<&Operation> = records
-        .history
-        .clients()
-        .filter(|entry| entry.kind == Kind::Ok && entry.index > crash.fault.index)
-        .collect();
-    let mut later_reads = later_operations
-        .iter()
-        .flat_map(|entry| records.workload.reads(entry));
-    if later_reads.any(|read| shows_write(&read)) {
+    if crash.has_survived(records) {
         return None;
     }
     match model {
         DataModel::Set => {
-            let read = later_operations.iter().rfind(|entry| entry.is_final())?;
+            let read = records
+                .history
+                .clients()
+                .rfind(|entry| entry.kind == Kind::Ok && entry.is_final())?;
             let claim = format!("{} did not return the value {value}", records.node(read));
             Some((records.request_row(read)?, claim))
         }
         DataModel::Logs => {
             let effects = records.workload.effects(crash.witness);
-            let offset = effects.into_iter().find(shows_write)?.offset?;
+            let offset = effects
+                .into_iter()
+                .find(|effect| crash.is_shown_by(records, effect))?
+                .offset?;
             let poll = last_poll_that_missed(records, key, offset, value)?;
             let [_, node] = records.table.ends(&records.table.rows[poll]);
             let key = key.to_prose();
@@ -125,16 +121,17 @@ fn detect_missing_adds<'a>(
 ) -> Option<Finding<'a>> {
     let records = draft.records;
     let gap = records.results.workload_as::<CounterAnalysis>()?.certain - amount(read);
-    let crashes: Vec<FatalCrash<'_>> = records
+    let crashes: Vec<Crash<'_>> = records
         .history
         .clients()
         .filter(|entry| entry.kind == Kind::Ok && records.workload.writes(entry).next().is_some())
-        .filter_map(|add| aims.fatal_crash(add))
+        .filter_map(|add| aims.crash_after(add))
+        .filter(Crash::is_fatal)
         .collect();
     let example = crashes
         .iter()
         .find(|crash| (1..=gap).contains(&amount(crash.write)))?;
-    if !draft.has_room_for(FatalCrash::EVENTS_MAX) {
+    if !draft.has_room_for(Crash::EVENTS_MAX) {
         return None;
     }
     let finding = example.blame(draft.clone());
@@ -164,7 +161,7 @@ pub(super) fn explain_denial<'a>(
         .clients()
         .filter(|entry| entry.kind == Kind::Ok && entry.index < denial.index)
         .filter(|entry| records.workload.writes(entry).any(|write| write.key == key))
-        .find_map(|write| aims.fatal_crash(write))?;
+        .find_map(|write| aims.crash_after(write))?;
     let finding = blame_if_before(&Draft::new(records), &crash, records.request_row(denial)?)?;
     Some(finding.explain(warning.kind.name(), &warning.first))
 }

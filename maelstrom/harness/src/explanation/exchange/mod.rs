@@ -13,6 +13,7 @@ use super::phrases::describe_fault;
 use super::records::{Records, Row, to_history_time};
 use super::{Event, Record};
 use crate::check::exchange::{Exchange, ExchangeEvent};
+use crate::nemesis::Aim;
 use crate::trace::{Log, MessageRow};
 use crate::warning::{Warning, format_seconds};
 
@@ -81,7 +82,17 @@ pub(super) fn find(records: &Records<'_>, log: &Log, warnings: &[Warning]) -> Ex
             is_context: cited.iter().all(|it| it.row() != item.row()),
         });
     }
-    sentences.sort_by_key(|it| it.at_us);
+    // An aimed crash and the partition that comes with it follow the reply of the same instant.
+    let aimed_times: BTreeSet<i64> = records
+        .history
+        .iter()
+        .filter(|entry| Aim::of(entry).is_some())
+        .map(|entry| entry.time.as_micros() as i64)
+        .collect();
+    sentences.sort_by_key(|event| {
+        let is_fault = event.message.is_none() && !event.is_context;
+        (event.at_us, is_fault && aimed_times.contains(&event.at_us))
+    });
     let nodes = BTreeSet::from_iter(items.iter().map(|&it| activity.node(it).to_owned()));
     Exchange {
         events: sentences,

@@ -10,7 +10,9 @@ use eddy_harness::history::{Kind, Operation};
 use eddy_harness::nemesis::{Adversary, Fault};
 use eddy_harness::net::EventKind;
 use eddy_harness::seed::Seed;
-use eddy_harness::simulation::{FaultKind, Load, Run, Simulation, Swarm, for_seeds, secs, shrink};
+use eddy_harness::simulation::{
+    FaultKind, Load, Run, Simulation, Swarm, explain, for_seeds, secs, shrink,
+};
 use eddy_harness::trace::fault_intervals;
 use eddy_harness::workload::{GCounter, LinKv};
 use glomers::Context;
@@ -97,6 +99,26 @@ fn request_handling_flaws_are_found() {
     ] {
         failing_seed(flaw, known_seed);
     }
+}
+
+#[test]
+fn raft_without_a_disk_loses_a_write_to_one_crash() {
+    let search = Swarm::of(LinKv)
+        .clients_per_node(2..=2)
+        .rate(5.0..=5.0)
+        .crashes(1);
+    let names_crash = |seed| {
+        let config = search.sample(Seed(seed));
+        let explanation = explain(|| {
+            let simulation = config.simulation();
+            simulation
+                .nodes(config.nodes, |_: &Context| Raft::new(None))
+                .run(config.load())
+        });
+        explanation
+            .is_some_and(|explanation| explanation.cause_name == Some("some-holders-crashed"))
+    };
+    assert!((0..60).any(names_crash));
 }
 
 #[test]
