@@ -119,6 +119,7 @@ fn cluster_without_a_quorum_keeps_its_leader_which_refuses_sends() {
     let commands = r#"
         {"at": 6, "do": "cut", "groups": [["n0"], ["n1"], ["n2"]]}
         {"at": 7, "do": "request", "node": "n0", "body": {"type": "send", "key": "a", "msg": 1}}
+        {"at": 8, "do": "request", "node": "n0", "body": {"type": "commit_offsets", "offsets": {"a": 0}}}
         {"at": 12, "do": "heal"}
         {"at": 15, "do": "request", "node": "n0", "body": {"type": "send", "key": "a", "msg": 2}}
     "#;
@@ -130,8 +131,10 @@ fn cluster_without_a_quorum_keeps_its_leader_which_refuses_sends() {
         run.assert_valid();
         let bodies: Vec<Value> = bodies_sent(&run, secs(6)..secs(12)).collect();
         assert_eq!(bodies.iter().find(|body| body["type"] == "cas"), None);
-        let error = bodies.iter().find(|body| body["type"] == "error");
-        assert_eq!(error.unwrap()["code"], 11);
+        // The commit's error must be indefinite, or Maelstrom's client would skip messages.
+        let errors = bodies.iter().filter(|body| body["type"] == "error");
+        let codes: Vec<&Value> = errors.map(|error| &error["code"]).collect();
+        assert_eq!(codes, [11, 0]);
     });
 }
 

@@ -121,7 +121,10 @@ impl Node for MyNode {
                 msgs: self.replica.borrow().logs.poll(offsets),
             }),
             Request::CommitOffsets { offsets } => {
-                self.submit(Entry::CommitOffsets { offsets }, cx).await
+                // After a definite error, Maelstrom's client skips the messages that it just polled.
+                self.submit(Entry::CommitOffsets { offsets }, cx)
+                    .await
+                    .map_err(|error| Error::new(ErrorCode::Timeout, error.text))
             }
             Request::ListCommittedOffsets { keys } => Ok(Reply::ListCommittedOffsetsOk {
                 offsets: self.replica.borrow().logs.list_committed(keys),
