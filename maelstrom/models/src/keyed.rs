@@ -67,6 +67,7 @@ fn run_checker_threads(
     let next_index = AtomicUsize::new(0);
     let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
+        let mut workers = Vec::new();
         for _ in 0..thread_count.min(MAX_THREADS).min(objects.len()) {
             let (sender, next_index) = (sender.clone(), &next_index);
             let run_worker = move || {
@@ -81,7 +82,7 @@ fn run_checker_threads(
             };
             let builder = thread::Builder::new().stack_size(STACK_BYTES);
             let worker = builder.spawn_scoped(scope, run_worker);
-            worker.expect("spawning a checker thread succeeds");
+            workers.push(worker.expect("spawning a checker thread succeeds"));
         }
         drop(sender);
         let report_verdict = |(index, analysis): &(usize, KeyAnalysis)| {
@@ -89,7 +90,14 @@ fn run_checker_threads(
                 on_key(&key, analysis.verdict());
             }
         };
-        results.iter().inspect(report_verdict).collect()
+        let analyses = results.iter().inspect(report_verdict).collect();
+        // Dropping a handle would detach its thread. In glibc, that can crash if the thread exits at the same moment.
+        for worker in workers {
+            if let Err(panic) = worker.join() {
+                std::panic::resume_unwind(panic);
+            }
+        }
+        analyses
     })
 }
 
