@@ -24,20 +24,12 @@ pub(super) const DEFAULT_STORE: &str = "store";
 ///
 /// Returns a usage error if `argument` is a name, and `store` has no run of such a test.
 pub(super) fn resolve(argument: &Path, store: &Path) -> Result<PathBuf> {
-    resolve_with_scope(argument, store, "")
-}
-
-/// Like [`resolve`], for a command that also uses the other runs of a store's latest build.
-pub(super) fn resolve_build(argument: &Path, store: &Path) -> Result<PathBuf> {
-    resolve_with_scope(argument, store, " and its build")
-}
-
-fn resolve_with_scope(argument: &Path, store: &Path, scope: &str) -> Result<PathBuf> {
     let Some(name) = as_test_name(argument) else {
-        return Ok(latest_run_within(argument, scope).unwrap_or_else(|| argument.to_owned()));
+        return Ok(latest_run_within(argument, "").unwrap_or_else(|| argument.to_owned()));
     };
     runs_of_test(name, store)
         .next()
+        .or_else(|| run_at_time(name, store))
         .ok_or_else(|| no_run_error(name, store))
 }
 
@@ -50,9 +42,9 @@ pub(super) fn as_test_name(argument: &Path) -> Option<&str> {
 
 /// Returns the latest run in a store or in a workload's directory, preferring one that has ended. If there was a choice,
 /// a note names the run, followed by `scope`.
-fn latest_run_within(directory: &Path, scope: &str) -> Option<PathBuf> {
+pub(super) fn latest_run_within(directory: &Path, scope: &str) -> Option<PathBuf> {
     let runs = runs_within(directory);
-    let run = runs.iter().find(|run| has_ended(run)).or(runs.first())?;
+    let run = latest_run(&runs)?;
     if runs.len() > 1 {
         eprint_line(format_args!(
             "note: {} has {} runs, so this is about {}{scope}",
@@ -64,8 +56,20 @@ fn latest_run_within(directory: &Path, scope: &str) -> Option<PathBuf> {
     Some(run.clone())
 }
 
+/// Returns the first of `runs` that has ended, or else the first.
+pub(super) fn latest_run(runs: &[PathBuf]) -> Option<&PathBuf> {
+    runs.iter().find(|run| has_ended(run)).or(runs.first())
+}
+
+/// Returns the run whose directory has the name `time`.
+fn run_at_time(time: &str, store: &Path) -> Option<PathBuf> {
+    find_runs(store)
+        .into_iter()
+        .find(|run| run.ends_with(time) && !time.is_empty())
+}
+
 /// Returns the runs of a test that have ended, newest first.
-fn runs_of_test(name: &str, store: &Path) -> impl Iterator<Item = PathBuf> {
+pub(super) fn runs_of_test(name: &str, store: &Path) -> impl Iterator<Item = PathBuf> {
     let runs = find_runs(store).into_iter();
     runs.filter(move |run| suites_of(run).any(|suite| suite.has_name(name)) && has_ended(run))
 }

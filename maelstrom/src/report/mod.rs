@@ -45,7 +45,7 @@ use anyhow::{Context, Result};
 
 pub use browse::StoreBrowser;
 pub(crate) use browse::percent_decode;
-pub use builds::{BuildComparison, NamedRun};
+pub use builds::{BuildComparison, NamedRun, find_run_by_name, similar_runs};
 pub use compare::Comparison;
 use eddy_harness::explanation::Explanation;
 use eddy_harness::store::{NET_JOURNAL, RunDirectory, RunSummary};

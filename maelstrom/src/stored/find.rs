@@ -32,12 +32,17 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     runs
 }
 
-/// Returns the runs in `directory`, newest first, if it is a store or the directory of one workload in a store.
+/// Returns the runs in `directory`, newest first, if it is a store, contains one named `store`, or
+/// is the directory of one workload in a store.
 pub fn runs_within(directory: &Path) -> Vec<PathBuf> {
     if is_run(directory) {
         return Vec::new();
     }
-    let runs = find_runs(directory);
+    let mut runs = find_runs(directory);
+    // In a copy of `directory/store`, the link `latest` may have become a directory at this depth.
+    if runs.iter().all(|run| is_copied_link(run)) && directory.join("store").is_dir() {
+        runs = find_runs(&directory.join("store"));
+    }
     let Some(workload) = directory.canonicalize().ok().filter(|_| runs.is_empty()) else {
         return runs;
     };

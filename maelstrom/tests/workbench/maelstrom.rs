@@ -375,6 +375,108 @@ fn named_runs_and_stores_of_one_build_are_separate_sides() {
     }
 }
 
+/// Stores one valid run for each value of msgs/op in `store`, as the user's own Maelstrom would.
+fn store_own_runs(dir: &TestDirectory, store: &str, runs: &[(&str, f64)]) {
+    for (time, msgs_per_op) in runs {
+        dir.set_results(*msgs_per_op, 555);
+        let workload = dir.path(store).join("broadcast");
+        fs::create_dir_all(&workload).unwrap();
+        let mut copy = Command::new("cp");
+        copy.arg("-R")
+            .arg(dir.path("recorded"))
+            .arg(workload.join(time));
+        assert!(copy.status().unwrap().success());
+    }
+}
+
+/// Runs the first `eddy compare` that `command` advises, and returns its output.
+fn follow_advice(dir: &TestDirectory, command: &str) -> (i32, String) {
+    let (_, text) = dir.eddy(command);
+    let (_, advice) = text.split_once(": eddy compare ").expect(&text);
+    let (arguments, _) = advice.split_once(" Or let Eddy").expect(&text);
+    dir.eddy(&format!("compare {arguments}"))
+}
+
+#[test]
+fn advice_puts_runs_of_own_maelstrom_on_two_sides() {
+    let dir = TestDirectory::new();
+    store_own_runs(&dir, "old/store", &[("t1", 8.0), ("t2", 8.1)]);
+    store_own_runs(&dir, "new/store", &[("t3", 6.0), ("t4", 6.1)]);
+    store_own_runs(&dir, "store", &[("t5", 8.0), ("t6", 8.1), ("t7", 6.0)]);
+    for command in [
+        "compare old new",
+        "compare old/store new/store",
+        "compare t1 t3",
+        "compare old/store/broadcast/t1 --vs new/store/broadcast/t4",
+    ] {
+        assert_output(dir.eddy(command), 0, &["runs 1 1 "]);
+        let parts = [
+            "25 % fewer messages",
+            "runs 2 2 ",
+            "averaged because of --vs",
+        ];
+        assert_output(follow_advice(&dir, command), 0, &parts);
+    }
+    for command in ["compare", "compare store", "compare .", "compare broadcast"] {
+        assert_output(dir.eddy(command), 0, &["runs 1 1 "]);
+        assert_output(follow_advice(&dir, command), 0, &["runs 2 1 "]);
+    }
+}
+
+#[test]
+fn sides_that_cannot_be_averaged_are_refused() {
+    let dir = TestDirectory::new();
+    store_own_runs(&dir, "store", &[("t1", 8.0), ("t2", 8.1), ("t3", 6.0)]);
+    let log = dir.path("store/broadcast/t3/jepsen.log");
+    let text = fs::read_to_string(&log).unwrap();
+    fs::write(log, text.replace(":time-limit ", ":time-limit 9")).unwrap();
+    for (arguments, error) in [
+        ("--vs t1", "no run before --vs"),
+        ("t1 --vs", "a value is required"),
+        ("t1 --vs t2 --vs t3", "multiple times"),
+        ("t1 t2 --vs t1", "t1 is on both sides"),
+        ("t1 t3 --vs t2", "their tests differ in time-limit"),
+        ("t1 --vs bin", "bin has no run"),
+        ("t1 --vs t9", "t9 is not a directory"),
+    ] {
+        assert_output(dir.eddy(&format!("compare {arguments}")), 254, &[error]);
+    }
+    // A run counts once, and a directory stands only for the runs that are like its latest.
+    assert_output(dir.eddy("compare t1 t1 --vs t2"), 0, &["runs 1 1 "]);
+    assert_output(
+        dir.eddy("compare t1 t2 --vs store"),
+        0,
+        &["runs 2 1 ", "tests differ"],
+    );
+}
+
+#[test]
+fn printed_names_of_builds_are_accepted() {
+    let dir = TestDirectory::new();
+    for msgs_per_op in [8.0, 2.0] {
+        dir.write_script(
+            "node",
+            &format!("#!/bin/sh\n# {}\n", "x".repeat(msgs_per_op as usize)),
+        );
+        dir.set_results(msgs_per_op, 555);
+        dir.eddy("suite 3d --bin ./node --repeat 2");
+    }
+    // A program may have the name of its workload.
+    dir.write_script("broadcast", "#!/bin/sh\n");
+    for names in [
+        "broadcast",
+        "3",
+        "store",
+        "previous latest",
+        "previous --vs 3d",
+        "20260101T000001.000Z 20260101T000004.000Z",
+    ] {
+        let output = dir.eddy(&format!("compare {names}"));
+        assert_output(output, 0, &["75 % fewer messages", "runs 2 2 "]);
+    }
+    assert_output(dir.eddy("analyze 20260101T000001.000Z"), 0, &["T000001"]);
+}
+
 #[test]
 fn report_starts_with_the_test_and_its_limits() {
     let dir = TestDirectory::new();
@@ -550,6 +652,7 @@ fn printed_command_adds_enough_runs_to_compare_builds() {
 
     let command = comparison["commands"][0].as_str().unwrap();
     assert_output(dir.eddy(command.strip_prefix("eddy ").unwrap()), 0, &[]);
+    assert_eq!(comparison["compare-command"], "eddy compare 3d");
     let comparison = compare();
     // On an overloaded machine, the command replaces the first run instead of adding to it.
     assert!(comparison["builds"][1]["counted-runs"].as_u64() >= Some(5));

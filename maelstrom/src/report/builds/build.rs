@@ -4,15 +4,15 @@
 //! Runs are grouped only if they are known to be of one build: they record the same version, and no seed has given two
 //! results.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use eddy_harness::store::RunRecord;
 
 use crate::results::{Bench, MachineLoad, Metric, low_rate};
 use crate::session::Files;
-use crate::spec::{SuiteTag, displayed_options, own_program_name, shell_quote};
-use crate::stored::{Measurement, Status, is_same_run, test_options};
+use crate::spec::{SuiteTag, displayed_options, shell_quote};
+use crate::stored::{Measurement, Status, is_same_run, store_of, test_options};
 use crate::suite::Suite;
 
 /// The options that change a run although its record has them only in the command.
@@ -246,23 +246,69 @@ impl Build {
         paths
     }
 
-    /// Returns the program and its arguments, with paths relative to the working directory where possible.
     pub(super) fn program(&self) -> String {
-        let directory = std::env::current_dir().unwrap_or_default();
-        let words: Vec<_> = self
-            .record()
-            .program
-            .iter()
-            .map(Path::new)
-            .map(|word| word.strip_prefix(&directory).unwrap_or(word))
-            .map(Path::to_string_lossy)
-            .collect();
-        words.join(" ")
+        program_of(self.record())
     }
 
-    /// Returns a command that performs `count` runs of this test on this harness. Returns `None` if the test is from
-    /// a user's suite file, or if the run's command is unknown. A simulated test without a name starts at `first_seed`.
-    pub(super) fn command_for_runs(&self, count: usize, first_seed: u64) -> Option<String> {
+    /// Returns the value of `--bin` in the command of the runs.
+    fn bin(&self) -> Option<PathBuf> {
+        let options = test_options(self.record());
+        match with_values(&options)
+            .into_iter()
+            .find(|option| option[0] == "--bin")
+        {
+            Some(option) => option.get(1).map(PathBuf::from),
+            None => self.record().program.first().map(PathBuf::from),
+        }
+    }
+
+    /// Returns the store of the runs, unless it is the one to which `eddy test` adds runs.
+    pub(super) fn other_store(&self) -> Option<&Path> {
+        let store = store_of(self.directories.first()?);
+        (!is_same_run(store, Path::new("store"))).then_some(store)
+    }
+
+    /// Returns the directory in which to repeat the runs, unless that is the working directory. It
+    /// contains their `store`, and their command finds the program from there.
+    pub(super) fn home(&self) -> Option<&Path> {
+        let store = self.other_store()?;
+        let home = store.parent()?;
+        (store.ends_with("store") && home.join(self.bin()?).exists()).then_some(home)
+    }
+
+    /// Returns the file that a repeated run would start, if it exists.
+    pub(super) fn program_file(&self) -> Option<PathBuf> {
+        let home = self.home().unwrap_or(Path::new(""));
+        home.join(self.bin()?).canonicalize().ok()
+    }
+
+    /// Returns each option that differs in the other build's test, as in `rate (10 → 100)`.
+    pub(super) fn differing_options(&self, other: &Build) -> Vec<String> {
+        let names: BTreeSet<&String> = self.options.keys().chain(other.options.keys()).collect();
+        names
+            .into_iter()
+            .filter_map(|name| {
+                let [before, after] =
+                    [self, other].map(|build| build.options.get(name).map_or("–", String::as_str));
+                (before != after).then(|| format!("{name} ({before} → {after})"))
+            })
+            .collect()
+    }
+
+    /// Returns whether all runs are known to be of one build. The user may form a side of others.
+    pub(super) fn is_uniform(&self) -> bool {
+        let record = self.record();
+        self.runs[1..].iter().all(|run| {
+            self.has_known_version()
+                && run.record.program_stamp == record.program_stamp
+                && run.record.program == record.program
+        })
+    }
+
+    /// Returns the arguments of `eddy test` for `count` runs of this test on this harness. Returns
+    /// `None` if the test is from a user's suite file, or if the run's command is unknown. A
+    /// simulated test without a name starts at `first_seed`.
+    pub(super) fn arguments_for_runs(&self, count: usize, first_seed: u64) -> Option<String> {
         let options = test_options(self.record());
         let options = with_values(&options);
         if options.is_empty() {
@@ -278,15 +324,18 @@ impl Build {
                 let words = vec![suite.short_name(), "--seeds"];
                 (words, with_values(&suite.options))
             }
-            // Without a name, `eddy test` never starts Maelstrom.
-            None if self.bench() == Bench::Maelstrom => return None,
             None if self.bench() == Bench::Simulated => {
                 (vec!["--seed", &first_seed, "--test-count"], Vec::new())
             }
             None => (vec!["--test-count"], Vec::new()),
         };
         let count = count.to_string();
-        words.extend([&count, "--bench", self.bench().name()]);
+        let bench = match self.bench() {
+            // Without a name, `eddy test` never starts Maelstrom.
+            Bench::Maelstrom if self.tags().is_empty() => Bench::Eddy,
+            bench => bench,
+        };
+        words.extend([&count, "--bench", bench.name()]);
         let own_options = options
             .into_iter()
             .filter(|option| !REPLAY_OPTIONS.contains(&&*option[0]))
@@ -299,8 +348,28 @@ impl Build {
             words.extend(arguments.iter().map(String::as_str));
         }
         let words: Vec<String> = words.into_iter().map(shell_quote).collect();
-        Some(format!("{} test {}", own_program_name(), words.join(" ")))
+        Some(words.join(" "))
     }
+}
+
+/// Returns a run's program and its arguments, with paths relative to the working directory where
+/// possible.
+pub(super) fn program_of(record: &RunRecord) -> String {
+    let directory = std::env::current_dir().unwrap_or_default();
+    let words: Vec<_> = record
+        .program
+        .iter()
+        .map(Path::new)
+        .map(|word| word.strip_prefix(&directory).unwrap_or(word))
+        .map(Path::to_string_lossy)
+        .collect();
+    words.join(" ")
+}
+
+/// Returns the last word of a run's program and its arguments, without a directory.
+pub(super) fn last_word(record: &RunRecord) -> Option<String> {
+    let word = record.program.last()?;
+    word.rsplit('/').next().map(str::to_owned)
 }
 
 /// Splits a command line into its options, each with its value.
@@ -316,7 +385,7 @@ pub(super) fn conditions_of(record: &RunRecord) -> BTreeMap<String, String> {
 }
 
 /// Returns everything that distinguishes a run's test from others, by name.
-fn options_of(record: &RunRecord) -> BTreeMap<String, String> {
+pub(super) fn options_of(record: &RunRecord) -> BTreeMap<String, String> {
     let mut options = BTreeMap::from_iter(displayed_options(record));
     options.remove("program");
     options.insert("workload".to_owned(), record.workload.clone());

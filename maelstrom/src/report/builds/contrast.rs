@@ -8,15 +8,24 @@ use serde::Serialize;
 
 use super::ADVISED_RUNS;
 use super::build::Build;
-use super::statistics::{Interval, mean};
+use super::statistics::{Interval, mean, variance};
 use crate::results::{Bench, Metric};
 
 /// A difference by this factor is *large*. The factor is a convention, and has no error rate. It replaces the interval
-/// if a build has only one run, and limits how much of a difference is blamed on the machine.
+/// if the runs [agree](runs_agree), and limits how much of a difference is blamed on the machine.
 pub const LARGE_FACTOR: f64 = 2.0;
 
 /// A large difference in latency also exceeds this, by convention, because a short latency easily doubles.
 const LARGE_LATENCY_MS: f64 = 100.0;
+
+/// The runs of a build *agree* if the standard deviation of their logarithms is at most this. Two
+/// runs then differ by at most a fifth. At 0.15, two runs of very noisy builds agree on a false
+/// change too often for the calibration.
+const AGREEING_DEVIATION: f64 = 0.12;
+
+/// This share of the greater mean is added to each value before its logarithm is taken. Without
+/// it, zero has no logarithm, and runs with 0 and 1 ms disagree although the other build has 400.
+const LOGARITHM_OFFSET: f64 = 0.05;
 
 /// A difference of this many standard errors is found in most tests with ten or more runs.
 const CLEAR_STANDARD_ERRORS: f64 = 4.0;
@@ -122,8 +131,8 @@ impl<'a> Contrast<'a> {
             interval,
             is_large,
             chance_effect: match interval {
+                _ if is_large && !self.has_unequal_faults() && runs_agree(&values) => 0.0,
                 Some(interval) => interval.margin,
-                None if is_large && !self.has_unequal_faults() => 0.0,
                 None => f64::INFINITY,
             },
             machine_effect: self.machine_effect(metric, means[0].min(means[1])),
@@ -192,6 +201,13 @@ impl Change {
         self.interval.map(|interval| interval.margin)
     }
 
+    /// Returns the margin, unless it would seem to contradict a change that rests on the ratio.
+    pub fn shown_margin(&self) -> Option<f64> {
+        let is_change = matches!(self.finding(), Finding::Lower | Finding::Higher);
+        self.margin()
+            .filter(|margin| !is_change || *margin < self.difference.abs())
+    }
+
     pub fn finding(&self) -> Finding {
         let (size, threshold) = (self.difference.abs(), self.threshold());
         let margin = self.margin().unwrap_or(f64::INFINITY);
@@ -216,6 +232,28 @@ impl Change {
     pub fn percent(&self, amount: f64) -> Option<f64> {
         (self.baseline != 0.0).then(|| 100.0 * amount / self.baseline.abs())
     }
+}
+
+/// Returns whether the runs of both builds agree well enough to trust a large difference.
+///
+/// The interval of the difference cannot decide that. With two runs it spans 14 standard errors,
+/// and the greater values dominate it, so a second run would undo what the first has shown. This
+/// looks at ratios instead: they are close to 1 within each build, or the builds differ by more
+/// than the interval of the logarithms. A single run has nothing to disagree with.
+fn runs_agree(values: &[Vec<f64>; 2]) -> bool {
+    let [before, after] = values.each_ref().map(|values| mean(values));
+    let offset = LOGARITHM_OFFSET * before.max(after);
+    let logarithms = values
+        .each_ref()
+        .map(|values| Vec::from_iter(values.iter().map(|value| (value + offset).ln())));
+    let Some(interval) = Interval::new(&logarithms, false) else {
+        return true;
+    };
+    let gap = (mean(&logarithms[1]) - mean(&logarithms[0])) * (after - before).signum();
+    gap > interval.margin
+        || logarithms
+            .iter()
+            .all(|values| variance(values).sqrt() <= AGREEING_DEVIATION)
 }
 
 pub(super) fn is_latency(metric: &Metric) -> bool {

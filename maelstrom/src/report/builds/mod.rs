@@ -1,8 +1,10 @@
 //! Compares builds of a program, and answers whether a change has helped. A difference counts only if it matters, and
 //! exceeds the spread of the builds' runs. Too little data is not "no change".
 
+mod advice;
 mod build;
 mod contrast;
+mod names;
 mod output;
 mod plot;
 mod sides;
@@ -17,13 +19,14 @@ use std::path::{Path, PathBuf};
 use eddy_harness::store::RunRecord;
 
 use self::build::{Build, conditions_of};
-use self::contrast::{Change, Contrast, Doubt, Finding};
+use self::contrast::Contrast;
 use crate::results::{Bench, Metric, SuiteResult, bytes_per_op};
 use crate::spec::SuiteTag;
 use crate::stored::{Measurement, Subject, finished_runs};
 use crate::suite::Suite;
 
-pub use self::sides::NamedRun;
+pub use self::names::find_run_by_name;
+pub use self::sides::{NamedRun, similar_runs};
 
 const PREVIOUS: &str = "previous";
 const LATEST: &str = "latest";
@@ -31,19 +34,34 @@ const LATEST: &str = "latest";
 /// The number of runs that a build with too few should get. Two allow a test, but five find a much smaller change.
 const ADVISED_RUNS: usize = 5;
 
-/// Advice multiplies the number of runs by at most this, because a few runs give only a rough estimate of the need.
-const ADVISED_GROWTH_MAX: f64 = 8.0;
+/// How the builds of a comparison were chosen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Selection {
+    /// They are the two latest in one test.
+    LatestBuilds,
+    /// Each is the latest in a test that the user named.
+    Tests,
+    /// The user named runs or stores.
+    Runs,
+    /// The user put runs on either side of `--vs`.
+    Sides,
+}
 
 /// A comparison of one or more builds with the first.
 #[derive(Clone, Debug)]
 pub struct BuildComparison {
     builds: Vec<Build>,
+    selection: Selection,
     /// Remarks on runs that were left out of the comparison.
     omissions: Vec<String>,
 }
 
 impl BuildComparison {
-    fn new(mut builds: Vec<Build>, omissions: Vec<String>) -> BuildComparison {
+    fn new(
+        mut builds: Vec<Build>,
+        selection: Selection,
+        omissions: Vec<String>,
+    ) -> BuildComparison {
         builds.iter_mut().for_each(Build::select_sample);
         let mut paired: Vec<&mut Build> = builds
             .iter_mut()
@@ -56,12 +74,26 @@ impl BuildComparison {
                 build.sample.retain(|run| is_shared(&run.record.seed));
             }
         }
-        BuildComparison { builds, omissions }
+        BuildComparison {
+            builds,
+            selection,
+            omissions,
+        }
     }
 
     /// Compares what the user has named. `runs` has the measurement for each of `names`.
     pub(super) fn of_named_runs(names: &[NamedRun], runs: &[Measurement]) -> BuildComparison {
-        BuildComparison::new(sides::of(names, runs), Vec::new())
+        BuildComparison::new(sides::of(names, runs), Selection::Runs, Vec::new())
+    }
+
+    /// Compares two sides that the user has formed. Neither is empty.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if a run is on both sides, or if the runs of a side cannot be averaged.
+    pub fn of_sides(sides: &[Vec<NamedRun>; 2]) -> Result<BuildComparison, String> {
+        let builds = sides::of_choice(sides)?;
+        Ok(BuildComparison::new(builds, Selection::Sides, Vec::new()))
     }
 
     /// Compares the latest build of `subject` with the previous one on the same harness, if there is one. Returns
@@ -86,7 +118,7 @@ impl BuildComparison {
             .iter()
             .map(latest_build)
             .collect::<Result<_, &str>>()?;
-        Ok(BuildComparison::new(builds, Vec::new()))
+        Ok(BuildComparison::new(builds, Selection::Tests, Vec::new()))
     }
 
     /// Compares the build that has just produced `result` with the previous build under the same options. Returns
@@ -120,7 +152,11 @@ impl BuildComparison {
                 let place = build.bench().phrase();
                 format!("The runs {place} are left out, because the harness differs.")
             }));
-            return Some(BuildComparison::new(vec![latest], omissions));
+            return Some(BuildComparison::new(
+                vec![latest],
+                Selection::LatestBuilds,
+                omissions,
+            ));
         }
         let index = earlier
             .iter()
@@ -136,12 +172,22 @@ impl BuildComparison {
             label: PREVIOUS.to_owned(),
             ..earlier.into_iter().nth(index)?
         };
-        Some(BuildComparison::new(vec![previous, latest], omissions))
+        Some(BuildComparison::new(
+            vec![previous, latest],
+            Selection::LatestBuilds,
+            omissions,
+        ))
     }
 
     /// Returns the build with which the others are compared.
     pub fn baseline(&self) -> &Build {
         &self.builds[0]
+    }
+
+    /// Returns a stored run of the build that has this label, such as `previous`.
+    pub fn run_of_build(&self, label: &str) -> Option<PathBuf> {
+        let build = self.builds.iter().find(|build| build.label == label)?;
+        build.examples().into_iter().next()
     }
 
     fn last_build(&self) -> &Build {
@@ -223,43 +269,6 @@ impl BuildComparison {
             "There is only one build in this test. Change the program and run the test again."
                 .to_owned()
         }
-    }
-
-    /// Returns the most important metric that is still open for each build, with its contrast.
-    fn open_changes(&self) -> impl Iterator<Item = (Contrast<'_>, Change)> {
-        self.contrasts().filter_map(|contrast| {
-            let change = contrast
-                .changes(&Metric::MAIN)
-                .find(|it| it.finding() == Finding::Unsure)?;
-            Some((contrast, change))
-        })
-    }
-
-    /// Returns the number of runs that each build needs to settle the most important open metric, if there is one.
-    fn needed_runs(&self) -> Option<usize> {
-        let needed_runs = |(contrast, change): (Contrast<'_>, Change)| {
-            let growth = change
-                .shortage()
-                .unwrap_or_default()
-                .clamp(2.0, ADVISED_GROWTH_MAX);
-            if contrast.doubt(&change) == Doubt::Overload {
-                ADVISED_RUNS
-            } else {
-                ADVISED_RUNS.max((growth * contrast.run_count() as f64).ceil() as usize)
-            }
-        };
-        self.open_changes().map(needed_runs).max()
-    }
-
-    /// Returns the builds that should run again. The baseline may no longer exist, so the last build first catches up.
-    fn builds_to_run(&self, needed_runs: usize) -> &[Build] {
-        let [baseline, build] = &self.builds[..] else {
-            return &self.builds;
-        };
-        let count = baseline.counted_runs().count();
-        let has_enough = count >= needed_runs && baseline.overload().is_none();
-        let is_ahead = count > build.counted_runs().count() && baseline.is_replaced();
-        &self.builds[usize::from(has_enough || is_ahead)..]
     }
 }
 

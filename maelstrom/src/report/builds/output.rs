@@ -6,30 +6,14 @@ use std::slice;
 use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
-use super::contrast::{Change, Contrast, Doubt, Finding, LARGE_FACTOR};
+use super::advice::Advice;
+use super::contrast::{Change, Contrast, Finding, LARGE_FACTOR};
 use super::statistics::{CONFIDENCE_PERCENT, mean};
 use super::wording::format_rate;
 use super::{Build, BuildComparison, plot};
 use crate::results::{Bench, Metric, format_metric_value};
 use crate::spec::SuiteTag;
 use crate::table::{Table, align_columns, wrap_text};
-
-/// One step toward enough runs. Its commands can be pasted together.
-struct Advice {
-    instruction: String,
-    commands: Vec<String>,
-}
-
-impl Advice {
-    fn to_text(&self) -> String {
-        let text = format!(
-            "{}\n  {}",
-            wrap_text(&self.instruction, ""),
-            self.commands.join(" &&\n  ")
-        );
-        text.trim_end().to_owned()
-    }
-}
 
 impl BuildComparison {
     /// Returns the answer and the command that settles it, for the result of a test.
@@ -52,7 +36,8 @@ impl BuildComparison {
                 .map(|note| wrap_text(&note, "")),
         );
         lines.extend(self.omissions.iter().cloned());
-        lines.extend(self.advice().iter().map(Advice::to_text));
+        // The commands end with this summary again, so no command for the comparison is needed.
+        lines.extend(self.steps_that_add_runs().iter().map(Advice::to_text));
         lines.join("\n")
     }
 
@@ -120,7 +105,8 @@ impl BuildComparison {
             "builds": self.builds.iter().map(build).collect::<Json>(),
             "changes": self.contrasts().map(changes).collect::<Json>(),
             "caveats": self.caveats(),
-            "commands": self.advice().into_iter().flat_map(|advice| advice.commands).collect::<Json>(),
+            "commands": self.steps_that_add_runs().into_iter().flat_map(|step| step.commands).collect::<Json>(),
+            "compare-command": self.command_for_added_runs(),
         })
     }
 
@@ -183,7 +169,7 @@ impl BuildComparison {
             .contrasts()
             .flat_map(|it| it.changes(&Metric::MAIN))
             .collect();
-        if changes.iter().any(|it| it.margin().is_some()) {
+        if changes.iter().any(|change| change.shown_margin().is_some()) {
             legend += &format!(" ± is the {CONFIDENCE_PERCENT} % confidence interval.");
         }
         if !changes.is_empty() {
@@ -192,76 +178,17 @@ impl BuildComparison {
                 legend += &format!(", and a factor of {LARGE_FACTOR} if a build has a single run");
             }
             legend.push('.');
+            if changes
+                .iter()
+                .any(|change| change.shown_margin() != change.margin())
+            {
+                legend += &format!(
+                    " A change without ± is by a factor of {LARGE_FACTOR} or more, and the runs of \
+                     each build agree."
+                );
+            }
         }
         legend
-    }
-
-    /// Returns the steps that add enough runs, or none if every main metric is settled.
-    fn advice(&self) -> Vec<Advice> {
-        let Some(mut total) = self.needed_runs() else {
-            return Vec::new();
-        };
-        let builds = self.builds_to_run(total);
-        if builds.len() == 1 && self.contrasts().all(Contrast::is_paired) {
-            // Seeds that the baseline lacks would not be compared.
-            total = total.min(self.baseline().counted_runs().count());
-        }
-        let is_replaced = builds.iter().any(Build::is_replaced)
-            || builds.len() > 1 && self.contrasts().any(|it| it.baseline.looks_like(it.build));
-        let command = |build: &Build| {
-            // A simulation repeats its first seeds, a rebuilt program has a new stamp, and quiet runs replace others.
-            let starts_over =
-                is_replaced || build.bench() == Bench::Simulated || build.overload().is_some();
-            let kept = if starts_over { 0 } else { build.run_count() };
-            let first_seed = self.baseline().seeds().first().copied().unwrap_or_default();
-            build.command_for_runs(total.saturating_sub(kept).max(1), first_seed)
-        };
-        let is_busy = self
-            .open_changes()
-            .any(|(contrast, change)| contrast.doubt(&change) == Doubt::Overload);
-        let goal = format!(
-            "For {total} runs of {}{}",
-            if let [build] = builds {
-                build.name()
-            } else {
-                "each build".to_owned()
-            },
-            if is_busy { " on a quieter machine" } else { "" }
-        );
-        let step = |instruction: String, commands: &[String]| Advice {
-            instruction,
-            commands: commands.to_vec(),
-        };
-        let Some(mut commands) = builds.iter().map(command).collect::<Option<Vec<String>>>() else {
-            let action = if builds.iter().all(Build::has_known_version) {
-                "repeat the test"
-            } else {
-                "let Eddy start them, with `eddy test` or `eddy suite`"
-            };
-            return vec![step(format!("{goal}, {action}."), &[])];
-        };
-        if !is_replaced {
-            commands.dedup();
-            return vec![step(format!("{goal}, run:"), &commands)];
-        }
-        // A command tests whatever file is there, so two of them must not run without a rebuild in between.
-        if builds.len() > 1 && commands.iter().all(|it| *it == commands[0]) {
-            let instruction =
-                format!("{goal}, restore each version in turn, and run this after building it:");
-            return vec![step(instruction, &commands[..1])];
-        }
-        let mut opening = format!("{goal},");
-        builds
-            .iter()
-            .zip(commands)
-            .map(|(build, command)| {
-                let opening = std::mem::replace(&mut opening, "Then".to_owned());
-                step(
-                    format!("{opening} restore {} and run:", build.name()),
-                    &[command],
-                )
-            })
-            .collect()
     }
 }
 

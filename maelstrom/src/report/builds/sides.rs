@@ -1,19 +1,24 @@
 //! Turns the runs and stores that the user names into the sides of a comparison.
 //!
 //! Each name is a side. The exception is for a pattern such as `store/broadcast/2*`: runs from one directory are grouped by
-//! build, as long as that leaves two sides.
+//! build, as long as that leaves two sides. With `--vs`, the user forms the sides instead.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::slice;
 
-use super::Build;
-use crate::stored::{Measurement, finished_runs, store_of};
+use eddy_harness::store::{RunDirectory, RunRecord};
+use eddy_harness::text::list;
+
+use super::build::{Build, last_word, options_of, program_of};
+use crate::stored::{
+    Measurement, StoredRun, finished_runs, is_same_run, read_record, runs_within, store_of,
+};
 
 /// A stored run, and the name by which the user referred to it.
 #[derive(Clone, Debug)]
 pub struct NamedRun {
-    /// The run's own path, or the store or test whose latest run it is.
+    /// The run's own path, or the store, test or build that the run stands for.
     pub name: PathBuf,
     pub path: PathBuf,
 }
@@ -28,6 +33,22 @@ impl NamedRun {
             && other.is_named_directly()
             && self.path.parent() == other.path.parent()
     }
+
+    /// Returns the runs that this name stands for. `run` is its measurement, and `names` has every
+    /// name in the comparison.
+    fn build(&self, run: &Measurement, names: &[NamedRun]) -> Build {
+        // No run may count for two sides.
+        let is_alone = |build: &Build| {
+            names
+                .iter()
+                .filter(|named| build.has_run(&named.path))
+                .count()
+                == 1
+        };
+        whole_build(self, run)
+            .filter(is_alone)
+            .unwrap_or_else(|| Build::of_runs(slice::from_ref(run)))
+    }
 }
 
 /// Returns the labeled sides. `runs` has the measurement for each of `names`.
@@ -36,6 +57,122 @@ pub(super) fn of(names: &[NamedRun], runs: &[Measurement]) -> Vec<Build> {
     if sides.len() == 1 {
         sides = group(names, runs, |_, _| false);
     }
+    labeled(sides)
+}
+
+/// Returns the two labeled sides that the user has formed.
+///
+/// # Errors
+///
+/// Returns a message if a run is on both sides, or if the runs of one side cannot be averaged.
+pub(super) fn of_choice(sides: &[Vec<NamedRun>; 2]) -> Result<Vec<Build>, String> {
+    for left in &sides[0] {
+        if let Some(right) = sides[1]
+            .iter()
+            .find(|right| is_same_run(&left.path, &right.path))
+        {
+            return Err(format!(
+                "the run {} is on both sides of --vs: expected each run on one side",
+                right.path.display()
+            ));
+        }
+    }
+    let names = sides.concat();
+    let mut builds = vec![merge(&sides[0], &names)?, merge(&sides[1], &names)?];
+    if builds[0].label == builds[1].label {
+        for build in &mut builds {
+            build.label = build.runs[0].time.clone();
+        }
+    }
+    Ok(labeled(builds))
+}
+
+/// Returns the runs that `side` stands for as one build. `names` has the runs of both sides.
+fn merge(side: &[NamedRun], names: &[NamedRun]) -> Result<Build, String> {
+    let mut members: Vec<(&NamedRun, Build)> = Vec::new();
+    for named in side {
+        let directory = RunDirectory::open(&named.path);
+        let run = Measurement::from_stored(&directory, &StoredRun::read(&directory));
+        let build = named.build(&run, names);
+        for (earlier, other) in &members {
+            if let Some(conflict) = conflict(other, &build) {
+                return Err(format!(
+                    "{} and {} cannot be on one side of --vs, because {conflict}",
+                    earlier.path.display(),
+                    named.path.display()
+                ));
+            }
+        }
+        members.push((named, build));
+    }
+    let mut runs = Vec::from_iter(members.into_iter().flat_map(|(_, build)| build.runs));
+    runs.sort_by(|a, b| b.record.started.cmp(&a.record.started));
+    let first = &side[0];
+    let label = if side.iter().all(|named| named.name == first.name) {
+        first.name.display().to_string()
+    } else if let Some(parent) = first.path.parent()
+        && !parent.as_os_str().is_empty()
+        && names
+            .iter()
+            .filter(|named| named.path.starts_with(parent))
+            .count()
+            == side.len()
+        && side.iter().all(|named| named.path.starts_with(parent))
+    {
+        parent.display().to_string()
+    } else {
+        runs[0].time.clone()
+    };
+    Ok(Build {
+        label,
+        ..Build::of_runs(&runs)
+    })
+}
+
+/// Returns the reason why the mean of two builds' runs would be meaningless, if there is one.
+fn conflict(a: &Build, b: &Build) -> Option<String> {
+    let workloads = [a, b].map(|build| build.record().workload.clone());
+    if workloads[0] != workloads[1] {
+        Some(format!("their workloads are {}", list(workloads)))
+    } else if a.bench() != b.bench() {
+        let [first, second] = [a, b].map(|build| build.bench().phrase());
+        Some(format!("one ran {first}, and the other {second}"))
+    } else if a.options != b.options {
+        Some(format!(
+            "their tests differ in {}",
+            list(a.differing_options(b))
+        ))
+    } else if a.contradicts(b) {
+        Some("one seed gave different results in them".to_owned())
+    } else {
+        None
+    }
+}
+
+/// Returns the runs in the directory of `run` that may be of its build, oldest first: those with
+/// the same command and options, and without a version. Returns none if `run` has a version.
+pub fn similar_runs(run: &Path) -> Vec<PathBuf> {
+    let identity = |path: &Path| {
+        let record = read_record(&RunDirectory::open(path)).ok()??;
+        let options = options_of(&record);
+        record
+            .program_stamp
+            .is_none()
+            .then_some((record.program, options))
+    };
+    let Some(own_identity) = identity(run) else {
+        return Vec::new();
+    };
+    // The link `latest` is not among the workload's runs.
+    let target = std::fs::read_link(run).map(|target| run.with_file_name(target));
+    let run = target.as_deref().unwrap_or(run);
+    let mut runs = run.parent().map(runs_within).unwrap_or_default();
+    runs.retain(|path| identity(path).as_ref() == Some(&own_identity));
+    runs.reverse();
+    runs
+}
+
+fn labeled(mut sides: Vec<Build>) -> Vec<Build> {
     for (index, label) in labels(&sides).into_iter().enumerate() {
         sides[index].label = label;
     }
@@ -62,10 +199,7 @@ fn group(
                 sides.push(Build { label, ..build });
             }
         } else {
-            // No run may count for two sides.
-            let build = whole_build(named, run)
-                .filter(|build| names.iter().filter(|it| build.has_run(&it.path)).count() == 1)
-                .unwrap_or_else(|| Build::of_runs(slice::from_ref(run)));
+            let build = named.build(run, names);
             let label = named.name.display().to_string();
             sides.push(Build { label, ..build });
         }
@@ -73,9 +207,12 @@ fn group(
     sides
 }
 
-/// Returns the build of `run` with all its runs in the same store, if the build is known.
+/// Returns the build of `run` with all its runs in the same store, if the build is known and
+/// the name is more than the run's own path.
 fn whole_build(named: &NamedRun, run: &Measurement) -> Option<Build> {
-    run.record.program_stamp.as_ref()?;
+    if named.is_named_directly() || run.record.program_stamp.is_none() {
+        return None;
+    }
     let runs = finished_runs(store_of(&named.path), &|bench, record, _| {
         bench == run.bench && record.workload == run.record.workload
     });
@@ -88,12 +225,9 @@ fn whole_build(named: &NamedRun, run: &Measurement) -> Option<Build> {
 /// commands, or the user's names for them.
 fn labels(builds: &[Build]) -> Vec<String> {
     let namings: [fn(&Build) -> Option<String>; 4] = [
-        |build| build.record().label.clone(),
-        |build| {
-            let last_word = build.record().program.last()?;
-            last_word.rsplit('/').next().map(str::to_owned)
-        },
-        |build| Some(build.program()),
+        |build| shared_name(build, |record| record.label.clone()),
+        |build| shared_name(build, last_word),
+        |build| shared_name(build, |record| Some(program_of(record))),
         |build| Some(build.label.clone()),
     ];
     namings
@@ -103,4 +237,13 @@ fn labels(builds: &[Build]) -> Vec<String> {
             BTreeSet::from_iter(names.iter().filter(|it| !it.is_empty())).len() == builds.len()
         })
         .unwrap_or_else(|| (1..=builds.len()).map(|it| it.to_string()).collect())
+}
+
+/// Returns the name of a side's runs, if they all have the same.
+fn shared_name(side: &Build, name_of: fn(&RunRecord) -> Option<String>) -> Option<String> {
+    let name = name_of(side.record())?;
+    side.runs
+        .iter()
+        .all(|run| name_of(&run.record).as_ref() == Some(&name))
+        .then_some(name)
 }

@@ -78,9 +78,13 @@ pub fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
+/// Returns the sample variance, or NaN if there are fewer than two values.
+pub fn variance(values: &[f64]) -> f64 {
+    sum_of_squares(values) / (values.len() as f64 - 1.0)
+}
+
 fn variance_of_mean(values: &[f64]) -> f64 {
-    let count = values.len() as f64;
-    sum_of_squares(values) / (count - 1.0) / count
+    variance(values) / values.len() as f64
 }
 
 fn sum_of_squares(values: &[f64]) -> f64 {

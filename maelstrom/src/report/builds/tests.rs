@@ -8,6 +8,7 @@ use broadcast::{Broadcast, Windows};
 use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
+use super::contrast::Finding;
 use super::*;
 use crate::results::{MachineLoad, Metrics, Reference, RunResult};
 use crate::seed::Seed;
@@ -153,6 +154,58 @@ fn difference_without_spread_counts_only_above_its_threshold() {
         }));
         assert_eq!(finding(&comparison, &metric), Some(expected), "{values:?}");
     }
+}
+
+fn finding_of_values(metric: &Metric, values: [&[f64]; 2]) -> Option<Finding> {
+    let builds = [0, 1].map(|index| {
+        let mut runs = runs(Bench::Maelstrom, &index.to_string(), values[index]);
+        for (run, value) in runs.iter_mut().zip(values[index]) {
+            run.metrics.insert(metric.name().to_owned(), *value);
+        }
+        runs
+    });
+    finding(&compare(&builds), metric)
+}
+
+#[test]
+fn large_change_stays_certain_with_each_run_that_agrees() {
+    for (metric, high, low) in [
+        (Metric::MsgsPerOp, [13.3, 15.4, 14.0], [1.5, 1.7, 1.6]),
+        (Metric::MsgsPerOp, [10.0, 11.8, 11.0], [4.0, 4.7, 4.4]),
+        (Metric::MsgsPerOp, [100.0, 140.0, 120.0], [1.0, 2.0, 1.5]),
+        (Metric::MsgsPerOp, [5.0, 6.5, 6.0], [0.0, 0.0, 0.0]),
+        (Metric::MsgsPerOp, [5.0, 6.5, 6.0], [0.0, 0.02, 0.0]),
+        (Metric::Median, [316.0, 403.0, 350.0], [0.0, 1.0, 0.0]),
+    ] {
+        for high in (1..=3).map(|count| &high[..count]) {
+            for low in (1..=3).map(|count| &low[..count]) {
+                let findings =
+                    [[high, low], [low, high]].map(|values| finding_of_values(&metric, values));
+                assert_eq!(
+                    findings,
+                    [Finding::Lower, Finding::Higher].map(Some),
+                    "{high:?} {low:?}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn second_run_that_disagrees_reopens_a_large_change() {
+    let finding = finding_of_values(&Metric::MsgsPerOp, [&[10.0, 25.0], &[4.0, 9.0]]);
+    assert_eq!(finding, Some(Finding::Unsure));
+}
+
+#[test]
+fn certain_change_never_has_a_margin_that_includes_zero() {
+    let text = compare(&[
+        runs(Bench::Simulated, "old", &[13.3, 15.4]),
+        runs(Bench::Simulated, "new", &[1.5, 1.7]),
+    ])
+    .to_text();
+    let row = text.lines().find(|line| line.starts_with("msgs/op"));
+    assert!(row.unwrap().ends_with("-88.9 %"), "{text}");
 }
 
 #[test]
@@ -441,6 +494,26 @@ fn previous_build_may_be_from_another_test_with_the_same_options() {
     check(&[("5c", "--own"), ("5b", ""), ("5c", "--own")], &["0", "2"]);
     check(&[("5c", ""), ("5c", ""), ("5b", "")], &["0", "1"]);
     check(&[("5a", ""), ("5c", "")], &["1"]);
+}
+
+#[test]
+fn time_of_a_run_that_is_not_stored_finds_its_build() {
+    let store = tempfile::tempdir().unwrap();
+    let directories = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    // The first run of the new build starts in the same second as the last run of the old one.
+    for (index, directory) in directories.iter().enumerate() {
+        let mut build = runs(Bench::Simulated, &index.to_string(), &[1.0; 2]);
+        build[0].directory = Some(directory.path().to_owned());
+        for (position, run) in build.iter_mut().enumerate() {
+            run.time = format!("{index}{position}");
+            run.record.started = format!("second {}", index + position);
+            append_to_metrics_log(store.path(), run).unwrap();
+        }
+    }
+    for (time, directory) in ["second 1", "second 2"].iter().zip(&directories) {
+        let run = find_run_by_name(store.path(), time);
+        assert_eq!(run.as_deref(), Some(directory.path()));
+    }
 }
 
 #[test]

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use eddy_harness::text::{counted, list, rounded};
 
-use super::BuildComparison;
 use super::build::Build;
 use super::contrast::{Change, Contrast, Doubt, Finding, is_latency, ratio};
 use super::statistics::mean;
+use super::{BuildComparison, Selection};
 use crate::results::{Bench, MISSING_BYTES_NOTE, Metric, bytes_per_op, format_metric_value};
 use crate::session::changed_variables;
 use crate::stored::Status;
@@ -136,19 +136,7 @@ impl Contrast<'_> {
                 build.bench().phrase()
             ));
         }
-        let names: BTreeSet<&String> = baseline
-            .options
-            .keys()
-            .chain(build.options.keys())
-            .collect();
-        let differences: Vec<String> = names
-            .into_iter()
-            .filter_map(|name| {
-                let [before, after] =
-                    [baseline, build].map(|it| it.options.get(name).map_or("–", String::as_str));
-                (before != after).then(|| format!("{name} ({before} → {after})"))
-            })
-            .collect();
+        let differences = baseline.differing_options(build);
         if !differences.is_empty() {
             caveats.push(format!("The tests differ in {}.", list(differences)));
         }
@@ -260,7 +248,9 @@ impl Change {
 
     /// Returns the change for a table, such as "-12.0 % ± 1.5 %".
     pub fn cell(&self) -> String {
-        let margin = self.margin().map(|it| format!(" ± {}", self.amount(it, 1)));
+        let margin = self
+            .shown_margin()
+            .map(|margin| format!(" ± {}", self.amount(margin, 1)));
         let measured = self.signed_amount(1) + margin.as_deref().unwrap_or_default();
         match self.finding() {
             Finding::Lower | Finding::Higher => measured,
@@ -380,7 +370,17 @@ impl BuildComparison {
             let (rate, requested_rate) = (build.low_rate()?, build.record().rate);
             Some(format!("{} of {requested_rate} ops/s", format_rate(rate)))
         });
-        if self.builds.len() > 1 && !self.builds.iter().all(Build::has_known_version) {
+        if self.selection == Selection::Sides {
+            let mixed = self.builds.iter().filter(|build| !build.is_uniform());
+            let labels = Vec::from_iter(mixed.map(|build| build.label.clone()));
+            if !labels.is_empty() {
+                caveats.push(format!(
+                    "The runs of {} are averaged because of --vs. Eddy cannot tell whether a side is \
+                     one build.",
+                    list(labels)
+                ));
+            }
+        } else if self.builds.len() > 1 && !self.builds.iter().all(Build::has_known_version) {
             caveats.push(
                 "A run that Eddy did not start has no record of its program's version, so it counts as a build of its \
                  own. One run can show a large change, but not a small one."

@@ -46,11 +46,13 @@ impl Noise {
 }
 
 /// The noise is far above the thresholds, so that they hide no false change.
-const SCENARIOS: [(Bench, Noise); 5] = [
+const SCENARIOS: [(Bench, Noise); 6] = [
     (Bench::Simulated, Noise::new(0.0, 0.0, 0.6)),
     (Bench::Simulated, Noise::new(0.0, 0.2, 0.0)),
     (Bench::Simulated, Noise::new(0.2, 0.2, 0.3)),
     (Bench::Maelstrom, Noise::new(0.0, 0.2, 0.3)),
+    // At this noise, chance most often makes a large difference on which two runs agree.
+    (Bench::Maelstrom, Noise::new(0.0, 0.55, 0.0)),
     (Bench::Maelstrom, Noise::new(0.0, 0.8, 0.6)),
 ];
 
@@ -124,10 +126,10 @@ fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
         {
             let rates = measure_rates(bench, noise, run_counts);
             let covers = rates.coverage >= f64::from(statistics::CONFIDENCE_PERCENT);
+            let line = format!("{bench:?}, {noise:?}, {run_counts:?} runs: {rates:.1?}");
+            println!("{line}");
             if rates.false_changes > 5.0 || !covers {
-                failures.push(format!(
-                    "{bench:?}, {noise:?}, {run_counts:?} runs: {rates:.1?}"
-                ));
+                failures.push(line);
             }
         }
     }
@@ -164,7 +166,7 @@ fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
     let rates = [2, 3].map(|run_count| {
         let has_change = |[before, after]: [usize; 2]| {
             let runs = [&builds[before][..run_count], &builds[after][..run_count]].concat();
-            let pair = BuildComparison::new(Build::group(runs), Vec::new());
+            let pair = BuildComparison::new(Build::group(runs), Selection::Runs, Vec::new());
             let metrics = pair.metrics();
             metrics
                 .iter()

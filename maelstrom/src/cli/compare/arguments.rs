@@ -1,0 +1,169 @@
+//! Resolves the arguments of `eddy compare`. Beside the paths and tests that every command takes,
+//! an argument may be a workload, or any name that a comparison prints for a build.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use eddy_harness::stderr::eprint_line;
+use eddy_harness::store::RunDirectory;
+
+use crate::cli::{run_argument, usage_error};
+use crate::report::{BuildComparison, NamedRun, find_run_by_name, similar_runs};
+use crate::spec::own_program_name;
+use crate::stored::{Subject, find_runs, is_run, is_same_run, runs_within, store_of};
+use crate::suite::Suite;
+
+/// Compares the two latest builds in the test of the newest run.
+pub(super) fn newest_builds(store: &Path) -> Result<BuildComparison> {
+    builds_of_newest(&find_runs(store)).ok_or_else(|| no_finished_run_error(store))
+}
+
+/// Compares the two latest builds in a test, or in the newest test of a directory or a workload.
+pub(super) fn latest_builds(argument: &Path, store: &Path) -> Result<BuildComparison> {
+    let runs = runs_within(argument);
+    if !runs.is_empty() {
+        return builds_of_newest(&runs).ok_or_else(|| no_finished_run_error(argument));
+    }
+    if !is_run(argument)
+        && let Some(name) = argument.to_str()
+        && let Some(builds) =
+            BuildComparison::of_latest_builds(store, &Subject::Test(name.to_owned()))
+                .or_else(|| builds_of_newest(&runs_of_group(name, store)))
+    {
+        return Ok(builds);
+    }
+    resolve(argument, store)?;
+    Err(usage_error(format_args!(
+        "expected at least one more run to compare with {}; `{} list` shows all runs",
+        argument.display(),
+        own_program_name()
+    )))
+}
+
+/// Returns one run for each argument.
+pub(super) fn named_runs(arguments: &[PathBuf], store: &Path) -> Result<Vec<NamedRun>> {
+    let mut runs: Vec<NamedRun> = Vec::new();
+    for argument in arguments {
+        let run = resolve(argument, store)?;
+        if let Some(earlier) = runs
+            .iter()
+            .find(|earlier| is_same_run(&earlier.path, &run.path))
+        {
+            eprint_line(format_args!(
+                "note: {} and {} are the same run",
+                earlier.name.display(),
+                argument.display()
+            ));
+        }
+        runs.push(run);
+    }
+    Ok(runs)
+}
+
+/// Returns the runs on one side of `--vs`. If the runs in a directory record no version, the
+/// directory stands for all that are like its latest run.
+pub(super) fn side(arguments: &[PathBuf], store: &Path) -> Result<Vec<NamedRun>> {
+    let mut side = Vec::new();
+    for argument in arguments {
+        let runs = runs_within(argument);
+        let latest = run_argument::latest_run(&runs);
+        let similar = latest.map(|run| similar_runs(run)).unwrap_or_default();
+        if similar.is_empty() {
+            side.push(resolve(argument, store)?);
+        } else if similar.len() < runs.len() {
+            eprint_line(format_args!(
+                "note: {} has {} runs, so this is about the {} with the command of the latest",
+                argument.display(),
+                runs.len(),
+                similar.len()
+            ));
+        }
+        side.extend(similar.into_iter().map(|path| NamedRun {
+            name: argument.clone(),
+            path,
+        }));
+    }
+    Ok(side)
+}
+
+/// A path with runs takes precedence over a name. Any other file does not, because a program is
+/// often named after its workload.
+fn resolve(argument: &Path, store: &Path) -> Result<NamedRun> {
+    let path = if is_run(argument) {
+        Some(argument.to_owned())
+    } else {
+        run_argument::latest_run_within(argument, " and its build")
+            .or_else(|| run_with_name(argument.to_str()?, store))
+    };
+    match (path, run_argument::as_test_name(argument)) {
+        (Some(path), _) => Ok(NamedRun {
+            name: argument.to_owned(),
+            path,
+        }),
+        (None, Some(name)) => Err(run_argument::no_run_error(name, store)),
+        (None, None) => Err(usage_error(format_args!(
+            "{} {}: expected the directory of a run, such as store/latest, or a store",
+            argument.display(),
+            if argument.is_dir() {
+                "has no run"
+            } else {
+                "is not a directory"
+            }
+        ))),
+    }
+}
+
+fn run_with_name(name: &str, store: &Path) -> Option<PathBuf> {
+    run_argument::runs_of_test(name, store)
+        .next()
+        .or_else(|| find_run_by_name(store, name))
+        .or_else(|| run_argument::latest_run(&runs_of_group(name, store)).cloned())
+        .or_else(|| newest_builds(store).ok()?.run_of_build(name))
+        .or_else(|| stores_nearby().find_map(|store| find_run_by_name(&store, name)))
+}
+
+/// Returns the runs of a workload or of a group of tests, such as `3`, newest first.
+fn runs_of_group(name: &str, store: &Path) -> Vec<PathBuf> {
+    let group = Suite::named(name).unwrap_or_default();
+    let is_member = |suite: Suite| group.iter().any(|member| member.name == suite.name);
+    let mut runs = find_runs(store);
+    runs.retain(|run| {
+        run.parent()
+            .is_some_and(|workload| workload.file_name() == Some(name.as_ref()))
+            || run_argument::suites_of(run).any(is_member)
+    });
+    runs
+}
+
+/// Returns the directories that may be stores beside the default one, such as `old` and `old/store`.
+fn stores_nearby() -> impl Iterator<Item = PathBuf> {
+    let entries = fs::read_dir(".").into_iter().flatten().flatten();
+    let mut directories = Vec::from_iter(entries.map(|entry| PathBuf::from(entry.file_name())));
+    directories.retain(|directory| directory.is_dir());
+    directories.sort();
+    directories
+        .into_iter()
+        .flat_map(|directory| [directory.join("store"), directory])
+}
+
+/// Compares the two latest builds in the test of the first of `runs` whose test has finished.
+fn builds_of_newest(runs: &[PathBuf]) -> Option<BuildComparison> {
+    runs.iter()
+        .find_map(|run| BuildComparison::of_latest_builds(store_of(run), &subject_of(run)?))
+}
+
+/// Returns the test of a stored run, or else its workload.
+fn subject_of(run: &Path) -> Option<Subject> {
+    Some(match run_argument::suites_of(run).next() {
+        Some(suite) => Subject::Test(suite.name),
+        None => Subject::Workload(RunDirectory::open(run).record().ok()??.workload),
+    })
+}
+
+fn no_finished_run_error(directory: &Path) -> anyhow::Error {
+    usage_error(format_args!(
+        "there are no runs in {} that have finished: run a test, or name two runs to compare",
+        directory.display()
+    ))
+}

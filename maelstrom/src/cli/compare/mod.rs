@@ -1,0 +1,98 @@
+//! `eddy compare`: answers whether a change has helped, and shows stored runs side by side.
+
+mod arguments;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use clap::{ArgAction, Args};
+
+use super::console::print;
+use super::run_argument::{self, DEFAULT_STORE};
+use super::usage_error;
+use crate::report::{BuildComparison, Comparison};
+
+const EXAMPLES: &str = "\
+Examples:
+  eddy compare 3d       the two latest builds in 3d: did my change help?
+  eddy compare 3d 3e    the latest build in each
+  eddy compare a/store b/store
+  eddy compare store/broadcast/2*
+  eddy compare old/store/broadcast/2* --vs new/store/broadcast/2*";
+
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct CompareOptions {
+    /// One test such as 3d, workload or store, to compare its two latest builds. Or several tests, runs or stores, of which the
+    /// first is the baseline [default: the test or workload of the newest run in ./store]
+    #[arg(value_name = "RUN")]
+    runs: Vec<PathBuf>,
+
+    /// Average the runs before this option, and compare them with the mean of these
+    #[arg(long, value_name = "RUN", num_args = 1.., action = ArgAction::Set)]
+    vs: Vec<PathBuf>,
+
+    /// Also print the options, metrics and latencies of each build's latest stored run. Several directories without --vs imply this
+    #[arg(long)]
+    details: bool,
+
+    /// Also write the comparison as an HTML page
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+
+    /// Print the comparison as JSON
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs `eddy compare`, and returns the exit code.
+pub(super) fn run(options: &CompareOptions) -> Result<u8> {
+    let comparison = compare(options, Path::new(DEFAULT_STORE))?;
+    if let Some(path) = &options.html {
+        std::fs::write(path, comparison.to_page())
+            .with_context(|| format!("{}", path.display()))?;
+    }
+    if options.json {
+        print(&format!("{:#}", comparison.to_json()));
+        return Ok(0);
+    }
+    print(&comparison.builds.to_text());
+    let has_directories = options.runs.len() > 1 && options.runs.iter().any(|run| run.is_dir());
+    if options.details || has_directories && options.vs.is_empty() {
+        print(&format!("\n{}", comparison.to_text().trim_end()));
+    }
+    Ok(0)
+}
+
+fn compare(options: &CompareOptions, store: &Path) -> Result<Comparison> {
+    if !options.vs.is_empty() {
+        if options.runs.is_empty() {
+            return Err(usage_error(
+                "there is no run before --vs: expected `compare RUN... --vs RUN...`",
+            ));
+        }
+        let sides = [
+            arguments::side(&options.runs, store)?,
+            arguments::side(&options.vs, store)?,
+        ];
+        return Comparison::from_builds(BuildComparison::of_sides(&sides).map_err(usage_error)?);
+    }
+    let builds = match &options.runs[..] {
+        [] => arguments::newest_builds(store)?,
+        [argument] => arguments::latest_builds(argument, store)?,
+        runs => match latest_builds_of_tests(runs, store) {
+            Some(builds) => builds,
+            None => return Comparison::from_named_runs(&arguments::named_runs(runs, store)?),
+        },
+    };
+    Comparison::from_builds(builds)
+}
+
+/// Returns `None` unless every argument is a test with a finished run.
+fn latest_builds_of_tests(arguments: &[PathBuf], store: &Path) -> Option<BuildComparison> {
+    let names: Vec<&str> = arguments
+        .iter()
+        .map(|argument| run_argument::as_test_name(argument))
+        .collect::<Option<_>>()?;
+    BuildComparison::of_tests(store, &names).ok()
+}

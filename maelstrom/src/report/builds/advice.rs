@@ -1,0 +1,310 @@
+//! Says how to settle an open comparison: the commands that add runs, and the one that then
+//! compares them.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::contrast::{Change, Contrast, Doubt, Finding};
+use super::sides::similar_runs;
+use super::{ADVISED_RUNS, Build, BuildComparison, Selection};
+use crate::results::{Bench, Metric};
+use crate::spec::{own_program_name, own_program_name_elsewhere, shell_quote};
+use crate::stored::is_same_run;
+use crate::table::wrap_text;
+
+/// Advice multiplies the number of runs by at most this, because a few runs give only a rough
+/// estimate of the need.
+const ADVISED_GROWTH_MAX: f64 = 8.0;
+
+/// One step toward enough runs. Its commands can be pasted together.
+pub(super) struct Advice {
+    pub instruction: String,
+    pub commands: Vec<String>,
+}
+
+impl Advice {
+    pub fn to_text(&self) -> String {
+        let text = format!(
+            "{}\n  {}",
+            wrap_text(&self.instruction, ""),
+            self.commands.join(" &&\n  ")
+        );
+        text.trim_end().to_owned()
+    }
+}
+
+impl BuildComparison {
+    /// Returns all steps, or none if every main metric is settled.
+    pub(super) fn advice(&self) -> Vec<Advice> {
+        let mut steps = self.steps_that_add_runs();
+        if let Some(command) = self.command_for_added_runs() {
+            steps.push(Advice {
+                instruction: "Then compare the builds:".to_owned(),
+                commands: vec![command],
+            });
+        }
+        if let Some(advice) = self.advice_for_own_maelstrom() {
+            steps[0]
+                .instruction
+                .insert_str(0, "Or let Eddy start the runs. ");
+            steps.insert(0, advice);
+        }
+        steps
+    }
+
+    /// Returns the most important metric that is still open for each build, with its contrast.
+    fn open_changes(&self) -> impl Iterator<Item = (Contrast<'_>, Change)> {
+        self.contrasts().filter_map(|contrast| {
+            let change = contrast
+                .changes(&Metric::MAIN)
+                .find(|change| change.finding() == Finding::Unsure)?;
+            Some((contrast, change))
+        })
+    }
+
+    /// Returns the number of runs that each build needs to settle the most important open metric.
+    /// Returns `None` if no metric is open, or if the workloads differ, which no run changes.
+    pub(super) fn needed_runs(&self) -> Option<usize> {
+        let workload = &self.baseline().record().workload;
+        if self
+            .builds
+            .iter()
+            .any(|build| build.record().workload != *workload)
+        {
+            return None;
+        }
+        let needed_runs = |(contrast, change): (Contrast<'_>, Change)| {
+            let growth = change
+                .shortage()
+                .unwrap_or_default()
+                .clamp(2.0, ADVISED_GROWTH_MAX);
+            if contrast.doubt(&change) == Doubt::Overload {
+                ADVISED_RUNS
+            } else {
+                ADVISED_RUNS.max((growth * contrast.run_count() as f64).ceil() as usize)
+            }
+        };
+        self.open_changes().map(needed_runs).max()
+    }
+
+    /// Returns whether the next comparison will use the present runs along with the new ones.
+    fn keeps_runs(&self) -> bool {
+        matches!(self.selection, Selection::LatestBuilds | Selection::Tests)
+            && self.builds.iter().all(Build::has_known_version)
+            && self
+                .builds
+                .iter()
+                .all(|build| build.other_store().is_none())
+    }
+
+    /// Returns the builds that should run again. The baseline may no longer exist, so the last
+    /// build first catches up.
+    fn builds_to_run(&self, needed_runs: usize) -> &[Build] {
+        let [baseline, build] = &self.builds[..] else {
+            return &self.builds;
+        };
+        // Once restored, the last build would be compared with its own earlier runs.
+        let displaces_baseline = self.selection == Selection::LatestBuilds && build.is_replaced();
+        if displaces_baseline || !self.keeps_runs() {
+            return &self.builds;
+        }
+        let count = baseline.counted_runs().count();
+        let has_enough = count >= needed_runs && baseline.overload().is_none();
+        let is_ahead = count > build.counted_runs().count() && baseline.is_replaced();
+        &self.builds[usize::from(has_enough || is_ahead)..]
+    }
+
+    fn homes(&self) -> Vec<Option<&Path>> {
+        self.builds.iter().map(Build::home).collect()
+    }
+
+    /// Returns whether each build runs in a directory of its own, and so has its own store.
+    fn has_separate_homes(&self) -> bool {
+        BTreeSet::from_iter(self.homes()).len() == self.builds.len()
+    }
+
+    /// Returns whether the user may have to restore a version of the program before running it.
+    fn needs_restoring(&self, builds: &[Build]) -> bool {
+        let programs = BTreeSet::from_iter(builds.iter().map(Build::program_file));
+        if self.has_separate_homes() && programs.len() == self.builds.len() {
+            return false;
+        }
+        let has_twin = |contrast: Contrast<'_>| contrast.baseline.looks_like(contrast.build);
+        builds.iter().any(Build::is_replaced) || builds.len() > 1 && self.contrasts().any(has_twin)
+    }
+
+    /// Returns the steps that add enough runs, or none if every main metric is settled.
+    pub(super) fn steps_that_add_runs(&self) -> Vec<Advice> {
+        let Some(mut total) = self.needed_runs() else {
+            return Vec::new();
+        };
+        let builds = self.builds_to_run(total);
+        if builds.len() == 1 && self.contrasts().all(Contrast::is_paired) {
+            // Seeds that the baseline lacks would not be compared.
+            total = total.min(self.baseline().counted_runs().count());
+        }
+        let needs_restoring = self.needs_restoring(builds);
+        let command = |build: &Build| {
+            // A simulation repeats its first seeds, a rebuilt program has a new stamp, and quiet
+            // runs replace others.
+            let starts_over = needs_restoring
+                || !self.keeps_runs()
+                || build.bench() == Bench::Simulated
+                || build.overload().is_some();
+            let kept = if starts_over { 0 } else { build.run_count() };
+            let first_seed = self.baseline().seeds().first().copied().unwrap_or_default();
+            let arguments =
+                build.arguments_for_runs(total.saturating_sub(kept).max(1), first_seed)?;
+            Some(match build.home() {
+                Some(home) => {
+                    let eddy = own_program_name_elsewhere();
+                    format!("(cd {} && {eddy} test {arguments})", quote(home))
+                }
+                None => format!("{} test {arguments}", own_program_name()),
+            })
+        };
+        let goal = self.goal(builds, total);
+        let step = |instruction: String, commands: &[String]| Advice {
+            instruction,
+            commands: commands.to_vec(),
+        };
+        let Some(mut commands) = builds.iter().map(command).collect::<Option<Vec<String>>>() else {
+            let action = if builds.iter().all(Build::has_known_version) {
+                "repeat the test"
+            } else {
+                "let Eddy start them, with `eddy test` or `eddy suite`"
+            };
+            return vec![step(format!("{goal}, {action}."), &[])];
+        };
+        if !needs_restoring {
+            commands.dedup();
+            return vec![step(format!("{goal}, run:"), &commands)];
+        }
+        // A command tests whatever file is there, so two of them must not run without a rebuild in
+        // between.
+        if builds.len() > 1 && commands.iter().all(|command| *command == commands[0]) {
+            let instruction = format!(
+                "{goal}, restore each version in turn, beginning with {}, and run this after \
+                 building it:",
+                builds[0].name()
+            );
+            return vec![step(instruction, &commands[..1])];
+        }
+        let mut opening = format!("{goal},");
+        builds
+            .iter()
+            .zip(commands)
+            .map(|(build, command)| {
+                let opening = std::mem::replace(&mut opening, "Then".to_owned());
+                step(
+                    format!("{opening} restore {} and run:", build.name()),
+                    &[command],
+                )
+            })
+            .collect()
+    }
+
+    /// Returns a phrase such as "For 5 runs of each build".
+    fn goal(&self, builds: &[Build], total: usize) -> String {
+        let subject = match builds {
+            [build] => build.name(),
+            _ => "each build".to_owned(),
+        };
+        let is_busy = self
+            .open_changes()
+            .any(|(contrast, change)| contrast.doubt(&change) == Doubt::Overload);
+        let place = if is_busy { " on a quieter machine" } else { "" };
+        format!("For {total} runs of {subject}{place}")
+    }
+
+    /// Returns the command that compares the builds once the advised runs exist.
+    pub(super) fn command_for_added_runs(&self) -> Option<String> {
+        self.needed_runs()?;
+        let are_distinct = |names: &[String]| BTreeSet::from_iter(names).len() == self.builds.len();
+        let store_in = |home: Option<&Path>| quote(&home.unwrap_or(Path::new("")).join("store"));
+        let test_of = |build: &Build| Some(shell_quote(build.tags().first()?.suite.short_name()));
+        let tests = Vec::from_iter(self.builds.iter().filter_map(test_of));
+        let programs = Vec::from_iter(
+            self.builds
+                .iter()
+                .map(|build| shell_quote(&build.program())),
+        );
+        let names = if self.has_separate_homes() {
+            self.homes().into_iter().map(store_in).collect()
+        } else if let Some(home) = self.last_build().home() {
+            vec![store_in(Some(home))]
+        } else if self.selection == Selection::Tests {
+            self.builds
+                .iter()
+                .map(|build| shell_quote(&build.label))
+                .collect()
+        } else if self.selection != Selection::LatestBuilds && are_distinct(&tests) {
+            tests
+        } else if self.builds.len() > 2 && are_distinct(&programs) {
+            programs
+        } else {
+            Vec::from_iter(test_of(self.last_build()))
+        };
+        let command = format!("{} compare {}", own_program_name(), names.join(" "));
+        Some(command.trim_end().to_owned())
+    }
+
+    /// Returns a command with `--vs`, if the user's own Maelstrom made the runs and a metric is open.
+    fn advice_for_own_maelstrom(&self) -> Option<Advice> {
+        self.needed_runs()?;
+        if self.builds.iter().any(Build::has_known_version) {
+            return None;
+        }
+        let pools = [self.baseline(), self.last_build()]
+            .map(|build| build.directories.first().map(|run| similar_runs(run)));
+        let [Some(before), Some(after)] = pools else {
+            return None;
+        };
+        let opening = "Runs of your own Maelstrom count together on one side of --vs.";
+        let (hint, sides) = if before.first()?.parent() != after.first()?.parent() {
+            let hint = if self.selection == Selection::Sides {
+                "Repeat the test, with each build's runs in its directory. This uses all of them:"
+            } else {
+                "If each of these directories has only one build, this uses all of its runs, \
+                 including any that you add:"
+            };
+            let directory = |runs: &[PathBuf]| Vec::from_iter(runs[0].parent().map(Path::to_owned));
+            (hint, [directory(&before), directory(&after)])
+        } else if self.selection == Selection::Sides {
+            let sides = [self.baseline(), self.last_build()].map(|side| side.directories.clone());
+            ("Repeat the test, and add each new run to its side:", sides)
+        } else if before != after {
+            (
+                "If you have not edited the programs between these runs:",
+                [before, after],
+            )
+        } else {
+            let hint = "These are the latest runs, oldest first. Move --vs to where the program \
+                        changed, and leave out the runs of other versions:";
+            (hint, split_runs(before, &self.last_build().directories[0]))
+        };
+        let [before, after] =
+            sides.map(|runs| Vec::from_iter(runs.iter().map(|run| quote(run))).join(" "));
+        Some(Advice {
+            instruction: format!("{opening} {hint}"),
+            commands: vec![format!(
+                "{} compare {before} --vs {after}",
+                own_program_name()
+            )],
+        })
+    }
+}
+
+/// Splits runs, oldest first, into two sides of which the second begins with `pivot` if possible.
+/// Only the runs nearest to `pivot` are kept.
+fn split_runs(runs: Vec<PathBuf>, pivot: &Path) -> [Vec<PathBuf>; 2] {
+    let position = runs.iter().position(|run| is_same_run(run, pivot));
+    let (before, after) = runs.split_at(position.unwrap_or_default().max(1));
+    let before = &before[before.len().saturating_sub(2 * ADVISED_RUNS - 1)..];
+    let after = &after[..after.len().min(ADVISED_RUNS)];
+    [before.to_vec(), after.to_vec()]
+}
+
+fn quote(path: &Path) -> String {
+    shell_quote(&path.to_string_lossy())
+}
