@@ -253,6 +253,12 @@ warning_kinds! {
     RelayedMessage => Note("relayed-message", "message with a client's src", "messages with a client's src"),
     /// A run of a search with `--crashes` in which no crash followed a write. Such a run does not count.
     NoAimedCrash => Note("no-aimed-crash", "run without an aimed crash", "runs without an aimed crash"),
+    /// An acknowledged kafka message that a consumer moved past without getting it.
+    SkippedMessage => Proof(
+        "skipped-message",
+        "message that a consumer skipped",
+        "messages that consumers skipped"
+    ),
 }
 
 impl WarningKind {

@@ -14,6 +14,7 @@ mod lost_commits;
 pub(super) mod missed_commit;
 mod negative_offsets;
 mod offsets;
+mod skipped_messages;
 mod traffic;
 pub(super) mod uncommitted_offsets;
 mod unlisted_offsets;
@@ -41,6 +42,7 @@ use log_query::LogQuery;
 use lost_commits::LostCommits;
 use negative_offsets::NegativeOffsets;
 use offsets::{Key, OffsetTracker};
+use skipped_messages::SkippedMessages;
 use traffic::TrafficGenerator;
 use uncommitted_offsets::UncommittedOffsets;
 use unlisted_offsets::UnlistedOffsets;
@@ -156,6 +158,7 @@ impl Workload for Kafka {
         vec![
             Box::new(LostCommits::new(settings)),
             Box::new(NegativeOffsets),
+            Box::<SkippedMessages>::default(),
             Box::<UncommittedOffsets>::default(),
             Box::<UnlistedOffsets>::default(),
         ]
