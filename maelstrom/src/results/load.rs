@@ -9,21 +9,21 @@ use eddy_harness::host::spawn;
 use eddy_harness::text::counted;
 use serde::{Deserialize, Serialize};
 
-/// The name of the file that stores the load average. The load is measured at the end of a real-time run.
+/// The name of the file that stores the load during a real-time run.
 const FILE_NAME: &str = "load.json";
 
-/// A machine's load average and core count.
+/// A machine's load and core count.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
 pub struct MachineLoad {
-    /// The mean number of runnable threads during the last minute.
+    /// The mean number of runnable threads.
     pub average: f64,
     /// The number of cores that this process may use.
     pub cores: usize,
 }
 
 impl MachineLoad {
-    /// Returns the current load, or `None` if the system does not report it.
-    pub fn current() -> Option<MachineLoad> {
+    /// Returns the load average of the last minute, or `None` if the system does not report it.
+    pub(super) fn current() -> Option<MachineLoad> {
         let text = fs::read_to_string("/proc/loadavg").ok().or_else(|| {
             let sysctl_output = spawn(
                 Command::new("sysctl")
@@ -45,19 +45,15 @@ impl MachineLoad {
         serde_json::from_slice(&fs::read(directory.join(FILE_NAME)).ok()?).ok()
     }
 
-    /// Stores the current load in a run's directory. Errors are ignored, because the file is only used to warn about
-    /// overload.
-    pub fn store_current(directory: &Path) {
-        if let Some(load) = MachineLoad::current() {
-            let _ = fs::write(
-                directory.join(FILE_NAME),
-                format!("{}\n", serde_json::json!(load)),
-            );
-        }
+    /// Stores the load in a run's directory. Errors are ignored, because the file is only used to
+    /// warn about overload.
+    pub fn store(self, directory: &Path) {
+        let json = serde_json::json!(self);
+        let _ = fs::write(directory.join(FILE_NAME), format!("{json}\n"));
     }
 
     /// Copies the stored load, if any, from one directory to another. Errors are ignored, as in
-    /// [`MachineLoad::store_current`].
+    /// [`MachineLoad::store`].
     pub fn copy(from: &Path, to: &Path) {
         if let Ok(bytes) = fs::read(from.join(FILE_NAME)) {
             let _ = fs::write(to.join(FILE_NAME), bytes);

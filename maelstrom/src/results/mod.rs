@@ -13,6 +13,7 @@ mod bytes;
 mod evidence;
 mod handler_problems;
 mod load;
+mod load_meter;
 mod recovery;
 mod reference;
 mod refusals;
@@ -27,6 +28,7 @@ pub use eddy_harness::metrics::{Metric, Metrics};
 pub use evidence::evidence_lines;
 pub use handler_problems::{format_handler_problems, is_handler_problem};
 pub use load::MachineLoad;
+pub use load_meter::LoadMeter;
 pub use reference::{Reference, ReferenceRun};
 pub use refusals::Refusals;
 pub use run::{

@@ -94,7 +94,7 @@ pub struct RunResult {
     pub replay_command: Option<String>,
     /// The directory of the run, if it is stored.
     pub directory: Option<PathBuf>,
-    /// The machine's load average at the end of a real-time run.
+    /// The machine's load during a real-time run.
     pub load: Option<MachineLoad>,
 }
 

@@ -19,7 +19,7 @@ use eddy_harness::host::Interrupts;
 use eddy_harness::progress::print_above;
 use eddy_harness::store::RunDirectory;
 
-use super::run_in_memory;
+use super::{FileBudget, run_in_memory};
 use crate::results::RunResult;
 use crate::seed::Seed;
 use crate::simulation::{Reduction, find_on_all_cores};
@@ -82,8 +82,10 @@ pub fn find_failing_variation(
         (!passes).then_some(reduction)
     };
     let numbers = Vec::from_iter(1..=VARIATION_COUNT);
+    let runs_that_fit = FileBudget::measure().size() / spec.estimate_open_files();
+    let runs_at_once = runs_that_fit.clamp(1, jobs.unwrap_or(VARIATION_COUNT).max(1));
     let first_failing = numbers
-        .chunks(jobs.unwrap_or(VARIATION_COUNT) as usize)
+        .chunks(runs_at_once as usize)
         .find_map(|numbers| find_on_all_cores(numbers.iter(), try_variation));
     spec.session.cancellation.check()?;
     if first_failing.is_some() {

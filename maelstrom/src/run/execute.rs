@@ -113,6 +113,9 @@ impl RunPlan<'_> {
             Progress::Waiting(..) => {}
         };
         let mut outcome = phases::run_with_progress(plan, host, observer, &mut on_progress);
+        outcome.failure = outcome
+            .failure
+            .map(|failure| self.test.explain_file_limit(failure));
         has_sound_history |= !self.test.has_lost_build();
         if let Some(program) = program {
             program.finish_start();
@@ -193,7 +196,8 @@ impl RunPlan<'_> {
             &self.settings.nodes,
             log_dir,
             seed,
-        )?;
+        )
+        .map_err(|error| self.test.explain_file_limit(error))?;
         Ok(host
             .preempt(config.preempt)
             .limit_messages(self.test.message_limit))
@@ -206,7 +210,8 @@ impl RunPlan<'_> {
             self.test.session.cancellation.clone(),
             &self.settings.nodes,
             log_dir,
-        )?;
+        )
+        .map_err(|error| self.test.explain_file_limit(error))?;
         Ok(host.watch_states(self.settings.rate <= MAX_RATE_FOR_STATE_REPORTING))
     }
 }

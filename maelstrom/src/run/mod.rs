@@ -8,6 +8,7 @@ mod details;
 mod execute;
 mod finished;
 pub mod housekeeping;
+mod open_files;
 mod perform;
 mod real_time_check;
 mod recorder;
@@ -23,6 +24,7 @@ pub use changed_program::find_failing_variation;
 pub use details::detail_lines;
 pub use execute::Discarded;
 pub use finished::FinishedRun;
+pub use open_files::FileBudget;
 pub use perform::{Crashed, LiveSession, perform_run, run_and_check};
 pub use real_time_check::{explain_simulation_only_failure, simulator_symptom};
 pub use replay::{WHY_REPLAYS_DIFFER, replay_differs_warning};
@@ -31,4 +33,4 @@ pub use result::{
     run_in_memory_with_replay, store_run,
 };
 pub use shown::run_and_print;
-pub use summary::{ConsoleSummary, bug_line, last_line};
+pub use summary::{ConsoleSummary, LastLine, verdict_lines};

@@ -15,7 +15,7 @@ use crate::check::{Results, Verdict};
 use crate::live::Live;
 use crate::report;
 use crate::results::{
-    MachineLoad, Metrics, RunResult, first_statement, format_against_limits, is_fatal_to_all_runs,
+    Metrics, RunResult, first_statement, format_against_limits, is_fatal_to_all_runs,
 };
 use crate::seed::Seed;
 use crate::session::Unfinished;
@@ -219,9 +219,6 @@ impl StartedRun<'_> {
         let launch_message = format!("launching {}", self.record.program.join(" "));
         recorder.console.info(&launch_message);
         let ended = run_cluster(self.plan, directory, session, &mut recorder);
-        if !self.spec.config.is_simulated() {
-            MachineLoad::store_current(directory.path());
-        }
         let console = recorder.finish(&mut self.write_errors);
         let ended = ended.inspect_err(|error| {
             // Ignore a write failure, because the run's error is printed anyway.

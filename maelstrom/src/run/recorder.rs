@@ -11,6 +11,7 @@ use super::console::Console;
 use crate::history::Operation;
 use crate::live::Reporter;
 use crate::net::MessageLog;
+use crate::results::LoadMeter;
 use crate::spec::{TestSpec, Verbosity};
 use crate::steering::ScheduledCommand;
 use eddy_harness::observer::{Event, Observer, Transit};
@@ -37,6 +38,8 @@ pub struct Recorder {
     node_log: Option<Result<LineStream<LogLine>>>,
     /// Sends events to the viewers. This is `None` outside of `eddy live`.
     reporter: Option<Reporter>,
+    /// Measures the load from the history's first entry to its last. It is `None` in simulation.
+    load_meter: Option<LoadMeter>,
     /// Whether to log each message when it is sent.
     logs_sent: bool,
     /// Whether to log each message when it is received.
@@ -75,6 +78,7 @@ impl Recorder {
             states: None,
             node_log: None,
             reporter,
+            load_meter: (!spec.config.is_simulated()).then(LoadMeter::default),
             logs_sent: spec.config.log_net_send,
             logs_received: spec.config.log_net_recv,
         }
@@ -102,6 +106,9 @@ impl Recorder {
     /// Closes the files and returns the console. For each file that could not be written, appends a warning to
     /// `write_errors`.
     pub fn finish(self, write_errors: &mut Vec<String>) -> Console {
+        if let Some(load) = self.load_meter.and_then(LoadMeter::finish) {
+            load.store(&self.directory);
+        }
         let results = [
             Some(self.history.and_then(LineStream::finish)),
             Some(self.messages.map(drop)),
@@ -121,6 +128,9 @@ impl Observer for Recorder {
             Event::Entry(operation) => {
                 if let Ok(history) = &self.history {
                     history.push(operation.clone());
+                }
+                if let Some(load_meter) = &mut self.load_meter {
+                    load_meter.mark();
                 }
             }
             Event::Command { at, command } => {

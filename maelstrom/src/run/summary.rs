@@ -50,10 +50,20 @@ pub struct ConsoleSummary<'a> {
     pub page: Option<PathBuf>,
     /// The directory of the run, if there is one.
     pub directory: Option<&'a Path>,
-    /// Whether the run is valid, but fails because of `--deny-warnings`.
-    pub is_denied: bool,
+    pub last_line: LastLine,
     /// Maelstrom's verdict on the same run, if that differs.
     pub disagreement: Option<&'a Disagreement>,
+}
+
+/// How the output for a valid history ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum LastLine {
+    /// With exactly Maelstrom's line, which scripts search for.
+    Maelstrom,
+    /// With Maelstrom's line. If the run has failed anyway, the line says whose verdict it is.
+    Attributed,
+    /// With a failure, because `--deny-warnings` rejects one of the run's warnings.
+    Denied,
 }
 
 /// A line of the summary.
@@ -86,7 +96,11 @@ impl FinishedRun {
             problems: &self.write_errors,
             page: self.page(),
             directory: Some(&self.directory),
-            is_denied: self.denies_warnings && self.to_result().denied_warnings.is_some(),
+            last_line: if self.denies_warnings && self.to_result().denied_warnings.is_some() {
+                LastLine::Denied
+            } else {
+                LastLine::Maelstrom
+            },
             disagreement: None,
         };
         summary.print(output, || self.to_json());
@@ -99,7 +113,9 @@ impl ConsoleSummary<'_> {
     pub fn print(&self, output: Output, json: impl FnOnce() -> Json) {
         match output {
             Output::Json => {
-                self.missed_bug_line().into_iter().for_each(eprint_line);
+                if let Some(bug) = self.missed_bug() {
+                    eprint_line(bug_line(bug));
+                }
                 return print(&format!("{:#}", json()));
             }
             // Eddy was started under the name `maelstrom`, so it imitates Maelstrom's output.
@@ -217,27 +233,26 @@ impl ConsoleSummary<'_> {
         if let (None, Some(directory)) = (&self.page, self.directory) {
             lines.push(format!("files:  {}", directory.display()));
         }
+        let mut lines: Vec<Line> = lines.into_iter().map(Line::plain).collect();
+        let (notice, mut last_line) = verdict_lines(verdict, self.missed_bug(), self.last_line);
+        if verdict == Verdict::Valid && self.disagreement.is_some() {
+            last_line = format!("Eddy's verdict on the history: {}", verdict_line(verdict));
+        }
+        lines.extend(notice.map(|text| Line::colored(Color::Red, text)));
+        lines.push(Line::plain(last_line));
         lines
-            .into_iter()
-            .map(Line::plain)
-            .chain(
-                self.missed_bug_line()
-                    .map(|text| Line::colored(Color::Red, text)),
-            )
-            .chain([Line::plain(last_line(verdict, self.is_denied).to_owned())])
-            .collect()
     }
 
-    /// Returns a notice if the checker missed a bug. That is the case if a warning proves a bug (such as two leaders in
-    /// one term), but the verdict is not `Invalid`.
-    fn missed_bug_line(&self) -> Option<String> {
+    /// Returns a warning that proves a bug (such as two leaders in one term), unless the verdict is
+    /// `Invalid`.
+    fn missed_bug(&self) -> Option<&Warning> {
         let bug = proofs(self.run.warnings).next()?;
         let conclusion = Ending::of(self.results, self.run.warnings).conclusion();
         let is_invalid = self.results.verdict() == Verdict::Invalid
             || self
                 .disagreement
                 .is_some_and(|it| it.maelstrom == Verdict::Invalid);
-        (conclusion == Conclusion::Failed && !is_invalid).then(|| bug_line(bug))
+        (conclusion == Conclusion::Failed && !is_invalid).then_some(bug)
     }
 
     /// Explains why the run is not valid, beginning with a crash, a protocol error and Eddy's own diagnosis. The
@@ -345,20 +360,39 @@ impl ConsoleSummary<'_> {
 }
 
 /// Formats the notice for a warning that proves a bug. The notice explains that Maelstrom's verdict does not cover this
-/// bug. The caller prints the notice above the verdict line.
-pub fn bug_line(bug: &Warning) -> String {
+/// bug.
+fn bug_line(bug: &Warning) -> String {
     format!(
         "BUG: the warning about {} proves a bug. Maelstrom's verdict does not cover this.",
         bug.kind.label()
     )
 }
 
-/// Returns the last line of the results. It is Maelstrom's, unless `--deny-warnings` fails a valid run.
-pub fn last_line(verdict: Verdict, is_denied: bool) -> &'static str {
-    if verdict == Verdict::Valid && is_denied {
-        "FAILED: the history is valid, but --deny-warnings allows no warning."
-    } else {
-        verdict_line(verdict)
+/// Returns the notice for `bug`, a warning that proves a bug which the verdict misses, and then the
+/// last line of the results.
+pub fn verdict_lines(
+    verdict: Verdict,
+    bug: Option<&Warning>,
+    style: LastLine,
+) -> (Option<String>, String) {
+    let line = verdict_line(verdict);
+    match (bug, style) {
+        (_, LastLine::Denied) if verdict == Verdict::Valid => (
+            bug.map(bug_line),
+            "FAILED: the history is valid, but --deny-warnings allows no warning.".to_owned(),
+        ),
+        (None, _) => (None, line.to_owned()),
+        (Some(bug), LastLine::Attributed) => (
+            Some(bug_line(bug)),
+            format!("Maelstrom's verdict, which misses that bug: {line}"),
+        ),
+        (Some(bug), _) => {
+            let notice = format!(
+                "BUG: the warning about {} proves a bug. The last line is only Maelstrom's verdict.",
+                bug.kind.label()
+            );
+            (Some(notice), line.to_owned())
+        }
     }
 }
 
@@ -413,7 +447,7 @@ mod tests {
             problems,
             page: Some("store/index.html".into()),
             directory: Some(Path::new("store")),
-            is_denied: false,
+            last_line: LastLine::Maelstrom,
             disagreement: None,
         };
         summary.lines().into_iter().map(|line| line.text).collect()
@@ -464,6 +498,7 @@ mod tests {
             panic!("{lines:?}");
         };
         assert!(bug.starts_with("BUG") && last.starts_with("Everything looks good!"));
+        assert!(bug.ends_with("The last line is only Maelstrom's verdict."));
     }
 
     #[test]

@@ -2,12 +2,13 @@
 
 use std::fs;
 
+use eddy_harness::ending::proofs;
 use eddy_harness::host::Interrupts;
 use eddy_harness::store::RunDirectory;
 use serde_json::Value as Json;
 
 use super::console::print;
-use super::summary::verdict_line;
+use super::summary::{LastLine, verdict_lines};
 use crate::check::Verdict;
 use crate::exit::EXIT_CRASH;
 use crate::session::Unfinished;
@@ -48,7 +49,14 @@ impl Unfinished {
             verdict.name().to_uppercase()
         ));
         reason.iter().for_each(|reason| print(reason));
-        print(verdict_line(verdict));
+        let warnings = RunDirectory::open(&self.directory).warnings();
+        let bug = match verdict {
+            Verdict::Valid => proofs(&warnings).next(),
+            _ => None,
+        };
+        let (notice, last_line) = verdict_lines(verdict, bug, LastLine::Maelstrom);
+        notice.iter().for_each(|notice| print(notice));
+        print(&last_line);
     }
 
     /// Arranges to conclude the run if a second Ctrl-C ends this process.

@@ -27,6 +27,9 @@ impl Job {
         is_first_run: bool,
         maelstrom: Option<&Maelstrom>,
     ) -> Option<RunResult> {
+        if let Ok(program) = spec.program() {
+            program.count_run();
+        }
         let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
             Some(maelstrom) => maelstrom.run(spec),
             None => self.purpose.perform(spec, seed, is_first_run),
@@ -39,12 +42,10 @@ impl Job {
             attempt => attempt.unwrap_or_else(|error| run::result_from_error(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
-            // The machine's load affects real-time runs. Prefer the stored value, so that the report agrees.
-            let stored_load = result
+            result.load = result
                 .directory
                 .as_deref()
                 .and_then(MachineLoad::read_from_run);
-            result.load = stored_load.or_else(MachineLoad::current);
         } else if is_first_run
             && !matches!(self.purpose, Purpose::Show(..))
             && let Some(caveat) = run::explain_simulation_only_failure(spec, seed, &result)

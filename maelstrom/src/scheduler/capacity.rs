@@ -30,8 +30,31 @@ pub(super) fn nodes_max(cores: usize) -> usize {
     (cores * NODES_PER_CORE).min(NODES_MAX)
 }
 
+/// The share of the machine that a run needs.
+#[derive(Clone, Copy)]
+pub(super) struct Demand {
+    pub cores: f64,
+    pub open_files: u64,
+}
+
+impl Demand {
+    /// A demand that is met only when no run is active.
+    pub const WHOLE_MACHINE: Demand = Demand {
+        cores: f64::INFINITY,
+        open_files: 0,
+    };
+
+    /// Estimates the demand of the run with `seed`, on a machine with this many cores.
+    pub fn estimate(job: &Job, seed: Seed, cores: usize) -> Demand {
+        Demand {
+            cores: estimate_needed_cores(job, seed, cores),
+            open_files: job.test_for_seed(seed).estimate_open_files(),
+        }
+    }
+}
+
 /// Estimates how many cores the run with `seed` will keep busy.
-pub(super) fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
+fn estimate_needed_cores(job: &Job, seed: Seed, cores: usize) -> f64 {
     match (&job.purpose, job.bench) {
         // These runs must have the machine to themselves. `Purpose::Show` prints a run to the console, which can show
         // only one run at a time. Maelstrom's JVM uses every core, and all Maelstrom runs update the same `latest`

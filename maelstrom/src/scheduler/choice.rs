@@ -89,14 +89,13 @@ impl HarnessChoice {
         let maelstrom = benches
             .contains(&Bench::Maelstrom)
             .then(|| require_maelstrom(tasks));
-        let phrases: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
         let jobs = tasks.iter().flat_map(|task| {
             benches
                 .iter()
                 .map(|bench| Job::new(task, *bench, &preferences, workbench))
         });
         Ok(HarnessChoice {
-            announcement: format!("Running {}, as requested.", phrases.join(" and ")),
+            announcement: announce_request(tasks, &preferences),
             maelstrom: maelstrom.transpose()?,
             jobs: jobs.collect::<Result<_>>()?,
             cancellation: workbench.session.cancellation.clone(),
@@ -180,6 +179,35 @@ fn requested_benches(tasks: &[Task], preferences: &RunPreferences) -> Result<Vec
         );
     }
     Ok(vec![Bench::Simulated])
+}
+
+/// Returns the message for a harness that the user has named, or that an option needs.
+fn announce_request(tasks: &[Task], preferences: &RunPreferences) -> String {
+    let phrases: Vec<&str> = preferences
+        .benches
+        .iter()
+        .map(|bench| bench.phrase())
+        .collect();
+    if !phrases.is_empty() {
+        return format!("Running {}, as requested.", phrases.join(" and "));
+    }
+    let is_requested = |task: &Task| task.config.simulate && !task.suite_has("--simulate");
+    match tasks.iter().find_map(simulation_reason) {
+        Some(reason) if !tasks.iter().any(is_requested) => {
+            format!("Running {}, because {reason}.", Bench::Simulated.phrase())
+        }
+        _ => format!("Running {}, as requested.", Bench::Simulated.phrase()),
+    }
+}
+
+/// Names an option with which the task runs only in simulation, if it has one.
+fn simulation_reason(task: &Task) -> Option<String> {
+    let option = task.config.simulation_option()?;
+    Some(if task.suite_has(option) {
+        format!("the suite {} has {option}", task.suite.name)
+    } else {
+        format!("{option} needs it")
+    })
 }
 
 /// Decides whether Maelstrom is the default harness. Returns `Ok(Ok(installation))` if it is, and `Ok(Err(reason))` if

@@ -38,7 +38,7 @@ use eddy_harness::store::{
 
 use crate::history::History;
 use crate::report::write_maelstrom_report;
-use crate::results::{MachineLoad, RunResult};
+use crate::results::{LoadMeter, RunResult};
 use crate::run::housekeeping;
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
 use crate::stored::{
@@ -52,6 +52,9 @@ pub(super) use installation::{INSTALL_ADVICE, Maelstrom, Origin};
 
 /// Jepsen logs this line once every node has answered `init`.
 const NODES_STARTED_LINE: &str = "Relative time begins now";
+
+/// Jepsen logs this line after the last operation, and before it starts the checkers.
+const RUN_COMPLETE_LINE: &str = "Run complete, writing";
 
 /// The workloads that Maelstrom supports.
 const WORKLOADS: [&str; 10] = [
@@ -114,7 +117,14 @@ impl Maelstrom {
             data_dir = Some(DataDir::create(working_directory, &mut command)?);
             command_line = DataDir::add_to_command(&command_line);
         }
-        let output = process::run_to_completion(command, Duration::MAX, &spec.session.cancellation);
+        let mut load_meter = LoadMeter::default();
+        let cancellation = &spec.session.cancellation;
+        let output = process::run_to_completion(command, Duration::MAX, cancellation, |line| {
+            if line.contains(NODES_STARTED_LINE) || line.contains(RUN_COMPLETE_LINE) {
+                load_meter.mark();
+            }
+        });
+        let load = load_meter.finish();
         let mut new_runs = find_runs(&maelstrom_store);
         new_runs.retain(|run| !earlier_runs.contains(run));
         // There is no telling when Maelstrom started the nodes.
@@ -154,7 +164,9 @@ impl Maelstrom {
         // Update the store's symlinks, such as `latest`, to point to this run. Print a warning for any link that cannot
         // be updated.
         print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
-        MachineLoad::store_current(run.path());
+        if let Some(load) = load {
+            load.store(run.path());
+        }
         let writes = [
             data_dir.map_or(Ok(()), |directory| directory.store(&run)),
             SuiteTag::store(&spec.suite_tags, &run),

@@ -16,6 +16,8 @@ use std::sync::mpsc::{self, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::session::Monitor;
+
 /// To take one *sample*, a thread sleeps for this long and then measures its wait for a core. Each running cluster has
 /// a watcher thread that takes samples continuously. If the sleep were much shorter, the watcher threads themselves
 /// would add load.
@@ -72,14 +74,16 @@ fn measure_mean_delay() -> Duration {
     samples.sum::<Duration>() / SAMPLES_PER_CHECK
 }
 
-/// Calls `work` and returns its result, along with a flag that is true if the machine was overloaded during the call.
-pub(super) fn with_overload_detection<T>(work: impl FnOnce() -> T) -> (T, bool) {
+/// Calls `work`, which performs and checks the run of `monitor`. Returns its result, and whether the
+/// machine was overloaded while the nodes ran.
+pub(super) fn with_overload_detection<T>(monitor: &Monitor, work: impl FnOnce() -> T) -> (T, bool) {
     thread::scope(|scope| {
         // The watcher ends when the sender is dropped, which also happens if `work` panics.
         let (sender, end) = mpsc::channel::<()>();
         let watcher = scope.spawn(move || {
             while end.try_recv() == Err(TryRecvError::Empty) {
-                if measure_scheduling_delay() > OVERLOAD_THRESHOLD {
+                let is_running = monitor.status().is_running();
+                if measure_scheduling_delay() > OVERLOAD_THRESHOLD && is_running {
                     return true;
                 }
             }

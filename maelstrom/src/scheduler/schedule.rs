@@ -19,7 +19,7 @@ use eddy_harness::progress::print_above;
 use eddy_harness::text::counted;
 
 use super::board::{Board, RunKey};
-use super::capacity::{estimate_needed_cores, nodes_max};
+use super::capacity::{Demand, nodes_max};
 use super::early_failure::other_failure_line;
 use super::maelstrom::Estimate;
 use super::overload::LoadGauge;
@@ -27,6 +27,7 @@ use super::series::Series;
 use super::worker::Workers;
 use super::{HarnessChoice, Job, purpose};
 use crate::results::{Bench, RunResult, SuiteResult};
+use crate::run::FileBudget;
 use crate::seed::Seed;
 use crate::session::Monitor;
 use crate::spec::TestSpec;
@@ -86,6 +87,7 @@ impl HarnessChoice {
             harness: self,
             series,
             cores,
+            file_budget: FileBudget::measure(),
             load_gauge: has_real_time_swarm.then(LoadGauge::calibrate),
             start_time,
             running: BTreeMap::new(),
@@ -97,7 +99,7 @@ impl HarnessChoice {
         thread::scope(|threads| {
             let _display = board.display(threads)?;
             (0..scheduler.series.len()).try_for_each(|index| scheduler.start_series(index))?;
-            scheduler.wait_for_capacity(f64::INFINITY)
+            scheduler.wait_for_capacity(Demand::WHOLE_MACHINE)
         })?;
         let is_reported = self
             .cancellation
@@ -129,6 +131,7 @@ struct Scheduler<'a, 'b> {
     harness: &'a HarnessChoice,
     series: Vec<Series<'a>>,
     cores: usize,
+    file_budget: FileBudget,
     load_gauge: Option<LoadGauge>,
     start_time: Instant,
     running: BTreeMap<RunKey, ActiveRun>,
@@ -142,7 +145,7 @@ struct Scheduler<'a, 'b> {
 struct ActiveRun {
     seed: Seed,
     monitor: Monitor,
-    reserved_cores: f64,
+    demand: Demand,
 }
 
 /// A report that a run has ended.
@@ -160,9 +163,9 @@ impl Scheduler<'_, '_> {
         let cancellation = self.series[series_index].session.cancellation.clone();
         let mut run_count = 0;
         for seed in job.seeds() {
-            let needed_cores = estimate_needed_cores(job, seed, self.cores);
-            self.wait_for_capacity(needed_cores)?;
-            // `needed_cores` is only an estimate, and a *swarm* (a search for bugs in many randomized runs) keeps the
+            let demand = Demand::estimate(job, seed, self.cores);
+            self.wait_for_capacity(demand)?;
+            // `demand` is only an estimate, and a *swarm* (a search for bugs in many randomized runs) keeps the
             // machine fully busy. A swarm's next run therefore also waits until the measured load is low enough.
             while job.is_real_time_swarm()
                 && !self.running.is_empty()
@@ -171,7 +174,7 @@ impl Scheduler<'_, '_> {
                     .as_ref()
                     .is_some_and(|it| !it.has_capacity())
             {
-                self.wait_for_capacity(needed_cores)?;
+                self.wait_for_capacity(demand)?;
             }
             if run_count == 0 && self.skip_if_program_cannot_start(series_index)
                 || job
@@ -181,7 +184,7 @@ impl Scheduler<'_, '_> {
             {
                 break;
             }
-            self.start_run((series_index, run_count), seed, needed_cores)?;
+            self.start_run((series_index, run_count), seed, demand)?;
             run_count += 1;
             for _ in &job.spec.settings.nodes {
                 if job.bench == Bench::Eddy && cancellation.check().is_ok() {
@@ -193,7 +196,7 @@ impl Scheduler<'_, '_> {
         self.advance_series(series_index)
     }
 
-    fn start_run(&mut self, key: RunKey, seed: Seed, reserved_cores: f64) -> Result<()> {
+    fn start_run(&mut self, key: RunKey, seed: Seed, demand: Demand) -> Result<()> {
         let (series_index, run_index) = key;
         let monitor = self.report_run_start(key, seed);
         let series = &mut self.series[series_index];
@@ -216,7 +219,7 @@ impl Scheduler<'_, '_> {
         let run = ActiveRun {
             seed,
             monitor,
-            reserved_cores,
+            demand,
         };
         self.running.insert(key, run);
         Ok(())
@@ -262,16 +265,23 @@ impl Scheduler<'_, '_> {
             .start((series_index, run_index), jobs, seed, name)
     }
 
-    /// Collects the results of runs as they finish. Returns once `needed_cores` cores are free or no run is active.
-    fn wait_for_capacity(&mut self, needed_cores: f64) -> Result<()> {
+    /// Returns whether a run with this demand fits beside the active runs.
+    fn has_capacity(&self, demand: Demand) -> bool {
+        let demands = self.running.values().map(|run| run.demand).chain([demand]);
+        let cores: f64 = demands.clone().map(|demand| demand.cores).sum();
+        let open_files: u64 = demands.map(|demand| demand.open_files).sum();
+        let runs_max = self.harness.preferences.max_concurrent_runs;
+        cores <= self.cores as f64
+            && open_files <= self.file_budget.size()
+            && runs_max.is_none_or(|count| (self.running.len() as u64) < count)
+    }
+
+    /// Collects the results of runs as they finish. Returns once `demand` fits or no run is active.
+    fn wait_for_capacity(&mut self, demand: Demand) -> Result<()> {
         while let Some((&key, oldest)) = self.running.first_key_value() {
-            let reserved_cores: f64 = self.running.values().map(|run| run.reserved_cores).sum();
-            let runs_max = self.harness.preferences.max_concurrent_runs;
-            let has_capacity = reserved_cores + needed_cores <= self.cores as f64
-                && runs_max.is_none_or(|count| (self.running.len() as u64) < count);
             let completion = match self.workers.poll(Duration::ZERO) {
                 Some(completion) => completion,
-                None if has_capacity => break,
+                None if self.has_capacity(demand) => break,
                 None => self.workers.wait().unwrap_or_else(|| Completion {
                     key,
                     result: self.series[key.0].job.abandon(oldest.seed, &oldest.monitor),
@@ -308,7 +318,8 @@ impl Scheduler<'_, '_> {
         Ok(())
     }
 
-    /// Writes the files of a run that was simulated in memory, by simulating it again.
+    /// Writes the files of a run that was simulated in memory, by simulating it again. The replay
+    /// takes the capacity that the last run of its series has freed.
     fn store_run(&mut self, job_index: usize, key: RunKey) -> Result<()> {
         let (job, run) = (
             &self.harness.jobs[job_index],

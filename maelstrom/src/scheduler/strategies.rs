@@ -190,8 +190,9 @@ impl Strategies {
             return run::run_in_memory(spec, seed).map(with_swarm_flag);
         }
         let plan = RunPlan::new(spec, seed).map_err(Error::msg)?;
-        let (run, was_overloaded) =
-            overload::with_overload_detection(|| plan.run_in_real_time(plan.runner_plan()));
+        let (run, was_overloaded) = overload::with_overload_detection(&spec.monitor, || {
+            plan.run_in_real_time(plan.runner_plan())
+        });
         let run = run?;
         let mut result = with_swarm_flag(run::result_from_in_memory_run(spec, seed, &run));
         result.virtual_time = Duration::ZERO;

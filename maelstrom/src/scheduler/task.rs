@@ -42,6 +42,14 @@ impl Task {
         })
     }
 
+    /// Returns whether `option` is among the suite's own options.
+    pub(super) fn suite_has(&self, option: &str) -> bool {
+        self.suite
+            .options
+            .iter()
+            .any(|word| word.split('=').next() == Some(option))
+    }
+
     /// Returns the task with `overrides` applied to the suite's options.
     pub fn with_overrides(mut self, overrides: TestConfig) -> Task {
         // The overrides may add a fault that kills or pauses nodes. Those nodes cannot answer requests, so no program

@@ -6,6 +6,7 @@
 mod environment;
 mod files;
 mod monitor;
+mod own_output;
 mod program;
 mod shared_files;
 

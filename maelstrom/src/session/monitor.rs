@@ -106,6 +106,11 @@ impl Status {
         }
     }
 
+    /// Returns whether the nodes of the run, or of a replay, are running.
+    pub fn is_running(&self) -> bool {
+        self.position.is_some()
+    }
+
     /// Returns a line that says where the run was interrupted, unless the run has no name.
     pub fn interruption(&self) -> Option<String> {
         let line = format!("Interrupted {} ({}).", self.name.as_ref()?, self.activity());

@@ -8,19 +8,21 @@
     reason = "files have real times, which affect no result"
 )]
 
-use std::fs::{self, File, Metadata};
-use std::io;
-use std::os::fd::AsFd;
-use std::os::unix::fs::MetadataExt;
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
-use std::time::SystemTime;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, SystemTime};
 
 use eddy_harness::ending::Conclusion;
 use eddy_harness::progress::print_above;
+use eddy_harness::warning::WarningKind;
 use walkdir::{DirEntry, WalkDir};
 
 use super::files::ProgramText;
+use super::own_output::OwnOutput;
 use super::{Program, is_code, short_path};
 use crate::results::{Bench, RunResult};
 use crate::table::wrap_text;
@@ -29,17 +31,28 @@ use crate::table::wrap_text;
 #[rustfmt::skip]
 const TOOL_DIRECTORIES: &[&str] = &[".git", "__pycache__", "_build", "build", "node_modules", "store", "target"];
 
+const LOG_EXTENSIONS: &[&str] = &["log", "out", "txt"];
+
 /// The search of a subdirectory ends after this many entries, because it may be a large tree of other files.
 const ENTRIES_MAX: usize = 1000;
+
+/// The clock of a file system lags by up to one tick of the kernel's timer.
+const CLOCK_LAG_MAX: Duration = Duration::from_millis(10);
 
 /// The state of the search for one program's files.
 #[derive(Debug)]
 pub(super) struct SharedFiles {
     since: SystemTime,
+    run_count: AtomicU64,
     note: Once,
 }
 
 impl Program {
+    /// Notes that a run of the program begins.
+    pub fn count_run(&self) {
+        self.shared_files.run_count.fetch_add(1, Ordering::Relaxed);
+    }
+
     /// Prints a note, at most once, if `run` did not pass and the nodes seem to keep files in their working directory.
     pub fn note_shared_files(&self, run: &RunResult, bench: Bench) {
         let search = &self.shared_files;
@@ -51,8 +64,20 @@ impl Program {
             return;
         }
         let text = self.files.text(&self.build.command.arguments);
-        let Some(file) = search.find(&working_directory(bench), &text) else {
+        let has_other_runs = search.run_count.load(Ordering::Relaxed) > 1
+            || run.warning(WarningKind::ReplayDiffers).is_some();
+        let files = search.find(&working_directory(bench), &text);
+        // The only run of a command can have been affected only by a file that was there before.
+        let Some(file) = files
+            .iter()
+            .find(|file| has_other_runs || search.is_from_earlier_command(file))
+        else {
             return;
+        };
+        let consequence = if has_other_runs {
+            "one run may have affected another"
+        } else {
+            "an earlier test may have affected this one"
         };
         let place = match bench {
             Bench::Maelstrom => {
@@ -62,8 +87,8 @@ impl Program {
         };
         let note = format!(
             "note: all runs share the working directory, where {} changed during the test. If your nodes read such \
-             files, one run may have affected another. Keep them in {place}.",
-            short_path(&file).display()
+             files, {consequence}. Keep them in {place}.",
+            short_path(file).display()
         );
         search.note.call_once(|| print_above(wrap_text(&note, "")));
     }
@@ -73,12 +98,14 @@ impl SharedFiles {
     pub fn from_now() -> SharedFiles {
         SharedFiles {
             since: SystemTime::now(),
+            run_count: AtomicU64::new(0),
             note: Once::new(),
         }
     }
 
-    /// Returns a file below `directory` that the program with this text seems to have written.
-    fn find(&self, directory: &Path, text: &ProgramText) -> Option<PathBuf> {
+    /// Returns the files below `directory` that the program with this text seems to have written.
+    fn find(&self, directory: &Path, text: &ProgramText) -> BTreeSet<PathBuf> {
+        let output = LazyCell::new(OwnOutput::find);
         // A library may add the extension, and the program a number or a node's ID such as `n0`.
         let is_named = |path: &PathBuf| {
             let stem = path.file_stem().unwrap_or_default().to_string_lossy();
@@ -88,7 +115,8 @@ impl SharedFiles {
         let is_of_tool =
             |entry: &DirEntry| TOOL_DIRECTORIES.iter().any(|it| entry.file_name() == *it);
         fs::read_dir(directory)
-            .ok()?
+            .into_iter()
+            .flatten()
             .flatten()
             .map(|entry| entry.path())
             .filter(is_named)
@@ -101,8 +129,13 @@ impl SharedFiles {
             .flatten()
             .filter(|entry| entry.metadata().is_ok_and(|it| self.is_written(&it)))
             .map(DirEntry::into_path)
-            .filter(|file| !is_code(file) && !is_own_output(file))
-            .min()
+            .filter(|file| !is_code(file) && !may_be_own_output(file, &output, text))
+            .collect()
+    }
+
+    fn is_from_earlier_command(&self, file: &Path) -> bool {
+        let created = file.metadata().and_then(|metadata| metadata.created());
+        created.is_ok_and(|time| time + CLOCK_LAG_MAX < self.since)
     }
 
     fn is_written(&self, file: &Metadata) -> bool {
@@ -120,12 +153,17 @@ fn working_directory(bench: Bench) -> PathBuf {
     }
 }
 
-/// Returns whether Eddy's output is redirected to `file`, or the file may be its JUnit report.
-fn is_own_output(file: &Path) -> bool {
-    let identity = |metadata: io::Result<Metadata>| metadata.ok().map(|it| (it.dev(), it.ino()));
-    file.extension().is_some_and(|it| it == "xml")
-        || [io::stdout().as_fd(), io::stderr().as_fd()]
-            .iter()
-            .filter_map(|stream| stream.try_clone_to_owned().ok())
-            .any(|stream| identity(File::from(stream).metadata()) == identity(file.metadata()))
+/// Returns whether `file` may hold Eddy's output or its JUnit report.
+fn may_be_own_output(file: &Path, output: &OwnOutput, text: &ProgramText) -> bool {
+    let extension = file.extension().unwrap_or_default();
+    if extension == "xml" || output.reaches(file) {
+        return true;
+    }
+    // The end of a pipeline cannot always be seen, so what looks like a log must be named more
+    // exactly than other files. The program may still add a number, as in `state$id.log`.
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let fixed_end = name.rsplit(char::is_numeric).next().unwrap_or_default();
+    output.is_piped()
+        && LOG_EXTENSIONS.iter().any(|log| extension == *log)
+        && !text.mentions(fixed_end)
 }

@@ -242,7 +242,20 @@ impl TestConfig {
 
     /// Returns whether the program runs in virtual time.
     pub fn is_simulated(&self) -> bool {
-        self.simulate || self.preempt || self.require_failover || self.shrunk.is_some() || self.vary
+        self.simulation_option().is_some()
+    }
+
+    /// Returns the first option that makes the program run in virtual time, if there is one.
+    pub fn simulation_option(&self) -> Option<&'static str> {
+        [
+            ("--simulate", self.simulate),
+            ("--preempt", self.preempt),
+            ("--require-failover", self.require_failover),
+            ("--shrunk", self.shrunk.is_some()),
+            ("--vary", self.vary),
+        ]
+        .into_iter()
+        .find_map(|(name, is_set)| is_set.then_some(name))
     }
 
     /// Returns the path of the node program. The path is empty only for `eddy live NAME`, which runs a built-in

@@ -14,7 +14,7 @@ use serde_json::{Value as Json, json};
 use super::json::metrics_by_name;
 use crate::check::Verdict;
 use crate::results::{Metric, Refusals, RunResult, Spread, SuiteResult};
-use crate::run::{WHY_REPLAYS_DIFFER, bug_line, last_line};
+use crate::run::{LastLine, WHY_REPLAYS_DIFFER, verdict_lines};
 use crate::scheduler::Job;
 use crate::seed::Seed;
 use crate::simulation::WarningKind;
@@ -169,17 +169,23 @@ impl Report<'_> {
         }
         // A warning can prove a bug without changing the verdict. If the verdict is not already `Invalid`, point out
         // such a bug.
-        let bug = self.result.runs.iter().find_map(RunResult::bug_warning);
-        footer.extend(
-            bug.filter(|_| self.verdict() != Verdict::Invalid)
-                .map(bug_line),
-        );
+        let bug = match self.verdict() {
+            Verdict::Invalid => None,
+            _ => self.result.runs.iter().find_map(RunResult::bug_warning),
+        };
         let is_denied = self
             .result
             .runs
             .iter()
             .any(|run| run.denied_warnings.is_some());
-        footer.push(last_line(self.verdict(), is_denied).to_owned());
+        let style = if is_denied {
+            LastLine::Denied
+        } else {
+            LastLine::Maelstrom
+        };
+        let (notice, last_line) = verdict_lines(self.verdict(), bug, style);
+        footer.extend(notice);
+        footer.push(last_line);
         paragraphs.push(footer.join("\n"));
         paragraphs.retain(|paragraph| !paragraph.is_empty());
         paragraphs.join("\n\n")

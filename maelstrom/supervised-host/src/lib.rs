@@ -218,6 +218,7 @@ impl SupervisedHost {
                 node: index,
                 report: format!("Node {} is in an endless loop: {error}.", node.name),
             }),
+            Err(Error::System { source, .. }) if is_out_of_files(&source) => bail!(source),
             Err(error) => {
                 bail!(CannotSimulate::for_node(&node.name, error).behind(self.build.tool))
             }
@@ -299,6 +300,12 @@ impl Node {
     }
 }
 
+/// Returns whether this process has reached its limit on open files, which is not the node's fault.
+fn is_out_of_files(error: &std::io::Error) -> bool {
+    const EMFILE: i32 = 24;
+    error.raw_os_error() == Some(EMFILE)
+}
+
 impl Host for SupervisedHost {
     fn now(&self) -> Duration {
         self.now
@@ -335,6 +342,7 @@ impl Host for SupervisedHost {
                 .start(node_command, seed.0, start_time);
             spawn_result.map_err(|error| match error {
                 Error::Spawn(error) => command.explain_spawn_error(error),
+                Error::System { source, .. } if is_out_of_files(&source) => source.into(),
                 Error::Unavailable(_) => CannotSimulate::for_machine(&error).into(),
                 error => CannotSimulate::for_node(&node.name, error).into(),
             })

@@ -87,6 +87,10 @@ fn every_command_reports_not_solved_if_a_warning_proves_a_bug() {
             last_lines[0].starts_with("Everything looks good!") && last_lines[1].starts_with("BUG"),
             "{output}"
         );
+        assert!(last_lines[1].ends_with("only Maelstrom's verdict."));
+        let analysis = run_eddy(&dir, "analyze", 0);
+        let last_line = analysis.lines().last().unwrap();
+        assert!(last_line.starts_with("Maelstrom's verdict"), "{analysis}");
         assert!(read_file(&dir, "out.xml").contains("failures=\"1\""));
         assert!(!output.to_lowercase().contains("not solved"), "{output}");
 

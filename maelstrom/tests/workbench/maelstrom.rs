@@ -169,6 +169,14 @@ fn eddy_subcommands_can_inspect_a_maelstrom_run() {
 }
 
 #[test]
+fn no_load_is_stored_unless_maelstrom_reports_that_the_run_began() {
+    let dir = TestDirectory::new();
+    dir.eddy("suite 3b --bin ./node");
+    assert!(dir.path("store/latest/results.edn").exists());
+    assert!(!dir.path("store/latest/load.json").exists());
+}
+
+#[test]
 fn every_command_gives_the_same_cause() {
     for (run, cause) in [
         (

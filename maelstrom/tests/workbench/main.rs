@@ -21,6 +21,7 @@ mod maelstrom;
 mod maelstrom_scripts;
 mod manual;
 mod one_build;
+mod open_files;
 mod processes;
 mod progress;
 mod recorded_runs;

@@ -52,6 +52,9 @@ fn wait_for_count(eddy: &Eddy, process: &mut EddyProcess, text: &str, count: usi
 /// A short test that mostly waits, and leaves time for a compiler on a busy machine.
 const ECHO_TEST: &str = "test -w echo --node-count 1 --time-limit 1 --rate 50 --init-timeout 100";
 
+/// Like [`ECHO_TEST`], but its runs overlap. The node is a shell script that follows `--`.
+const ECHO_CHALLENGE: &str = "test 1 --bench eddy --time-limit 1 --init-timeout 100 --bin /bin/sh";
+
 const KEEPS_BUILD: &str = "The results will be those of the earlier build.";
 const STOPS: &str = "so Eddy stops";
 
@@ -255,10 +258,44 @@ fn failure_mentions_the_working_directory_only_if_nodes_write_there() {
         // The clock of a file system lags by a few milliseconds.
         write_script(&eddy, &format!("sleep 0.1; {write}"), misbehavior);
         let text = eddy
-            .run(&format!("{ECHO_TEST} --bin /bin/sh -- node.sh"))
+            .run(&format!("{ECHO_CHALLENGE} --seeds 2 -- node.sh"))
             .text;
         let count = text.matches("share the working directory").count();
         assert_eq!(count, usize::from(is_mentioned), "{write}: {text}");
+    });
+}
+
+#[test]
+fn single_run_can_be_affected_only_by_a_file_of_an_earlier_test() {
+    let eddy = Eddy::new();
+    write_script(&eddy, "sleep 0.1; echo >>state.db", "deny");
+    let arguments = format!("{ECHO_TEST} --bin /bin/sh -- node.sh");
+    let first = eddy.run(&arguments).text;
+    assert!(!first.contains("share the working directory"), "{first}");
+    let created = fs::metadata(eddy.path("state.db")).unwrap().created();
+    if created.is_ok() {
+        let second = eddy.run(&arguments).text.replace('\n', " ");
+        assert!(second.contains("an earlier test may have"), "{second}");
+    }
+}
+
+#[test]
+fn end_of_a_pipeline_is_not_a_shared_file() {
+    let mut cases = vec![("tee log.txt", "log.txt")];
+    if cfg!(target_os = "linux") {
+        cases.push(("cat | tee log", "log"));
+    }
+    for_each_concurrently(cases, |(pipeline, file)| {
+        let eddy = Eddy::new();
+        write_script(&eddy, "# log", "deny");
+        let program = env!("CARGO_BIN_EXE_eddy");
+        shell(
+            &eddy,
+            &format!("'{program}' {ECHO_CHALLENGE} --seeds 2 -- node.sh 2>&1 | {pipeline}"),
+        );
+        let text = read(&eddy, file);
+        assert!(text.contains("NOT SOLVED"), "{text}");
+        assert!(!text.contains("share the working directory"), "{text}");
     });
 }
 

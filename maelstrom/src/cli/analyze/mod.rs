@@ -21,7 +21,7 @@ use crate::check::Availability;
 use crate::history;
 use crate::report;
 use crate::results::MachineLoad;
-use crate::run::ConsoleSummary;
+use crate::run::{ConsoleSummary, LastLine};
 use crate::spec::{Output, SuiteTag};
 use crate::stored::Analysis;
 use crate::workload::Decoder;
@@ -178,7 +178,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
             stored_page.is_file().then_some(stored_page)
         }),
         directory,
-        is_denied: false,
+        last_line: LastLine::Attributed,
         disagreement: disagreement.as_ref(),
     };
     console_summary.print(Output::of(options.json, options.verbose), json);

@@ -42,7 +42,7 @@ fn query_faults() -> Result<Vec<String>> {
     command
         .args(["test", "--nemesis", "unknown"])
         .current_dir(directory.path());
-    let output = run_to_completion(command, QUERY_TIMEOUT, &Cancellation::default())?;
+    let output = run_to_completion(command, QUERY_TIMEOUT, &Cancellation::default(), |_| {})?;
     let text = [output.stdout, output.stderr].concat();
     Ok(parse_faults(&String::from_utf8_lossy(&text)))
 }

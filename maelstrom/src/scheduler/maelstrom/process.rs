@@ -1,13 +1,16 @@
 //! Runs Maelstrom so that neither it nor its nodes can outlive this process.
 
+#![expect(clippy::disallowed_methods, reason = "Maelstrom runs in real time")]
+
+use std::io::{self, BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use eddy_harness::host::{Cancellation, Interrupts, spawn};
+use eddy_harness::host::{Cancellation, Interrupted, Interrupts, spawn};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 /// How often to check for a cancellation while Maelstrom runs.
@@ -57,7 +60,7 @@ impl Drop for ProcessGroup {
 }
 
 /// Runs Maelstrom to completion. Maelstrom does not stop its nodes if it is interrupted, so it gets a process group of
-/// its own, which the nodes inherit.
+/// its own, which the nodes inherit. `on_line` gets each line of its stdout as soon as it appears.
 ///
 /// # Errors
 ///
@@ -66,6 +69,7 @@ pub(super) fn run_to_completion(
     mut command: Command,
     time_limit: Duration,
     cancellation: &Cancellation,
+    mut on_line: impl FnMut(&str),
 ) -> Result<Output> {
     let _interrupts = Interrupts::watch()?;
     let group = ProcessGroup::start()?;
@@ -79,21 +83,56 @@ pub(super) fn run_to_completion(
     )
     .with_context(|| format!("cannot run {program}"))?;
     let (sender, receiver) = mpsc::channel();
-    thread::spawn(move || sender.send(child.wait_with_output()));
-    let mut waited = Duration::ZERO;
-    let output = loop {
+    thread::spawn(move || sender.send(Report::Exit(forward_output(child, &sender))));
+    let start_time = Instant::now();
+    let mut stdout = Vec::new();
+    while cancellation.check().is_ok() {
         match receiver.recv_timeout(POLL_INTERVAL) {
-            Err(RecvTimeoutError::Timeout) if cancellation.check().is_err() => {
-                group.signal(Signal::TERM);
-                break receiver.recv_timeout(EXIT_TIMEOUT);
+            Ok(Report::Line(line)) => {
+                on_line(&String::from_utf8_lossy(&line));
+                stdout.extend(line);
             }
-            Err(RecvTimeoutError::Timeout) if waited >= time_limit => {
-                bail!("{program} did not end within {} s", time_limit.as_secs());
+            Ok(Report::Exit(output)) => {
+                cancellation.check()?;
+                return Ok(Output { stdout, ..output? });
             }
-            Err(RecvTimeoutError::Timeout) => waited += POLL_INTERVAL,
-            output => break output,
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(error) => return Err(error.into()),
         }
-    };
-    cancellation.check()?;
-    Ok(output??)
+        if start_time.elapsed() >= time_limit {
+            bail!("{program} did not end within {} s", time_limit.as_secs());
+        }
+    }
+    group.signal(Signal::TERM);
+    let deadline = Instant::now() + EXIT_TIMEOUT;
+    while let Some(time_left) = deadline.checked_duration_since(Instant::now())
+        && let Ok(Report::Line(_)) = receiver.recv_timeout(time_left)
+    {}
+    Err(Interrupted.into())
+}
+
+/// What the thread that waits for Maelstrom reports.
+enum Report {
+    /// A line of stdout, with its line break.
+    Line(Vec<u8>),
+    /// The exit status and stderr.
+    Exit(io::Result<Output>),
+}
+
+/// Sends each line of the child's stdout, and returns the rest of its output.
+fn forward_output(mut child: Child, sender: &Sender<Report>) -> io::Result<Output> {
+    let mut stdout = BufReader::new(child.stdout.take().expect("stdout is piped"));
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            let mut line = Vec::new();
+            while stdout
+                .read_until(b'\n', &mut line)
+                .is_ok_and(|length| length > 0)
+            {
+                // The receiver is gone only after an error.
+                let _ = sender.send(Report::Line(std::mem::take(&mut line)));
+            }
+        });
+        child.wait_with_output()
+    })
 }
