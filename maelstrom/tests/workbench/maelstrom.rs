@@ -425,7 +425,13 @@ fn advice_puts_runs_of_own_maelstrom_on_two_sides() {
         ];
         assert_output(follow_advice(&dir, command), 0, &parts);
     }
-    for command in ["compare", "compare store", "compare .", "compare broadcast"] {
+    for command in [
+        "compare",
+        "compare store",
+        "compare .",
+        "compare broadcast",
+        "compare ./store/broadcast/t6 t7",
+    ] {
         assert_output(dir.eddy(command), 0, &["runs 1 1 "]);
         assert_output(follow_advice(&dir, command), 0, &["runs 2 1 "]);
     }

@@ -261,19 +261,22 @@ impl BuildComparison {
             return None;
         };
         let opening = "Runs of your own Maelstrom count together on one side of --vs.";
-        let (hint, sides) = if before.first()?.parent() != after.first()?.parent() {
+        let directories = [before.first()?.parent()?, after.first()?.parent()?];
+        let (hint, sides) = if !is_same_run(directories[0], directories[1]) {
             let hint = if self.selection == Selection::Sides {
                 "Repeat the test, with each build's runs in its directory. This uses all of them:"
             } else {
                 "If each of these directories has only one build, this uses all of its runs, \
                  including any that you add:"
             };
-            let directory = |runs: &[PathBuf]| Vec::from_iter(runs[0].parent().map(Path::to_owned));
-            (hint, [directory(&before), directory(&after)])
+            (
+                hint,
+                directories.map(|directory| vec![directory.to_owned()]),
+            )
         } else if self.selection == Selection::Sides {
             let sides = [self.baseline(), self.last_build()].map(|side| side.directories.clone());
             ("Repeat the test, and add each new run to its side:", sides)
-        } else if before != after {
+        } else if !is_same_run(&before[0], &after[0]) {
             (
                 "If you have not edited the programs between these runs:",
                 [before, after],
@@ -283,6 +286,9 @@ impl BuildComparison {
                         changed, and leave out the runs of other versions:";
             (hint, split_runs(before, &self.last_build().directories[0]))
         };
+        if sides.iter().any(Vec::is_empty) {
+            return None;
+        }
         let [before, after] =
             sides.map(|runs| Vec::from_iter(runs.iter().map(|run| quote(run))).join(" "));
         Some(Advice {

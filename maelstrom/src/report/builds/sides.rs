@@ -166,7 +166,10 @@ pub fn similar_runs(run: &Path) -> Vec<PathBuf> {
     // The link `latest` is not among the workload's runs.
     let target = std::fs::read_link(run).map(|target| run.with_file_name(target));
     let run = target.as_deref().unwrap_or(run);
-    let mut runs = run.parent().map(runs_within).unwrap_or_default();
+    let mut runs = match run.parent() {
+        Some(parent) if parent != Path::new("") => runs_within(parent),
+        _ => runs_within(Path::new(".")),
+    };
     runs.retain(|path| identity(path).as_ref() == Some(&own_identity));
     runs.reverse();
     runs
