@@ -126,10 +126,10 @@ fn synthetic_pairs_have_few_false_changes_and_intervals_cover_the_truth() {
         {
             let rates = measure_rates(bench, noise, run_counts);
             let covers = rates.coverage >= f64::from(statistics::CONFIDENCE_PERCENT);
-            let line = format!("{bench:?}, {noise:?}, {run_counts:?} runs: {rates:.1?}");
-            println!("{line}");
             if rates.false_changes > 5.0 || !covers {
-                failures.push(line);
+                failures.push(format!(
+                    "{bench:?}, {noise:?}, {run_counts:?} runs: {rates:.1?}"
+                ));
             }
         }
     }
