@@ -7,7 +7,8 @@
 //! must also meet the goals in order to pass. If the goals were written for a different program, they are *waived*
 //! (ignored).
 //!
-//! If a target is missed while the load during the run exceeds the number of cores, Eddy says that the machine was overloaded.
+//! If a target is missed and the load during the run exceeds the number of cores, Eddy says that
+//! the machine was overloaded.
 //! If our hardened or one-file solution then misses only a latency limit, the suite is inconclusive and does not change
 //! the exit code. `eddy traffic` mentions the overload too.
 //!

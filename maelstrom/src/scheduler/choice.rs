@@ -221,6 +221,9 @@ fn default_maelstrom(
     if !preferences.may_take_minutes {
         return Ok(Err(None));
     }
+    if tasks.iter().any(|task| task.config.crashes.is_some()) {
+        return prefer_eddy("only Eddy has --crashes");
+    }
     if tasks.iter().any(|task| task.config.swarm) {
         return prefer_eddy("only Eddy has --swarm");
     }
@@ -319,4 +322,43 @@ fn unsupported_reason(task: &Task) -> Option<String> {
     maelstrom::unsupported_feature(&task.config, maelstrom::is_released_fault)
         .map(|reason| format!("the released {reason}"))
         .or_else(|| maelstrom::unsupported_option(&task.config))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::spec::TestConfig;
+    use crate::suite::Suite;
+
+    #[test]
+    fn only_the_users_own_choice_is_announced_as_requested() {
+        let workbench = Workbench::new();
+        for (suite_option, user_option, ending) in [
+            ("--preempt", "", "because the suite echo has --preempt."),
+            ("--simulate", "", "because the suite echo has --simulate."),
+            ("", "--vary", "because --vary needs it."),
+            ("--preempt", "--simulate", "as requested."),
+        ] {
+            let mut suite = Suite::named("1").unwrap().remove(0);
+            suite.name = "echo".to_owned();
+            suite
+                .options
+                .extend(suite_option.split_whitespace().map(str::to_owned));
+            let overrides = TestConfig {
+                simulate: user_option == "--simulate",
+                vary: user_option == "--vary",
+                ..TestConfig::default()
+            };
+            let task = Task::new(suite, Path::new("node"), &workbench).unwrap();
+            assert_eq!(
+                announce_request(
+                    &[task.with_overrides(overrides)],
+                    &RunPreferences::default()
+                ),
+                format!("Running in simulation, {ending}")
+            );
+        }
+    }
 }

@@ -74,8 +74,8 @@ fn measure_mean_delay() -> Duration {
     samples.sum::<Duration>() / SAMPLES_PER_CHECK
 }
 
-/// Calls `work`, which performs and checks the run of `monitor`. Returns its result, and whether the
-/// machine was overloaded while the nodes ran.
+/// Calls `work`, which performs and checks the run of `monitor`. Returns its result, and whether
+/// the machine was overloaded while the nodes ran.
 pub(super) fn with_overload_detection<T>(monitor: &Monitor, work: impl FnOnce() -> T) -> (T, bool) {
     thread::scope(|scope| {
         // The watcher ends when the sender is dropped, which also happens if `work` panics.

@@ -165,8 +165,9 @@ impl Scheduler<'_, '_> {
         for seed in job.seeds() {
             let demand = Demand::estimate(job, seed, self.cores);
             self.wait_for_capacity(demand)?;
-            // `demand` is only an estimate, and a *swarm* (a search for bugs in many randomized runs) keeps the
-            // machine fully busy. A swarm's next run therefore also waits until the measured load is low enough.
+            // `demand` is only an estimate, and a *swarm* (a search for bugs in many randomized
+            // runs) keeps the machine fully busy. A swarm's next run therefore also waits until
+            // the measured load is low enough.
             while job.is_real_time_swarm()
                 && !self.running.is_empty()
                 && self

@@ -302,8 +302,7 @@ impl Node {
 
 /// Returns whether this process has reached its limit on open files, which is not the node's fault.
 fn is_out_of_files(error: &std::io::Error) -> bool {
-    const EMFILE: i32 = 24;
-    error.raw_os_error() == Some(EMFILE)
+    rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::MFILE)
 }
 
 impl Host for SupervisedHost {

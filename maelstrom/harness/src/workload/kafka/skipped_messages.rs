@@ -297,7 +297,7 @@ mod tests {
             warnings(&[ASSIGN, &first, unassign, ASSIGN, &next]).len(),
             1
         );
-        let failed = unassign.replace("ok", "fail");
+        let failed = unassign.replace(" ok ", " fail ");
         assert_eq!(warnings(&[ASSIGN, &first, &failed, ASSIGN, &next]), [""; 0]);
     }
 
