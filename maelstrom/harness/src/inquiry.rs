@@ -1,15 +1,22 @@
 //! After a failed run, asks the nodes where they wait. The record is complete by then, so the answers cannot change it.
 
-use crate::check::{Results, Verdict};
+use std::time::Duration;
+
+use crate::check::silence::is_timeout;
+use crate::check::{Results, Timeouts, Verdict};
 use crate::ending::{Conclusion, Ending, has_anomaly, has_only_missing_values};
 use crate::host::{Hang, Host, TooManyMessages};
+use crate::observer::{Event, Observer};
 use crate::phases::{Outcome, Storm};
 use crate::stacks::{Focus, Stacks};
 use crate::trace::Symptom;
-use crate::warning::WarningKind;
+use crate::warning::{WarningKind, format_seconds};
 
 /// The maximum number of nodes that are asked. It covers the largest cluster of Fly.io's challenges.
 const NODES_MAX: usize = 25;
+
+/// A run in real time does not repeat exactly, so its first timeout may come this much later.
+const TIMEOUT_SLACK: Duration = Duration::from_secs(10);
 
 /// The warnings which show that something never happened or never ended.
 const WAITING_WARNINGS: [WarningKind; 6] = [
@@ -77,6 +84,7 @@ impl Outcome {
             dump.is_stuck = self.failure.is_some()
                 || owing.contains(&node)
                 || warnings_about(node).any(|it| WAITING_WARNINGS.contains(&it.kind));
+            dump.exception = host.latest_exception(node);
             (node_names[node].clone(), dump)
         });
         let stacks = Stacks::summarize(dumps.collect(), focus);
@@ -120,7 +128,93 @@ impl Outcome {
     }
 }
 
+/// Stops a second run at the moment when the first of its [`Timeouts`] happens.
+pub struct TimeoutWatch {
+    /// The time of that timeout in the first run.
+    expected_at: Duration,
+    /// The node that has not answered, and the time at which its client gave up.
+    timeout: Option<(usize, Duration)>,
+    is_overdue: bool,
+}
+
+impl TimeoutWatch {
+    /// Returns a watch if the explained `results` have timeouts that the `stacks` from the end of
+    /// the run do not explain.
+    pub fn new(results: &Results, stacks: &Stacks) -> Option<TimeoutWatch> {
+        let is_wanted = results.timeout_diagnosis().is_some()
+            || results.timeouts_beside_failure().is_some()
+                && results.stack_lines(stacks).is_empty();
+        is_wanted.then_some(TimeoutWatch {
+            expected_at: results.timeouts()?.at,
+            timeout: None,
+            is_overdue: false,
+        })
+    }
+
+    /// Returns the stacks of the nodes on the stopped `host`, or `None` if no request timed out.
+    pub fn ask_for_stacks(&self, host: &mut dyn Host, node_names: &[String]) -> Option<Stacks> {
+        let (awaited, at) = self.timeout?;
+        let mut nodes: Vec<usize> = (0..node_names.len()).collect();
+        nodes.sort_by_key(|&node| node != awaited);
+        nodes.truncate(NODES_MAX);
+        let dumps = host
+            .dump_stacks(&nodes)
+            .into_iter()
+            .map(|(node, mut dump)| {
+                dump.is_awaited = node == awaited;
+                dump.is_stuck = node == awaited;
+                (node_names[node].clone(), dump)
+            });
+        let mut stacks = Stacks::summarize(dumps.collect(), Focus::AnyWait);
+        stacks.moment = Some(if host.is_real_time() || at != self.expected_at {
+            "when a request times out in a second run".to_owned()
+        } else {
+            format!("when a request times out at {}", format_seconds(at))
+        });
+        Some(stacks)
+    }
+}
+
+impl Observer for TimeoutWatch {
+    fn observe(&mut self, event: Event<'_>) {
+        match event {
+            Event::Completed(end) if self.timeout.is_none() && is_timeout(end.completion) => {
+                self.timeout = Timeouts::find(end.history).map(|timeouts| (end.node, timeouts.at));
+            }
+            Event::Reached(position) if position.total.is_some() => {
+                self.is_overdue = position.time > self.expected_at + TIMEOUT_SLACK;
+            }
+            _ => {}
+        }
+    }
+
+    fn has_seen_enough(&self) -> bool {
+        self.timeout.is_some() || self.is_overdue
+    }
+}
+
 impl Results {
+    /// Returns the warnings that only repeat the diagnosis and the stacks, or follow from them.
+    #[doc(hidden)]
+    pub fn covered_warnings(&self, stacks: &Stacks) -> Vec<WarningKind> {
+        let mut kinds = Vec::new();
+        if self.timeout_diagnosis().is_some() || self.timeouts_beside_failure().is_some() {
+            kinds.extend([
+                WarningKind::ReplyToGoneClient,
+                WarningKind::LateReply,
+                WarningKind::SlowRecovery,
+            ]);
+        }
+        if stacks.has_exception() {
+            kinds.extend([
+                WarningKind::StackTrace,
+                WarningKind::UnansweredRequest,
+                WarningKind::SilentNode,
+            ]);
+        }
+        kinds
+    }
+
     /// Returns the stacks for the console. Those of nodes that look idle matter only if the messages show that something
     /// has stopped.
     #[doc(hidden)]

@@ -5,13 +5,15 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 use eddy_harness::store::{INTERRUPTED_REASON, MESSAGES_FILE, NET_JOURNAL, RunDirectory, RunState};
+use eddy_harness::warning::WarningKind;
 use eddy_inspect::traffic::Traffic;
 
 use super::console::print;
 use super::run_argument::{self, DEFAULT_STORE};
 use super::usage_error;
 use crate::Workbench;
-use crate::check::Verdict;
+use crate::check::{Timeouts, Verdict};
+use crate::history::History;
 use crate::results::MachineLoad;
 use crate::stored::{StoredRun, read_messages};
 use crate::views::traffic::Report;
@@ -66,7 +68,11 @@ pub(super) fn run(options: &TrafficOptions, workbench: &Workbench) -> Result<u8>
         traffic: &traffic,
         program: &program,
         tags: &tags,
-        problem: fatal_problem(&directory),
+        problem: fatal_problem(&directory).or_else(|| timeout_problem(&history)),
+        has_late_values: directory
+            .warnings()
+            .iter()
+            .any(|warning| warning.kind == WarningKind::LateValues),
         gap: messages.gap(),
         overload: MachineLoad::read_from_run(&path).filter(|load| load.is_overloaded()),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
@@ -99,4 +105,13 @@ fn fatal_problem(directory: &RunDirectory) -> Option<String> {
         .next()?;
     // The field `first` describes the warning's first occurrence.
     Some(format!("Fix this first. {}", first_warning.first))
+}
+
+/// Describes the requests that timed out without any fault. A node that hangs retries and delays
+/// its messages, so advice on its traffic would be about the symptoms.
+fn timeout_problem(history: &History) -> Option<String> {
+    let timeouts = Timeouts::find(history)?;
+    Some(format!(
+        "Fix this first, because it distorts these numbers: {timeouts}. The run's page shows one of them."
+    ))
 }

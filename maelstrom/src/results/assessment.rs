@@ -43,7 +43,12 @@ impl Assessment {
             return Assessment::Inconclusive(misses.join("; "));
         }
         if !misses.is_empty() {
-            return Assessment::NotSolved(misses.join("; "));
+            let misses = misses.join("; ");
+            // Requests that hang distort every metric, so they are the first thing to fix.
+            return Assessment::NotSolved(match describe_timeouts(runs) {
+                Some(timeouts) => format!("{timeouts} Fix that before the missed limit: {misses}"),
+                None => misses,
+            });
         }
         let runs_with = |conclusion| {
             runs.iter()
@@ -91,6 +96,22 @@ impl Assessment {
             Assessment::NotSolved(reason) | Assessment::Inconclusive(reason) => Some(reason),
         }
     }
+}
+
+/// Describes the first run in which requests timed out without any fault, and counts such runs.
+pub(super) fn describe_timeouts(runs: &[RunResult]) -> Option<String> {
+    let sentences: Vec<&String> = runs
+        .iter()
+        .filter_map(|run| run.timeouts.as_ref())
+        .collect();
+    let first = sentences.first()?;
+    Some(match runs.len() {
+        1 => first.to_string(),
+        run_count => format!(
+            "{} of {run_count} runs had timeouts. In the first, {first}",
+            sentences.len()
+        ),
+    })
 }
 
 /// Returns whether the runs missed a limit only because the machine was overloaded. Three conditions must hold:
@@ -201,6 +222,23 @@ mod tests {
             assert_eq!(result.assessment().name(), expected);
             assert_eq!(result.is_excused_by_overload(), expected == "inconclusive");
         }
+    }
+
+    #[test]
+    fn timeouts_come_before_a_missed_limit_and_fail_nothing_by_themselves() {
+        let with_timeouts = |msgs_per_op: &[f64]| {
+            let mut result = SuiteResult::example_3d(msgs_per_op);
+            result.runs[1].timeouts = Some("3 timed out.".to_owned());
+            result
+        };
+        let timeouts = "1 of 2 runs had timeouts. In the first, 3 timed out.";
+        let slow = with_timeouts(&[31.0, 1.0]);
+        assert!(slow.assessment().reason().unwrap().starts_with(timeouts));
+        assert_eq!(slow.failing_run_index(), Some(1));
+        assert_eq!(slow.timeout_note(), None);
+        let fast = with_timeouts(&[1.0, 1.0]);
+        assert_eq!(fast.assessment(), Assessment::Solved);
+        assert_eq!(fast.timeout_note().unwrap(), timeouts);
     }
 
     #[test]

@@ -46,6 +46,7 @@ impl RunResult {
         RunResult {
             stall_headline: stall.map(Explanation::headline),
             has_known_cause,
+            covered_warnings: results.covered_warnings(stacks),
             aside: diagnosis.filter(|_| is_aside).map(Explanation::headline),
             evidence,
             exchange_filter: results.exchange().filter(),
@@ -64,5 +65,8 @@ pub fn evidence_lines(results: &Results, stacks: &Stacks) -> Vec<String> {
         lines.extend(diagnosis.replay_summary());
     }
     lines.extend_from_slice(results.facts());
+    if let Some(timeouts) = results.timeouts_beside_failure() {
+        lines.push(format!("{timeouts}."));
+    }
     lines
 }

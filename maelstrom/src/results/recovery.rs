@@ -19,6 +19,7 @@ impl RunResult {
         let is_proof = self.bug_warning() == Some(warning);
         let is_symptom = warning.kind.recovery_status().is_some();
         match self.ending() {
+            _ if self.covered_warnings.contains(&warning.kind) => true,
             _ if self.has_bug() && self.is_covered_by_breach(warning) => true,
             Ending::Late => warning.kind == WarningKind::LateValues,
             Ending::AbortedLater => warning.kind == WarningKind::AbortedCheck,

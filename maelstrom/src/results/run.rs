@@ -47,6 +47,10 @@ pub struct RunResult {
     pub breach: Option<Breach>,
     /// If the cluster made no progress, this sentence states the symptom and the cause, if one was found.
     pub stall_headline: Option<String>,
+    /// If requests of a valid run timed out without any fault, this sentence says so.
+    pub timeouts: Option<String>,
+    /// The kinds of warning that only repeat the evidence and the stacks.
+    pub covered_warnings: Vec<WarningKind>,
     /// Whether the explanation names a cause.
     pub has_known_cause: bool,
     /// What the user should know although it does not decide the outcome, such as a node that stopped answering in a
@@ -119,7 +123,17 @@ impl RunResult {
             let decides_ending = it.kind.proves_bug() || it.kind == WarningKind::LateValues;
             decides_ending || !breach.is_some_and(|breach| breach.causes(it))
         });
+        let timeouts = match (results.timeout_diagnosis(), results.timeouts()) {
+            (Some(story), _) => Some(story.headline()),
+            (None, Some(timeouts))
+                if results.verdict() == Verdict::Valid && results.stall_diagnosis().is_none() =>
+            {
+                Some(format!("{timeouts}."))
+            }
+            _ => None,
+        };
         RunResult {
+            timeouts,
             summary: results.summary(),
             breach: breach.cloned(),
             is_valid_in_eddy: is_valid_in_eddy(&edn),

@@ -21,7 +21,7 @@ use std::time::Duration;
 use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::text::counted;
 
-use super::assessment::is_slow_only_due_to_overload;
+use super::assessment::{describe_timeouts, is_slow_only_due_to_overload};
 use super::targets::{missed_targets, worst_value};
 use super::{Assessment, Bench, Metric, RunResult, format_handler_problems, is_handler_problem};
 use crate::suite::{GoalPolicy, Suite};
@@ -161,16 +161,38 @@ impl SuiteResult {
     }
 
     /// Returns the index of the run that best shows why the suite failed. This is the first incorrect run, or else the
-    /// first run that misses a target.
+    /// first run with timeouts, or else the first run that misses a target.
     pub fn failing_run_index(&self) -> Option<usize> {
         let runs = || self.runs.iter();
-        runs()
-            .position(RunResult::has_bug)
-            .or_else(|| runs().position(|run| self.failure_reason(run).is_some()))
+        runs().position(RunResult::has_bug).or_else(|| {
+            let first_miss = runs().position(|run| self.failure_reason(run).is_some())?;
+            Some(self.timeout_run_index().unwrap_or(first_miss))
+        })
+    }
+
+    fn timeout_run_index(&self) -> Option<usize> {
+        self.runs
+            .iter()
+            .position(|run| run.timeouts.is_some() && !run.is_swarm_run)
+    }
+
+    /// Returns the run whose timeouts the result reports, if it reports any.
+    pub fn run_with_timeouts(&self) -> Option<&RunResult> {
+        let index = self.timeout_run_index()?;
+        (self.notable_run_index() == Some(index) && self.is_correct()).then(|| &self.runs[index])
+    }
+
+    /// Describes the timeouts, unless they are in the reason for the assessment already.
+    pub fn timeout_note(&self) -> Option<String> {
+        self.run_with_timeouts()?;
+        match self.assessment() {
+            Assessment::NotSolved(_) => None,
+            Assessment::Solved | Assessment::Inconclusive(_) => describe_timeouts(&self.runs),
+        }
     }
 
     /// Returns the index of the run that deserves a closer look: the one that shows why the suite failed or is
-    /// inconclusive, or else the first with a handler problem.
+    /// inconclusive, or else the first with timeouts or a handler problem.
     pub fn notable_run_index(&self) -> Option<usize> {
         let is_inconclusive = |run: &RunResult| {
             run.verdict().is_some() && run.conclusion() == Conclusion::Inconclusive
@@ -181,6 +203,7 @@ impl SuiteResult {
         };
         self.failing_run_index()
             .or_else(|| self.runs.iter().position(is_inconclusive))
+            .or_else(|| self.timeout_run_index())
             .or_else(|| {
                 self.handler_problems()?;
                 self.runs.iter().position(has_handler_problem)

@@ -17,6 +17,7 @@ mod result;
 mod shown;
 pub mod shrink;
 mod summary;
+mod timeouts;
 mod unfinished;
 mod warnings;
 

@@ -10,6 +10,7 @@ use eddy_harness::store::{RunDirectory, RunRecord, RunSummary, warnings_for_fail
 use super::console::Console;
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::{explain_with_replays, fails_only_by_warning, verify_stored_replay};
+use super::timeouts::stacks_at_timeout;
 use super::{Discarded, FinishedRun, housekeeping};
 use crate::check::{Results, Verdict};
 use crate::live::Live;
@@ -245,7 +246,12 @@ impl StartedRun<'_> {
         results: Option<&Results>,
     ) -> Stacks {
         self.spec.monitor.begin("reading the stacks");
-        let mut stacks = outcome.ask_for_stacks(&mut *host, &self.plan.settings.nodes, results);
+        let stacks = outcome.ask_for_stacks(&mut *host, &self.plan.settings.nodes, results);
+        self.store_stacks(stacks)
+    }
+
+    /// Stores and returns `stacks`, or empty ones if they may not fit the program's files.
+    fn store_stacks(&mut self, mut stacks: Stacks) -> Stacks {
         let lines = stacks.lines().concat();
         let names_edited_file = self.spec.program().is_ok_and(|program| {
             let mut names = program.edited_files().filter_map(Path::file_name);
@@ -365,6 +371,9 @@ impl StartedRun<'_> {
             }
             self.spec.monitor.begin("looking for the cause");
             explain_with_replays(&mut run, self.plan, console);
+            if let Some(stacks) = stacks_at_timeout(&run, self.plan) {
+                run.stacks = self.store_stacks(stacks);
+            }
         }
         self.interrupts
             .run_uninterrupted(|| run.write_verdict(&self.directory, console));

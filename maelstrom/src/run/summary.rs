@@ -144,7 +144,14 @@ impl ConsoleSummary<'_> {
             Line::plain(self.run.description.to_owned()),
             Line::plain(self.metrics_line()),
         ];
-        lines.extend(self.results.targets().iter().cloned().map(Line::plain));
+        let targets = self.results.targets().iter().cloned().map(Line::plain);
+        let mut tail = self.closing_lines(verdict);
+        // Timeouts come before the targets, because they distort the metrics.
+        if self.results.timeout_diagnosis().is_some() {
+            tail.splice(..0, targets);
+        } else {
+            lines.extend(targets);
+        }
         let name = verdict.name().to_uppercase();
         let refusals = [Refusals::count(self.run.history)];
         lines.push(
@@ -164,7 +171,6 @@ impl ConsoleSummary<'_> {
             let doubt = RunResult::from_results(self.results, self.run.history, warnings).cause();
             lines.extend(doubt.map(|text| Line::colored(Color::Yellow, text)));
         }
-        let tail = self.closing_lines(verdict);
         let used: usize = lines
             .iter()
             .chain(&tail)
@@ -191,8 +197,11 @@ impl ConsoleSummary<'_> {
     /// Returns the lines at the end of the summary: the warnings, the suggested next step, the paths of the output
     /// files, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<Line> {
+        let covered = self.results.covered_warnings(self.stacks);
+        let mut warnings = self.warnings_without(Breach::covers);
+        warnings.retain(|warning| !covered.contains(&warning.kind));
         let warnings = [
-            summarize_by_kind(&self.warnings_without(Breach::covers)),
+            summarize_by_kind(&warnings),
             self.problems.to_vec(),
             self.results.remarks(),
         ]

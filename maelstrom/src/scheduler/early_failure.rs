@@ -109,6 +109,9 @@ fn why_not_solved(job: &Job, result: &RunResult) -> Option<String> {
         is_measured && !may_be_excused
     });
     match Assessment::from_runs(&suite, slice::from_ref(result)) {
+        Assessment::NotSolved(_) if result.timeouts.is_some() => {
+            Some("Requests timed out, and it missed a limit.".to_owned())
+        }
         Assessment::NotSolved(reason) => Some(format!("It missed a limit: {reason}.")),
         Assessment::Solved | Assessment::Inconclusive(_) => None,
     }

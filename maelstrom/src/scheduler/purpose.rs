@@ -142,6 +142,7 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
         }
         result.stall_headline = stored_run.stall_headline;
         result.has_known_cause = stored_run.has_known_cause;
+        result.covered_warnings = stored_run.covered_warnings;
         result.evidence = stored_run.evidence;
         result.exchange_filter = stored_run.exchange_filter;
         result.stacks = stored_run.stacks;

@@ -98,6 +98,7 @@ impl ChallengeReport<'_> {
         // The details describe a single run. Pick the run that shows a problem best, or the first run if there is none.
         let featured_run = result.runs.get(result.notable_run_index().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrap_text(reason, "")));
+        remarks.extend(result.timeout_note().map(|note| wrap_text(&note, "")));
         remarks.extend(result.aside().map(|aside| wrap_text(aside, "")));
         remarks.extend(featured_run.and_then(crash_details));
         remarks.extend(featured_run.into_iter().flat_map(detail_lines));
@@ -129,7 +130,7 @@ impl ChallengeReport<'_> {
         let name = result.suite.short_name();
         if let Some(command) = featured_run
             .and_then(|run| replay_command(name, self.config, spec, run))
-            .filter(|_| assessment != Assessment::Solved || result.handler_problems().is_some())
+            .filter(|_| assessment != Assessment::Solved || result.notable_run_index().is_some())
         {
             footer_rows.push(vec!["replay:".to_owned(), command]);
         }
@@ -207,6 +208,8 @@ impl ChallengeReport<'_> {
             Assessment::Inconclusive(_) => {
                 vec![Some(format!("{eddy} test {name} --bench eddy {program}"))]
             }
+            // The traffic of a run with timeouts says little.
+            Assessment::NotSolved(_) if result.run_with_timeouts().is_some() => Vec::new(),
             // The program has no bug, but it exceeds a limit on messages or latency.
             Assessment::NotSolved(_) if result.is_correct() => {
                 vec![command_for_run(

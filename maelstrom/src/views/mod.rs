@@ -23,6 +23,7 @@ use eddy_harness::terminal::Color;
 use eddy_harness::text::{counted, list};
 
 use crate::results::{Assessment, Bench, SuiteResult};
+use crate::run::detail_lines;
 use crate::spec::{TestSpec, own_program_name, shell_quote};
 use crate::table::Table;
 
@@ -60,6 +61,17 @@ fn unchecked_recovery_note<'a>(
 fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.push_note(reason);
+    }
+    if let Some(note) = result.timeout_note() {
+        table.push_note(&note);
+    }
+    for line in result
+        .run_with_timeouts()
+        .into_iter()
+        .flat_map(detail_lines)
+    {
+        line.lines()
+            .for_each(|line| table.push_unwrapped_note(line));
     }
     if let Some(aside) = result.aside() {
         table.push_note(aside);

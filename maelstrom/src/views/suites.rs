@@ -145,10 +145,11 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
             lines.push(format!("Read:   challenges/{program}/src/simple.rs"));
         }
         lines.push(format!("Lesson: {}", featured.suite.lesson()));
-        if featured
-            .runs
-            .iter()
-            .any(|run| run.directory.is_some() && run.metrics().is_some())
+        if featured.run_with_timeouts().is_none()
+            && featured
+                .runs
+                .iter()
+                .any(|run| run.directory.is_some() && run.metrics().is_some())
         {
             let (eddy, name) = (own_program_name(), featured.suite.short_name());
             let run = featured.runs.iter().find_map(|run| run.directory.as_ref());
@@ -379,10 +380,18 @@ fn verdict_cell(result: &SuiteResult) -> String {
 }
 
 fn add_notes(table: &mut Table, result: &SuiteResult) {
-    for miss in result.missed_enforced_goals(&result.runs) {
-        table.push_note(&miss);
+    // Timeouts come first, because they distort the metrics.
+    if result.run_with_timeouts().is_none() {
+        for miss in result.missed_enforced_goals(&result.runs) {
+            table.push_note(&miss);
+        }
+        add_assessment_notes(table, result);
+    } else {
+        add_assessment_notes(table, result);
+        for miss in result.missed_enforced_goals(&result.runs) {
+            table.push_note(&miss);
+        }
     }
-    add_assessment_notes(table, result);
     if let Some(error) = result.runs.iter().find_map(build_error) {
         error.lines().for_each(|line| table.push_note(line));
     }

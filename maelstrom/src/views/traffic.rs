@@ -22,6 +22,9 @@ const TYPE_CHARS_MAX: usize = 40;
 const INVALID_NOTE: &str = "This run is invalid, so its traffic may differ from that of a correct program. Fix that \
                             first; the run's page explains the failure.";
 
+const LATE_NOTE: &str = "This run is invalid, because values arrived only after the final reads. These counts end \
+                         with those reads.";
+
 const NO_ADVICE_NOTE: &str = "Eddy recognizes only a few kinds of waste, and found none of them. A cheaper design may \
                               still exist.";
 
@@ -36,8 +39,10 @@ pub struct Report<'a> {
     pub program: &'a str,
     /// The suites that the run belongs to.
     pub tags: &'a [SuiteTag],
-    /// Why the nodes did not finish the test, or `None` if they did. This reason is shown instead of advice.
+    /// What to fix before the traffic matters, such as a crash. It is shown instead of advice.
     pub problem: Option<String>,
+    /// Whether the values that the history lacks arrived after it.
+    pub has_late_values: bool,
     /// A clause that says why some messages are missing, if any are.
     pub gap: Option<String>,
     /// The machine's load, if the machine was overloaded during a real-time (not simulated) run.
@@ -66,7 +71,7 @@ impl Report<'_> {
                 align_columns(&summary_rows(traffic)),
             ]);
         }
-        parts.extend(self.slowest_path().map(format_slowest_path));
+        parts.extend(traffic.values.as_ref().and_then(format_slowest_path));
         parts.extend(caveats(traffic).iter().map(|caveat| wrap_text(caveat, "")));
         parts.push(self.conclusion());
         let parts: Vec<&str> = parts
@@ -116,6 +121,8 @@ impl Report<'_> {
         let failed_count = self.challenges_failed_due_to_waiting().len();
         if self.problem.is_some()
             || self.gap.is_some()
+            // After drops, the only advice is to retry. These nodes did, after the history.
+            || self.has_late_values && self.traffic.dropped > 0
             || (failed_count > 0 && failed_count == self.suites().count())
         {
             return None;
@@ -153,7 +160,12 @@ impl Report<'_> {
         if let Some(problem) = &self.problem {
             return wrap_text(problem, "");
         }
-        let invalid_note = self.is_invalid.then(|| wrap_text(INVALID_NOTE, ""));
+        let note = if self.has_late_values {
+            LATE_NOTE
+        } else {
+            INVALID_NOTE
+        };
+        let invalid_note = self.is_invalid.then(|| wrap_text(note, ""));
         let failed_challenges = self.challenges_failed_due_to_waiting().join(" and ");
         let waiting_note = match self.overload {
             Some(load) => Some(wrap_text(
@@ -329,7 +341,7 @@ fn value_rows(stats: &ValueStats) -> Vec<(&'static str, String)> {
     ];
     if stats.incomplete > 0 {
         let count = format!(
-            "{} of {} values never reached every node",
+            "{} of {} values had not reached every node when the history ended",
             stats.incomplete, stats.values
         );
         rows.push(("incomplete", count));
@@ -337,10 +349,17 @@ fn value_rows(stats: &ValueStats) -> Vec<(&'static str, String)> {
     rows
 }
 
-fn format_slowest_path(path: &ValuePath) -> String {
+fn format_slowest_path(stats: &ValueStats) -> Option<String> {
+    let path = stats.slowest.as_ref()?;
+    // A value that had not arrived may have taken longer.
+    let scope = if stats.incomplete > 0 {
+        " to arrive by then"
+    } else {
+        ""
+    };
     let (network_ms, waiting_ms) = (path.network_ms(), path.waiting_ms());
     let heading = format!(
-        "The slowest value, {}, took {:.0} ms: {network_ms:.0} ms in the network and {waiting_ms:.0} ms waiting at nodes.",
+        "The slowest value{scope}, {}, took {:.0} ms: {network_ms:.0} ms in the network and {waiting_ms:.0} ms waiting at nodes.",
         path.value,
         network_ms + waiting_ms
     );
@@ -352,7 +371,12 @@ fn format_slowest_path(path: &ValuePath) -> String {
             format!("{:.0}", hop.network_ms),
         ]);
     }
-    format!("{heading}\n{}{}", table.to_text(), wrap_text(PATH_NOTE, ""))
+    Some(format!(
+        "{}\n{}{}",
+        wrap_text(&heading, ""),
+        table.to_text(),
+        wrap_text(PATH_NOTE, "")
+    ))
 }
 
 /// Returns notes about anything that could not be measured.
@@ -422,6 +446,7 @@ mod tests {
                 program: "node",
                 tags: &tags,
                 problem: None,
+                has_late_values: false,
                 gap: None,
                 overload,
                 is_invalid: false,
@@ -432,6 +457,22 @@ mod tests {
                 "{msgs_per_op} msgs/op, {overload:?}"
             );
         }
+    }
+
+    #[test]
+    fn counts_of_values_say_where_they_end() {
+        let mut stats = ValueStats::default();
+        stats.incomplete = 1;
+        stats.slowest = Some(ValuePath {
+            value: 7,
+            hops: Vec::new(),
+        });
+        let (_, incomplete) = value_rows(&stats).pop().unwrap();
+        assert!(
+            incomplete.ends_with("when the history ended"),
+            "{incomplete}"
+        );
+        assert!(format_slowest_path(&stats).unwrap().contains("by then"));
     }
 
     #[test]

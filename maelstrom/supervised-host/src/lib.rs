@@ -31,7 +31,7 @@ use eddy_harness::host::{
 use eddy_harness::limits::BACKLOG_BYTES;
 use eddy_harness::net::parse_line;
 use eddy_harness::seed::Seed;
-use eddy_harness::stacks::{Dump, Obstacle};
+use eddy_harness::stacks::{Dump, Exception, Obstacle};
 use eddy_harness::text::cut_off;
 use environment::{Sandbox, replayable_command};
 use process::{Process, start_time};
@@ -439,6 +439,10 @@ impl Host for SupervisedHost {
 
     fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
         self.outputs.stack_traces(node)
+    }
+
+    fn latest_exception(&self, node: usize) -> Option<Exception> {
+        self.outputs.latest_exception(node)
     }
 
     fn unlogged_bytes(&self, node: usize) -> u64 {

@@ -320,3 +320,45 @@ fn endless_loop_is_shown_with_its_line_its_message_and_a_replay() {
     assert!(project.read("failure.txt").contains(r#""type":"generate""#));
     assert!(failure.output.contains("\nreplay: "), "{}", failure.output);
 }
+
+#[test]
+#[ignore = "needs Python and ptrace"]
+fn requests_that_time_out_are_shown_while_they_wait_and_get_no_tuning_advice() {
+    let source = r#"
+import itertools, json, sys, threading, time
+lock, ids = threading.Lock(), itertools.count()
+def answer(message):
+    with lock:  # waits
+        number = next(ids)
+        if number == 5:
+            time.sleep(6)  # holds
+        request = message["body"]
+        body = {"type": request["type"] + "_ok", "in_reply_to": request["msg_id"]}
+        if number > 0:
+            body["id"] = number
+        print(json.dumps({"src": "n0", "dest": message["src"], "body": body}), flush=True)
+for line in sys.stdin:
+    threading.Thread(target=answer, args=[json.loads(line)]).start()
+"#;
+    let Some(project) = Project::build("python3", ("node.py", source), "true", "python3 node.py")
+    else {
+        return;
+    };
+    let eddy = |command: &str| {
+        let mut eddy = isolated_eddy();
+        eddy.args(command.split(' ')).current_dir(project.path());
+        let output = eddy.output().unwrap();
+        assert!(output.status.success(), "{command}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let test = "test -w unique-ids --bin ./node --node-count 1 --concurrency 3 --rate 10 \
+                --time-limit 9 --seed 1 --simulate";
+    for output in [eddy(test), eddy("analyze store/latest")] {
+        assert!(output.contains("timed out without any fault"), "{output}");
+        for mark in ["waits", "holds"] {
+            let location = format!("node.py:{}", project.line(mark));
+            assert!(output.contains(&location), "{output}");
+        }
+    }
+    assert!(eddy("traffic").contains("Fix this first"));
+}

@@ -11,6 +11,7 @@ mod nodes;
 pub mod results;
 pub mod set_full;
 pub(crate) mod silence;
+mod timeouts;
 
 #[cfg(test)]
 mod tests;
@@ -21,3 +22,5 @@ pub use eddy_checkers::check::*;
 #[doc(hidden)]
 pub use exchange::Exchange;
 pub use results::{Results, check};
+#[doc(hidden)]
+pub use timeouts::Timeouts;

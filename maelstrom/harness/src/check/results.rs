@@ -17,7 +17,7 @@ use super::explanation::{Explanation, Subject};
 use super::guard::catch_panic;
 use super::nodes::{ClientNames, add_node_names};
 use super::stats::{self, StatsAnalysis};
-use super::{Analysis, Breach, Contradiction, Finding, VALID_IN_EDDY, Verdict};
+use super::{Analysis, Breach, Contradiction, Finding, Timeouts, VALID_IN_EDDY, Verdict};
 use crate::edn::{InOrder, Value};
 use crate::history::History;
 use crate::store::anomalies;
@@ -45,6 +45,7 @@ pub struct Results {
     /// The errors that made the run miss its required availability, in words.
     availability_errors: Option<String>,
     exceptions: ExceptionsAnalysis,
+    timeouts: Option<Timeouts>,
     /// The result of checking that the history contains enough evidence for a meaningful verdict.
     evidence: EvidenceAnalysis,
     /// Extra sentences about the causes of a failure. They are printed after the checkers' reports.
@@ -116,6 +117,7 @@ pub fn check(
         availability,
         availability_errors,
         exceptions: exceptions::check(history),
+        timeouts: Timeouts::find(history),
         evidence: evidence::check(history, workload),
         extra_sentences: Vec::new(),
         breach: None,
@@ -239,6 +241,12 @@ impl Results {
     #[doc(hidden)]
     pub fn diagnosis(&self) -> Option<&Explanation> {
         self.diagnosis.as_ref()
+    }
+
+    /// Returns the operations that timed out without any fault. They do not affect the verdict.
+    #[doc(hidden)]
+    pub fn timeouts(&self) -> Option<&Timeouts> {
+        self.timeouts.as_ref()
     }
 
     /// Returns the kind of cause that the diagnosis names.

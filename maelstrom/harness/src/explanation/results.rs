@@ -28,6 +28,7 @@ const EXPLAINED_WARNINGS: [WarningKind; 5] = [
 /// Returns whether the verdict or a warning may have an explanation or an exchange.
 pub(crate) fn has_problem(results: &Results, warnings: &[Warning]) -> bool {
     results.verdict() != Verdict::Valid
+        || results.timeouts().is_some()
         || warnings
             .iter()
             .any(|it| EXPLAINED_WARNINGS.contains(&it.kind))
@@ -168,6 +169,7 @@ impl Results {
                     .or_else(|| may_hang.then(|| stall::explain_hang(&records, run.warnings))?)
             }
         };
+        let explanation = explanation.or_else(|| stall::explain_timeouts(&records, run.warnings));
         if explanation
             .as_ref()
             .is_some_and(|it| explains_more(&it.story))

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::stacks::Dump;
+use crate::stacks::{Dump, Exception};
 #[doc(hidden)]
 pub use build_tool::BuildTool;
 pub use file_name::file_names;
@@ -212,6 +212,12 @@ pub trait Host {
     /// Returns `(count, summary)` for the stack traces that a node wrote to stderr, or `None` if it wrote none. The
     /// summary describes the first trace in one line.
     fn stack_traces(&self, _node: usize) -> Option<(u64, String)> {
+        None
+    }
+
+    /// Returns the last exception that a node has logged since it started.
+    #[doc(hidden)]
+    fn latest_exception(&self, _node: usize) -> Option<Exception> {
         None
     }
 

@@ -20,9 +20,10 @@ pub(super) const FORMAT: Format = Format {
     // A goroutine can read only in a system call or in the poller.
     may_read_input: |dump, _| {
         let text = dump.text();
-        ["\nos.(*File).", "\nsyscall.", "\ninternal/poll.", "/unix."]
-            .iter()
-            .any(|call| text.contains(call))
+        !text.contains("\ngoroutine ")
+            || ["\nos.(*File).", "\nsyscall.", "\ninternal/poll.", "/unix."]
+                .iter()
+                .any(|call| text.contains(call))
     },
 };
 

@@ -90,6 +90,14 @@ fn parse_thread(text: &str, sources: &mut Sources) -> Option<Stack> {
     })
 }
 
+/// Returns the file and the line of a frame of a logged exception, if it is in the user's code.
+pub(super) fn place_in_trace(text: &str) -> Option<(String, usize)> {
+    // Unlike a dump, an exception names the module before the class.
+    let mut call = parse_call(text)?;
+    call.class = call.class.rsplit('/').next()?;
+    Some(call).filter(Call::is_users)?.file_and_line()
+}
+
 fn parse_call(line: &str) -> Option<Call<'_>> {
     let (name, location) = line.strip_prefix("\tat ")?.split_once('(')?;
     let (class, method) = name.rsplit_once('.')?;

@@ -3,6 +3,7 @@
 //! A host gets a [`Dump`] from each node's [`Runtime`]. That runtime's parser, one small module, extracts the stacks
 //! that pass through the user's code. [`Stacks`] groups and ranks them. Nothing here knows about runs or processes.
 
+mod exception;
 mod go;
 mod java;
 mod javascript;
@@ -26,6 +27,8 @@ use std::path::PathBuf;
 use memchr::memmem;
 use serde::{Deserialize, Serialize};
 
+pub use exception::Exception;
+pub(crate) use exception::Place;
 pub use notes::Obstacle;
 use sources::Sources;
 pub(crate) use summary::Focus;
@@ -94,6 +97,10 @@ pub struct Dump {
     pub(crate) is_bystander: bool,
     /// Whether the run shows that the node owes a reply, hangs or retries forever.
     pub(crate) is_stuck: bool,
+    /// Whether the node was stopped while it owed the reply to a request that had just timed out.
+    pub(crate) is_awaited: bool,
+    /// The last exception that the node logged.
+    pub(crate) exception: Option<Exception>,
 }
 
 /// A thread that was not waiting for anything.
@@ -118,6 +125,8 @@ impl Dump {
             running_threads: Vec::new(),
             is_bystander: false,
             is_stuck: true,
+            is_awaited: false,
+            exception: None,
         }
     }
 

@@ -89,9 +89,11 @@ fn may_read_input(dump: &Dump, _: &mut Sources) -> bool {
         });
         is_in_read || recognize_wait(&symbols).is_none_or(|(wait, _)| wait == BLOCK_ON)
     };
-    text.split(FORMAT.start)
-        .filter(|thread| thread.contains("\n#"))
-        .any(may_read)
+    !text.contains("\n#")
+        || text
+            .split(FORMAT.start)
+            .filter(|thread| thread.contains("\n#"))
+            .any(may_read)
 }
 
 /// Returns whether the user's code has debug information.

@@ -69,16 +69,20 @@ fn entries(dump: &str) -> Vec<(&str, &str)> {
 
 /// A call of a function in C has no frame, so a thread may be reading unless it is known to wait for something else.
 fn may_read_input(dump: &Dump, sources: &mut Sources) -> bool {
-    entries(&dump.text()).into_iter().any(|(heading, text)| {
-        let innermost = text.lines().find_map(parse_call);
-        let waits_for_thread = innermost.is_some_and(|call| {
-            call.file.ends_with("/threading.py") && call.function != "run"
-                || call.function == "_worker"
-        });
-        let waits_in_c = parse_entry(heading, text, false, sources)
-            .is_some_and(|stack| stack.state == State::WaitsForLock || stack.call == "time.sleep");
-        !waits_for_thread && !waits_in_c
-    })
+    let text = dump.text();
+    let entries = entries(&text);
+    entries.is_empty()
+        || entries.into_iter().any(|(heading, text)| {
+            let innermost = text.lines().find_map(parse_call);
+            let waits_for_thread = innermost.is_some_and(|call| {
+                call.file.ends_with("/threading.py") && call.function != "run"
+                    || call.function == "_worker"
+            });
+            let waits_in_c = parse_entry(heading, text, false, sources).is_some_and(|stack| {
+                stack.state == State::WaitsForLock || stack.call == "time.sleep"
+            });
+            !waits_for_thread && !waits_in_c
+        })
 }
 
 /// Returns whether only `faulthandler` answered, and has left out threads or tasks.
@@ -157,12 +161,19 @@ fn parse_entry(
     })
 }
 
+/// Returns the file and the line of a frame of a logged traceback, if it is in the user's code.
+pub(super) fn place_in_traceback(text: &str) -> Option<(String, usize)> {
+    let call = parse_call(text).filter(Call::is_users)?;
+    Some((call.file.to_owned(), call.line))
+}
+
 fn parse_call(line: &str) -> Option<Call<'_>> {
     let (file, rest) = line.strip_prefix("  File \"")?.rsplit_once("\", line ")?;
     let (line, function) = rest.split_once(" in ")?;
     Some(Call {
         file,
-        line: line.parse().ok()?,
+        // A traceback has a comma here, and a dump has none.
+        line: line.trim_end_matches(',').parse().ok()?,
         function,
     })
 }

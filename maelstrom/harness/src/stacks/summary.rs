@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Dump, Sources, Stack, State, python};
+use super::{Dump, Frame, Sources, Stack, State, python};
 
 /// The maximum numbers of nodes and of groups per node in a summary. They keep it to a third of a screen.
 const NODES_MAX: usize = 2;
@@ -44,6 +44,9 @@ pub struct Stacks {
     /// Why the node that is most likely stuck has no table.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) note: Option<String>,
+    /// When the nodes were asked, as in `when a request times out`. `None` is the end of the run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) moment: Option<String>,
 }
 
 /// The stacks of one node.
@@ -60,6 +63,12 @@ pub(super) struct NodeStacks {
     /// Whether every thread is known to do something other than read standard input.
     #[serde(default)]
     pub ignores_input: bool,
+    /// The last exception of a node that ignores its input. It may have ended the reading thread.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exception: Option<LastException>,
+    /// Whether the node owes the reply to a request that has just timed out.
+    #[serde(skip)]
+    is_awaited: bool,
     /// Whether the node serves its clients while another node does not.
     #[serde(skip)]
     is_bystander: bool,
@@ -71,6 +80,13 @@ pub(super) struct NodeStacks {
     /// What the dump is known to lack, with advice.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub omission: Option<String>,
+}
+
+/// An exception, with the line that raised it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct LastException {
+    pub summary: String,
+    pub frame: Option<Frame>,
 }
 
 /// Equal stacks.
@@ -120,13 +136,17 @@ impl Stacks {
         if !stacks.looks_idle {
             ranked.retain(|(_, node)| !node.looks_idle(&nodes, focus));
         }
-        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.sort_by_key(|(rank, node)| (!node.is_awaited, *rank));
+        // A node that holds up a request by itself needs no other node to explain that.
+        let is_self_explaining = ranked
+            .first()
+            .is_some_and(|(rank, node)| node.is_awaited && *rank <= Rank::WaitsForLock);
         // Idle rows are not worth a second table, unless the first has nothing better.
         let best_rank = ranked.first().map(|(rank, _)| *rank);
         for (rank, node) in ranked {
             let is_unusual = rank <= Rank::DiffersFromPeers
                 || rank == Rank::IdlesElsewhere && Some(rank) == best_rank;
-            stacks.add(node, is_unusual);
+            stacks.add(node, is_unusual && !is_self_explaining);
         }
         for node in &mut stacks.nodes {
             node.groups.truncate(GROUPS_MAX);
@@ -152,11 +172,26 @@ impl Stacks {
         Stacks { note: None, ..self }
     }
 
+    /// Sets the reason for a missing table, unless there is a table or a reason.
+    pub fn or_note(mut self, note: &str) -> Stacks {
+        if self.nodes.is_empty() {
+            self.note.get_or_insert_with(|| note.to_owned());
+        }
+        self
+    }
+
+    /// Returns whether a node's table has the exception after which it reads no input.
+    pub(crate) fn has_exception(&self) -> bool {
+        self.nodes.iter().any(|node| node.exception.is_some())
+    }
+
     /// Adds a node, unless it would repeat the more unusual nodes.
     fn add(&mut self, node: NodeStacks, is_unusual: bool) {
         let kinds = node.kinds();
         let is_twin = |other: &&mut NodeStacks| {
-            other.kinds() == kinds && other.ignores_input == node.ignores_input
+            other.kinds() == kinds
+                && other.ignores_input == node.ignores_input
+                && other.raising_line() == node.raising_line()
         };
         if let Some(twin) = self.nodes.iter_mut().find(is_twin) {
             twin.similar_nodes.push(node.node);
@@ -191,15 +226,26 @@ impl NodeStacks {
         // A running thread may be about to read again, and a node that answers its clients does read.
         let ignores_input = focus == Focus::AnyWait
             && !is_truncated
-            && !groups.is_empty()
             && groups.iter().all(|it| it.stack.state != State::Running)
             && !(format.may_read_input)(dump, &mut sources);
+        let exception = match &dump.exception {
+            Some(exception) if ignores_input => Some(LastException {
+                summary: exception.summary.clone(),
+                frame: exception
+                    .place
+                    .as_ref()
+                    .map(|place| sources.frame(&place.file, place.line, "")),
+            }),
+            _ => None,
+        };
         NodeStacks {
             node: name.to_owned(),
             similar_nodes: Vec::new(),
             unit: format.unit.to_owned(),
             is_truncated,
             ignores_input,
+            exception,
+            is_awaited: dump.is_awaited,
             is_bystander: dump.is_bystander,
             is_stuck: dump.is_stuck && focus == Focus::AnyWait,
             omission: dump.omission(&groups).map(str::to_owned),
@@ -256,6 +302,10 @@ impl NodeStacks {
             }
         };
         !self.is_stuck && !self.ignores_input && self.groups.iter().all(is_idle)
+    }
+
+    fn raising_line(&self) -> Option<&Frame> {
+        self.exception.as_ref()?.frame.as_ref()
     }
 
     fn is_blocked(&self, cluster: &[NodeStacks]) -> bool {

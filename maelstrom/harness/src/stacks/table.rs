@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::summary::{Group, NodeStacks};
+use super::summary::{Group, LastException, NodeStacks};
 use super::{Frame, Stacks};
 use crate::text::{counted, list, shortened};
 
 /// A source line is cut to this length, so that its callers fit beside it.
 const SOURCE_CHARS_MAX: usize = 60;
+
+/// An exception is cut to this length, so that its line fits 100 columns.
+const EXCEPTION_CHARS_MAX: usize = 78;
 
 /// Three callers lead from a node's own `rpc` function through a helper to the handler.
 const CALLERS_MAX: usize = 3;
@@ -19,7 +22,10 @@ const NAMED_NODES_MAX: usize = 4;
 impl Stacks {
     /// Returns a heading and a table for each node of the summary. The result is empty if there is nothing to show.
     pub fn lines(&self) -> Vec<String> {
-        self.nodes.iter().flat_map(NodeStacks::lines).collect()
+        self.nodes
+            .iter()
+            .flat_map(|node| node.lines(self.moment.as_deref()))
+            .collect()
     }
 
     /// Returns the line that says why a stuck node has no table, and what to do instead.
@@ -29,7 +35,7 @@ impl Stacks {
 }
 
 impl NodeStacks {
-    fn lines(&self) -> Vec<String> {
+    fn lines(&self, moment: Option<&str>) -> Vec<String> {
         let groups = self.distinct_groups();
         let digits = |group: &Group| group.count.to_string().len();
         let most_digits = groups.iter().map(|(group, _)| digits(group)).max();
@@ -49,11 +55,15 @@ impl NodeStacks {
             }
             format!("{line}  {}", row[3]).trim_end().to_owned()
         });
-        let input = self
-            .ignores_input
-            .then(|| "  No thread is reading standard input.".to_owned());
+        let input = match &self.exception {
+            Some(exception) => exception.lines(),
+            None if self.ignores_input && !self.has_lost_reader() => {
+                vec!["  No thread is reading standard input.".to_owned()]
+            }
+            None => Vec::new(),
+        };
         let omission = self.omission.iter().map(|text| format!("  note: {text}"));
-        [self.heading()]
+        [self.heading(moment)]
             .into_iter()
             .chain(input)
             .chain(lines)
@@ -61,7 +71,12 @@ impl NodeStacks {
             .collect()
     }
 
-    fn heading(&self) -> String {
+    /// Returns whether the thread that read the input seems to have ended, instead of waiting.
+    fn has_lost_reader(&self) -> bool {
+        self.ignores_input && (self.exception.is_some() || self.groups.is_empty())
+    }
+
+    fn heading(&self, moment: Option<&str>) -> String {
         let mut remarks = Vec::new();
         match self.similar_nodes.len() {
             0 => {}
@@ -73,18 +88,32 @@ impl NodeStacks {
         if self.is_truncated {
             remarks.push("its dump is incomplete".to_owned());
         }
-        if remarks.is_empty() {
-            format!("Where {} waits:", self.node)
-        } else {
-            format!("Where {} waits ({}):", self.node, remarks.join("; "))
+        let node = &self.node;
+        let mut heading = match moment {
+            _ if self.has_lost_reader() => {
+                format!("No thread of {node} reads standard input any more")
+            }
+            Some(moment) => format!("Where {node} waits {moment}"),
+            None => format!("Where {node} waits"),
+        };
+        if !remarks.is_empty() {
+            heading += &format!(" ({})", remarks.join("; "));
         }
+        let has_rows = self.exception.is_some() || !self.groups.is_empty();
+        heading + if has_rows { ":" } else { "." }
     }
 
     /// Returns each group with the callers to show. Groups whose rows would read the same get the first caller in which they
     /// differ. If they differ in nothing that a row shows, they are merged.
     fn distinct_groups(&self) -> Vec<(Group, Vec<String>)> {
         let nearest_callers = |group: &Group| {
-            let callers = group.stack.frames.iter().skip(1);
+            // Python gives a comprehension a frame of its own, on the line of its caller.
+            let own_line = group.stack.frames.first().map(Frame::location);
+            let callers = group
+                .stack
+                .frames
+                .iter()
+                .skip_while(|frame| Some(frame.location()) == own_line);
             let callers = callers.filter(|frame| !self.is_dispatcher(frame));
             Vec::from_iter(callers.take(CALLERS_MAX).map(Frame::location))
         };
@@ -145,6 +174,22 @@ impl NodeStacks {
             .map(|pair| &pair[0].function)
             .collect();
         callees.len() > 1
+    }
+}
+
+impl LastException {
+    fn lines(&self) -> Vec<String> {
+        let summary = shortened(&self.summary, EXCEPTION_CHARS_MAX);
+        let mut lines = vec![format!("  its last exception  {summary}")];
+        if let Some(frame) = &self.frame {
+            let source = shortened(
+                frame.source.as_deref().unwrap_or_default(),
+                SOURCE_CHARS_MAX,
+            );
+            let line = format!("  raised at           {}  {source}", frame.location());
+            lines.push(line.trim_end().to_owned());
+        }
+        lines
     }
 }
 

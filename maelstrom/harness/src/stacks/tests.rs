@@ -156,7 +156,40 @@ fn node_without_a_reader_is_not_taken_for_its_healthy_peer() {
     let stacks = summarize(&[&[READER, TIMER], &[TIMER]], Focus::AnyWait);
     assert_eq!(
         stacks.lines(),
-        ["Where n1 waits:", "  No thread is reading standard input."]
+        ["No thread of n1 reads standard input any more."]
+    );
+}
+
+#[test]
+fn node_without_a_reader_and_without_other_threads_shows_its_last_exception() {
+    let mut dump = Dump::new(Runtime::Python, PathBuf::new());
+    let text = "Fatal Python error: Aborted\n\nCurrent thread 0x1 (most recent call first):\n  \
+                File \"/usr/lib/python3/threading.py\", line 1 in _shutdown\n";
+    dump.push(b"", text.as_bytes());
+    dump.end();
+    let mut place = None;
+    Place::update(&mut place, "  File \"gone.py\", line 13, in absorb");
+    let summary = "KeyError: 'n2'".to_owned();
+    dump.exception = Some(Exception { summary, place });
+    assert_eq!(
+        Stacks::summarize(vec![("n0".to_owned(), dump)], Focus::AnyWait).lines(),
+        [
+            "No thread of n0 reads standard input any more:",
+            "  its last exception  KeyError: 'n2'",
+            "  raised at           gone.py:13",
+        ]
+    );
+}
+
+#[test]
+fn node_with_the_request_that_timed_out_comes_before_a_more_unusual_one() {
+    let mut dumps = [[READER, (1, RPC, 300)], [READER, (1, LOCK, 200)]].map(|node| go_dump(&node));
+    dumps[0].is_awaited = true;
+    let names = ["n0", "n1"].map(str::to_owned);
+    let stacks = Stacks::summarize(names.into_iter().zip(dumps).collect(), Focus::AnyWait);
+    assert_eq!(
+        shown(&stacks),
+        [("n0", vec![(1, 300)]), ("n1", vec![(1, 200)])]
     );
 }
 

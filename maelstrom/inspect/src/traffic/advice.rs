@@ -100,7 +100,7 @@ fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Ad
 
 fn lost_value_advice(traffic: &Traffic, stats: &ValueStats) -> Advice {
     let finding = format!(
-        "The network dropped {} messages, and {} of {} values never reached every node.",
+        "The network dropped {} messages, and {} of {} values had not reached every node when the history ended.",
         traffic.dropped, stats.incomplete, stats.values
     );
     Advice::new(

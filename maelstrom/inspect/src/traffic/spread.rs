@@ -27,8 +27,8 @@ pub struct ValueStats {
     pub values: usize,
     /// The number of values that clients added per second.
     pub per_second: f64,
-    /// The number of values that did not reach every node. A value has reached a node if the node received it or
-    /// returned it in a read.
+    /// The number of values that had not reached every node when the messages end. A value has
+    /// reached a node if the node received it or returned it in a read.
     pub incomplete: usize,
     /// The number of delivered messages that carried at least one value.
     pub carriers: usize,

@@ -9,6 +9,7 @@ mod divergence;
 mod facts;
 mod repetition;
 mod silence;
+mod timeouts;
 mod wait;
 
 use super::draft::{Diagnosis, Draft};
@@ -20,6 +21,7 @@ use crate::history::Kind;
 use crate::trace::{Stall, Symptom};
 use crate::warning::Warning;
 use silence::Unanswered;
+pub(super) use timeouts::explain_timeouts;
 use wait::Wait;
 
 /// The anomalies that a checker reports when values are missing from the final reads, possibly because they have not

@@ -20,6 +20,7 @@ use anyhow::{Context, Result, bail};
 
 use super::{RecentOutput, StderrLine, file_names};
 use crate::limits::{BACKLOG_BYTES, LINE_BYTES, Quota, STDERR_LINE_BYTES};
+use crate::stacks::Exception;
 use crate::stderr::eprint_line;
 use crate::text::cut_off;
 use lines::LineBuffer;
@@ -200,11 +201,13 @@ impl Outputs {
     /// Implements [`Host::stack_traces`](super::Host::stack_traces). Returns the number of stack traces that the node
     /// printed and a summary of the first trace, or `None` if it printed none.
     pub fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
-        self.nodes[node]
-            .log
-            .trace_detector
-            .count_and_first_summary
-            .clone()
+        self.nodes[node].log.trace_detector.totals()
+    }
+
+    /// Implements [`Host::latest_exception`](super::Host::latest_exception).
+    #[doc(hidden)]
+    pub fn latest_exception(&self, node: usize) -> Option<Exception> {
+        self.nodes[node].log.trace_detector.latest_exception()
     }
 
     /// Implements [`Host::unlogged_bytes`](super::Host::unlogged_bytes).

@@ -3,6 +3,7 @@
 
 use std::io::BufRead;
 
+use crate::stacks::{Exception, Place};
 use crate::text::{first_chars, is_message_echo};
 
 /// The maximum number of characters kept from a line.
@@ -64,14 +65,18 @@ pub(crate) fn stack_traces_in_log(log: impl BufRead) -> Option<(u64, String)> {
     for line in log.split(b'\n').map_while(Result::ok) {
         detector.scan_line(&String::from_utf8_lossy(&line));
     }
-    detector.count_and_first_summary
+    detector.totals()
 }
 
 /// Counts and summarizes the stack traces in a log.
 #[derive(Debug, Default)]
 pub(super) struct TraceDetector {
     /// The number of traces, and a one-line summary of the first trace. This is `None` if no trace has been found.
-    pub(super) count_and_first_summary: Option<(u64, String)>,
+    count_and_first_summary: Option<(u64, String)>,
+    /// The line that raised the first exception.
+    first_place: Option<Place>,
+    /// The line that raised the latest exception.
+    latest_place: Option<Place>,
     /// The first line of the latest trace, followed by the error message if that message is on a later line.
     latest_summary: Option<String>,
     /// Whether the latest trace's error message is still expected on a later line.
@@ -138,6 +143,12 @@ impl TraceDetector {
             // The JVM prints the frames of a cause as part of the same trace.
             self.is_in_trace &= line.starts_with("Caused by: ");
         }
+        if self.is_in_trace {
+            Place::update(&mut self.latest_place, line);
+            if matches!(self.count_and_first_summary, Some((1, _))) {
+                self.first_place.clone_from(&self.latest_place);
+            }
+        }
         let is_state_report = line.starts_with("state {") || line.starts_with("state += {");
         if !is_indented && !line.is_empty() && !is_state_report && !is_echo {
             self.is_in_usage |= starts_usage(line) && is_complaint(&self.last_unindented_line);
@@ -146,6 +157,25 @@ impl TraceDetector {
             }
             self.last_unindented_line = truncate_line(line);
         }
+    }
+
+    /// Returns the number of traces, and a summary of the first with the line that raised it.
+    pub(super) fn totals(&self) -> Option<(u64, String)> {
+        let (count, mut summary) = self.count_and_first_summary.clone()?;
+        if let Some(location) = self.first_place.as_ref().map(Place::location)
+            && !summary.contains(&location)
+        {
+            summary += &format!(", at {location}");
+        }
+        Some((count, summary))
+    }
+
+    /// Returns the exception of the latest trace.
+    pub(super) fn latest_exception(&self) -> Option<Exception> {
+        Some(Exception {
+            summary: without_preamble(self.latest_summary.as_deref()?).to_owned(),
+            place: self.latest_place.clone(),
+        })
     }
 
     /// Returns a one-line summary of the latest trace.
@@ -163,6 +193,7 @@ impl TraceDetector {
     pub(super) fn reset_latest(&mut self) {
         *self = TraceDetector {
             count_and_first_summary: self.count_and_first_summary.take(),
+            first_place: self.first_place.take(),
             ..TraceDetector::default()
         };
     }
@@ -215,8 +246,21 @@ impl TraceDetector {
             .count_and_first_summary
             .get_or_insert_with(|| (0, truncate_line(line)));
         *count += 1;
+        self.latest_place = None;
         self.latest_summary = Some(truncate_line(line));
     }
+}
+
+/// Returns a trace's summary from the error on, without the words that announce the trace.
+fn without_preamble(summary: &str) -> &str {
+    let parts = if summary.starts_with("Exception in thread \"") {
+        summary.split_once("\" ")
+    } else if summary.starts_with(PYTHON_TRACEBACK) || summary.starts_with("thread ") {
+        summary.split_once(": ")
+    } else {
+        None
+    };
+    parts.map_or(summary, |(_, error)| error)
 }
 
 fn starts_trace(line: &str) -> bool {
@@ -266,6 +310,19 @@ mod tests {
         let mut detector = TraceDetector::default();
         log.lines().for_each(|line| detector.scan_line(line));
         detector.count_and_first_summary
+    }
+
+    #[test]
+    fn first_and_latest_exception_keep_their_own_lines() {
+        let log = "Traceback (most recent call last):\n  File \"n.py\", line 3, in f\nKeyError: 1\n\
+                   Traceback (most recent call last):\n  File \"n.py\", line 7, in g\nOSError: 2\n";
+        let mut detector = TraceDetector::default();
+        log.lines().for_each(|line| detector.scan_line(line));
+        let (_, first) = detector.totals().unwrap();
+        assert!(first.ends_with("KeyError: 1, at n.py:3"), "{first}");
+        let latest = detector.latest_exception().unwrap();
+        assert_eq!(latest.summary, "OSError: 2");
+        assert_eq!(latest.place.unwrap().location(), "n.py:7");
     }
 
     #[test]

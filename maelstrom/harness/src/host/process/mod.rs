@@ -38,7 +38,7 @@ use super::output::Outputs;
 use super::{BuildTool, Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
 use crate::clock::Clock;
 use crate::limits::BACKLOG_BYTES;
-use crate::stacks::Dump;
+use crate::stacks::{Dump, Exception};
 use child::{Chunk, Pipe, Process};
 use reaper::Reaper;
 use waker::WakeReceiver;
@@ -513,6 +513,10 @@ impl Host for ProcessHost {
 
     fn stack_traces(&self, node: usize) -> Option<(u64, String)> {
         self.outputs.stack_traces(node)
+    }
+
+    fn latest_exception(&self, node: usize) -> Option<Exception> {
+        self.outputs.latest_exception(node)
     }
 
     fn unlogged_bytes(&self, node: usize) -> u64 {
