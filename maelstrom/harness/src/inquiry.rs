@@ -205,6 +205,9 @@ impl Results {
                 WarningKind::SlowRecovery,
             ]);
         }
+        if self.timeout_diagnosis().is_some() {
+            kinds.push(WarningKind::UnansweredRequest);
+        }
         if stacks.has_exception() {
             kinds.extend([
                 WarningKind::StackTrace,

@@ -20,6 +20,7 @@ use std::time::Duration;
 
 use eddy_harness::ending::{Conclusion, Ending};
 use eddy_harness::text::counted;
+use eddy_harness::warning::WarningKind;
 
 use super::assessment::{describe_timeouts, is_slow_only_due_to_overload};
 use super::targets::{missed_targets, worst_value};
@@ -341,8 +342,18 @@ impl SuiteResult {
 
     /// Returns the caveats (notes that qualify the result), except for the caveat about the machine's load.
     pub fn caveats(&self) -> impl Iterator<Item = String> {
+        // The sentence about the timeouts counts the unanswered requests too.
+        let mut warnings = self.runs.iter().flat_map(|run| &run.warnings);
+        let has_other_problem = warnings.any(|warning| {
+            is_handler_problem(warning) && warning.kind != WarningKind::UnansweredRequest
+        }) || self.runs.iter().any(|run| run.refusals.are_majority());
+        let handler_caveat = if self.run_with_timeouts().is_none() || has_other_problem {
+            self.handler_caveat()
+        } else {
+            None
+        };
         let caveats = [
-            self.handler_caveat(),
+            handler_caveat,
             self.custom_options_caveat(),
             self.checker_caveat(),
             self.rate_caveat(),

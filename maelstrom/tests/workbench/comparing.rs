@@ -250,7 +250,7 @@ fn simulated_suite_is_reproducible_and_traffic_report_shows_lost_values() {
     assert!(first_metrics["lost-count"].as_f64().unwrap() > 0.0);
     assert_eq!(first_metrics, run_and_read_metrics());
     let report = run_eddy(&dir, "traffic", 0);
-    assert!(report.contains("never reached every node"), "{report}");
+    assert!(report.contains("had not reached every node"), "{report}");
     assert!(
         report.ends_with("\"retry\" in challenges/broadcast/README.md\n"),
         "{report}"
