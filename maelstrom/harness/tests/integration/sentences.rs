@@ -251,12 +251,10 @@ fn forwards_of_different_clients_are_not_retries() {
             .any(|it| it.kind.name() == "unanswered-request")
     );
     assert_truthful(&run);
-    assert_eq!(
-        run.explained_results()
-            .diagnosis()
-            .map(Explanation::headline),
-        None
-    );
+    let results = run.explained_results();
+    let story = results.diagnosis().unwrap();
+    assert_eq!(story.anomaly, "timeouts");
+    assert_eq!(story.cause, None);
 }
 
 #[test]
