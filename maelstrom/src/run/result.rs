@@ -192,7 +192,7 @@ fn result_from_checkers(
     stacks: &Stacks,
     denies_warnings: bool,
 ) -> RunResult {
-    let warning_lines = [summarize_by_kind(warnings), results.remarks()].concat();
+    let warning_lines = [summarize_by_kind(warnings, ""), results.remarks()].concat();
     // With `--deny-warnings`, any warning makes a valid run fail.
     let fails_due_to_warnings =
         denies_warnings && results.verdict() == Verdict::Valid && !warning_lines.is_empty();

@@ -12,8 +12,9 @@ use crate::results::{Refusals, RunResult, evidence_lines, format_handler_problem
 use crate::simulation::Warning;
 use crate::spec::{Output, own_program_name};
 use crate::stored::Disagreement;
+use crate::table::LINE_WIDTH;
 use eddy_harness::ending::{Conclusion, Ending, proofs};
-use eddy_harness::explanation::Explanation;
+use eddy_harness::explanation::warning_with_operation;
 use eddy_harness::stacks::Stacks;
 use eddy_harness::stderr::eprint_line;
 use eddy_harness::store::{MESSAGES_FILE, NET_JOURNAL, RunSummary, stable_latency, value_at};
@@ -21,10 +22,10 @@ use eddy_harness::terminal::{Color, print_in};
 use eddy_harness::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
-/// The checkers' reports are cut off where a summary would exceed this many lines.
+/// The checkers' reports are cut off where a summary would exceed this many lines of a terminal.
 const LINES_MAX: usize = 28;
 
-/// Those reports get this many lines even if the exchange and the warnings fill the screen.
+/// Unless a headline has said what went wrong, those reports get this many lines even if the screen is full.
 const REPORT_LINES_MIN: usize = 3;
 
 /// The maximum length of an explanation line, in characters. The HTML report has the full text.
@@ -174,7 +175,7 @@ impl ConsoleSummary<'_> {
         let used: usize = lines
             .iter()
             .chain(&tail)
-            .map(|line| line.text.lines().count())
+            .map(|line| height(&line.text))
             .sum();
         let lines_left = LINES_MAX.saturating_sub(used);
         lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));
@@ -201,7 +202,7 @@ impl ConsoleSummary<'_> {
         let mut warnings = self.warnings_without(Breach::covers);
         warnings.retain(|warning| !covered.contains(&warning.kind));
         let warnings = [
-            summarize_by_kind(&warnings),
+            summarize_by_kind(&warnings, &self.headline().unwrap_or_default()),
             self.problems.to_vec(),
             self.results.remarks(),
         ]
@@ -220,10 +221,11 @@ impl ConsoleSummary<'_> {
             let program = own_program_name();
             let logs = self.directory.map(|directory| {
                 let logs = directory.join("node-logs");
-                let messages = if [MESSAGES_FILE, NET_JOURNAL]
+                let has_messages = [MESSAGES_FILE, NET_JOURNAL]
                     .iter()
-                    .any(|name| directory.join(name).exists())
-                {
+                    .any(|name| directory.join(name).exists());
+                // An exchange ends with its own command.
+                let messages = if has_messages && self.results.exchange().filter().is_none() {
                     format!("; {program} messages {}", directory.display())
                 } else {
                     String::new()
@@ -264,13 +266,27 @@ impl ConsoleSummary<'_> {
         (conclusion == Conclusion::Failed && !is_invalid).then_some(bug)
     }
 
+    /// Returns the sentence above the exchange: Eddy's diagnosis, or else the warning whose operations the exchange shows.
+    fn headline(&self) -> Option<String> {
+        if let Some(diagnosis) = self.results.diagnosis() {
+            return Some(diagnosis.headline());
+        }
+        let has_other_headline =
+            self.results.abort_reason().is_some() || self.results.breach().is_some();
+        if has_other_headline || self.results.exchange().is_empty() {
+            return None;
+        }
+        let warning = warning_with_operation(self.run.warnings)?;
+        Some(format!("A warning proves a bug: {}.", warning.first))
+    }
+
     /// Explains why the run is not valid, beginning with a crash, a protocol error and Eddy's own diagnosis. The
     /// checkers' reports get what remains of `lines_left`.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
         let abort_lines = self.results.abort_reason().unwrap_or_default().lines();
         let mut lines = Vec::from_iter(abort_lines.map(str::to_owned));
         lines.extend(self.results.breach().map(|it| it.headline.clone()));
-        lines.extend(self.results.diagnosis().map(Explanation::headline));
+        lines.extend(self.headline());
         lines.extend(self.results.stack_lines(self.stacks));
         lines.extend(self.stacks.note());
         lines.extend(evidence_lines(self.results, self.stacks));
@@ -281,17 +297,39 @@ impl ConsoleSummary<'_> {
             return lines;
         }
         lines.extend(self.last_adversary_moves());
-        let lines_left = lines_left.max(lines.len() + REPORT_LINES_MIN);
+        let used: usize = lines.iter().map(|line| height(line)).sum();
+        let mut room = lines_left.saturating_sub(used);
         let reasons = self.results.reasons().unwrap_or_default();
-        lines.extend(reasons.lines().map(truncate_line));
-        if lines.len() > lines_left {
-            let hidden_count = lines.len() - (lines_left - 1);
-            lines.truncate(lines_left - 1);
+        let mut report: Vec<String> = reasons.lines().map(truncate_line).collect();
+        if self.results.diagnosis().is_none() {
+            room = room.max(
+                report
+                    .iter()
+                    .take(REPORT_LINES_MIN)
+                    .map(|line| height(line))
+                    .sum(),
+            );
+        }
+        let whole_count = report.len();
+        // The last line says how many are missing.
+        while !report.is_empty()
+            && report.iter().map(|line| height(line)).sum::<usize>()
+                + usize::from(report.len() < whole_count)
+                > room
+        {
+            report.pop();
+        }
+        let hidden_count = whole_count - report.len();
+        lines.extend(report);
+        if hidden_count > 0 {
             let place = match self.page {
                 Some(_) => "on the page",
                 None => "on the page that --report writes",
             };
-            lines.push(format!("… {hidden_count} more lines, {place}"));
+            lines.push(format!(
+                "… {} from the checkers, {place}",
+                counted(hidden_count, "more line")
+            ));
         }
         lines
     }
@@ -420,6 +458,13 @@ fn verdict_color(verdict: Verdict) -> Color {
         Verdict::Invalid => Color::Red,
         Verdict::Unknown => Color::Yellow,
     }
+}
+
+/// Returns the number of lines that a text takes in a terminal.
+fn height(text: &str) -> usize {
+    text.lines()
+        .map(|line| line.chars().count().div_ceil(LINE_WIDTH).max(1))
+        .sum()
 }
 
 fn truncate_line(line: &str) -> String {

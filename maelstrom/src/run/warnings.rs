@@ -8,11 +8,11 @@ use eddy_harness::warning::{Warning, WarningKind, Weight};
 const MAX_LISTED_NODES: usize = 3;
 
 /// Returns one line for each kind of warning. The line gives the total count, the affected nodes and a description of
-/// the first occurrence.
+/// the first occurrence, unless `headline` has that already.
 ///
 /// Severe kinds come first, because they may explain the anomalies that the checkers found. A kind is severe if it
 /// proves or suggests a bug, or reports a violation of Maelstrom's protocol.
-pub(super) fn summarize_by_kind(warnings: &[Warning]) -> Vec<String> {
+pub(super) fn summarize_by_kind(warnings: &[Warning], headline: &str) -> Vec<String> {
     let mut kinds: BTreeMap<(bool, WarningKind), Vec<&Warning>> = BTreeMap::new();
     for warning in warnings {
         let is_severe = warning.kind.weight() != Weight::Note || warning.kind.is_violation();
@@ -35,6 +35,12 @@ pub(super) fn summarize_by_kind(warnings: &[Warning]) -> Vec<String> {
                 node_count - MAX_LISTED_NODES + 1
             ),
         };
+        if warnings
+            .iter()
+            .any(|warning| headline.contains(&warning.first))
+        {
+            return format!("{}: {total}{node_list}", kind.label());
+        }
         // Each node has its own first occurrence, and their order is not known.
         let example = if nodes.len() > 1 {
             "For example"
@@ -71,7 +77,7 @@ mod tests {
             warning(WarningKind::MessageBeforeInit, Some("n1"), 1),
         ];
         assert_eq!(
-            summarize_by_kind(&warnings),
+            summarize_by_kind(&warnings, ""),
             [
                 "messages before the answer to init: 1 (n1). The first: example 1",
                 "faults without effect: 7. The first: example 7",
@@ -80,8 +86,12 @@ mod tests {
         warnings.clear();
         warnings.extend(["n0", "n1", "n2", "n3"].map(|node| warning(late_reply, Some(node), 2)));
         assert_eq!(
-            summarize_by_kind(&warnings),
+            summarize_by_kind(&warnings, ""),
             ["late replies: 8 (n0, n1 and 2 other nodes). For example: example 2"]
+        );
+        assert_eq!(
+            summarize_by_kind(&warnings, "A headline with example 2."),
+            ["late replies: 8 (n0, n1 and 2 other nodes)"]
         );
     }
 }

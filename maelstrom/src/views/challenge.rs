@@ -125,7 +125,10 @@ impl ChallengeReport<'_> {
         let mut sections = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
         )];
-        sections.extend(format_metrics(line, result, self.builds));
+        // The metrics of a program with a bug mean nothing, and would push its explanation off the screen.
+        if self.builds.is_some() || !result.runs.iter().any(RunResult::has_bug) {
+            sections.extend(format_metrics(line, result, self.builds));
+        }
         let mut footer_rows = Vec::new();
         let name = result.suite.short_name();
         if let Some(command) = featured_run

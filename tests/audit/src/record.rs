@@ -22,6 +22,9 @@ pub struct Message {
     pub body: Json,
     pub sent: i64,
     pub received: Option<i64>,
+    /// The numbers of the record's lines with the sending and with the first arrival.
+    pub sent_line: usize,
+    pub received_line: Option<usize>,
     /// The network may deliver a message twice.
     pub arrivals: usize,
     /// The history index of the invocation, if this is a client's request.
@@ -127,7 +130,7 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
         .unwrap_or(0);
     let mut messages: BTreeMap<u64, Message> = BTreeMap::new();
     let mut requests: BTreeMap<_, Vec<u64>> = BTreeMap::new();
-    for mut line in lines.into_iter().filter(Json::is_array) {
+    for (number, mut line) in lines.into_iter().filter(Json::is_array).enumerate() {
         let (at, id) = (
             line[0].as_i64().unwrap() - origin,
             line[1].as_u64().unwrap(),
@@ -135,6 +138,7 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
         if items(&line).len() == 2 {
             let message = messages.get_mut(&id).unwrap();
             message.received.get_or_insert(at);
+            message.received_line.get_or_insert(number);
             message.arrivals += 1;
         } else if items(&line).len() >= 6 {
             let [name, dest] = [2, 3].map(|at| line[at].as_str().unwrap().to_owned());
@@ -165,6 +169,8 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
                     body,
                     sent: at,
                     received: None,
+                    sent_line: number,
+                    received_line: None,
                     arrivals: 0,
                     operation: line[4].as_u64(),
                     reply: None,

@@ -97,7 +97,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns the times such as `1.204 s` in a text, in milliseconds.
-fn times_in(text: &str) -> Vec<f64> {
+pub fn times_in(text: &str) -> Vec<f64> {
     let parts = Vec::from_iter(text.split(' '));
     parts
         .windows(2)

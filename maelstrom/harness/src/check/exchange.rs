@@ -2,15 +2,28 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::text::{list, shell_quote};
+use crate::text::shell_quote;
 use crate::trace::LogLine;
 
-/// What the nodes received, sent and logged around the requests that show a failure.
+/// The number of columns that a line may have.
+const LINE_WIDTH: usize = 100;
+
+/// The blank space below the time of a line.
+const INDENT: &str = "            ";
+
+/// The number of columns after the time.
+pub(crate) const TEXT_WIDTH: usize = LINE_WIDTH - INDENT.len();
+
+/// The messages, log lines and faults that concern the subject of a failure.
 #[derive(Clone, Debug, Default)]
 pub struct Exchange {
-    /// The events in the order of time.
+    /// The line that names the subject.
+    pub(crate) heading: String,
+    /// The subject in the format of `results.json`.
+    pub(crate) subject: Json,
+    /// The events in the order of the record.
     pub(crate) events: Vec<ExchangeEvent>,
-    /// The nodes whose events were selected.
+    /// The nodes of the subject.
     pub(crate) nodes: Vec<String>,
     /// The log lines among the events, in full.
     pub(crate) log: Vec<LogLine>,
@@ -27,8 +40,33 @@ pub(crate) struct ExchangeEvent {
     pub text: String,
     /// The ID of the first message that the text quotes.
     pub message: Option<u64>,
-    /// Whether the event merely happened near those that show the failure.
-    pub is_context: bool,
+    /// The number of events that are left out, if the text only says that.
+    pub omitted: usize,
+}
+
+impl ExchangeEvent {
+    /// Returns the line that stands for `count` events.
+    pub fn gap(at_us: i64, count: usize, words: &str) -> ExchangeEvent {
+        ExchangeEvent {
+            at_us,
+            text: format!("… {count} {words}"),
+            message: None,
+            omitted: count,
+        }
+    }
+}
+
+/// Breaks a line that begins with a time, so that it fits a terminal.
+pub(crate) fn wrap_event(line: &str) -> Vec<String> {
+    // textwrap counts an arrow as two columns.
+    if line.chars().count() <= LINE_WIDTH {
+        return vec![line.to_owned()];
+    }
+    let options = textwrap::Options::new(LINE_WIDTH).subsequent_indent(INDENT);
+    textwrap::wrap(line, options)
+        .into_iter()
+        .map(String::from)
+        .collect()
 }
 
 impl Exchange {
@@ -37,25 +75,20 @@ impl Exchange {
         self.period_us.is_none() && self.log.is_empty()
     }
 
-    /// Returns a heading and one line for each event, or nothing if the exchange is empty.
+    /// Returns a heading and the events in lines of at most 100 columns, or nothing if the exchange is empty.
     pub fn lines(&self) -> Vec<String> {
         if self.is_empty() {
             return Vec::new();
         }
-        let nodes = list(self.nodes.iter().cloned());
-        let mut lines = vec![format!(
-            "An excerpt of the exchange on {nodes} (request → reply; context is indented):"
-        )];
+        let mut lines = vec![self.heading.clone()];
         for event in &self.events {
-            let indentation = if event.is_context { "  " } else { "" };
-            lines.push(format!(
-                "{:>8.3} s  {indentation}{}",
-                event.at_us as f64 / 1e6,
-                event.text
-            ));
+            lines.push(match event.omitted {
+                0 => format!("{:>8.3} s  {}", event.at_us as f64 / 1e6, event.text),
+                _ => format!("{INDENT}{}", event.text),
+            });
         }
         lines.extend_from_slice(&self.untimed);
-        lines
+        lines.iter().flat_map(|line| wrap_event(line)).collect()
     }
 
     /// Returns the options with which `eddy messages` prints the whole exchange, if it has messages.
@@ -74,7 +107,14 @@ impl Exchange {
     pub(crate) fn to_json(&self) -> Json {
         self.events
             .iter()
-            .map(|it| json!({ "time-ms": it.at_us as f64 / 1e3, "text": it.text, "message": it.message }))
+            .map(|event| {
+                json!({
+                    "time-ms": event.at_us as f64 / 1e3,
+                    "text": event.text,
+                    "message": event.message,
+                    "omitted": event.omitted,
+                })
+            })
             .collect()
     }
 }

@@ -407,7 +407,10 @@ impl<'a> Draft<'a> {
         if self.picture.is_none() && is_small_run {
             self.add_messages_if_all_fit();
         }
-        if let Subject { key: None, member } = &self.subject {
+        if let Subject {
+            key: None, member, ..
+        } = &self.subject
+        {
             self.timeline.value = member.as_ref().map(ToString::to_string);
         }
         let claim = self.records.capitalized(claim);

@@ -72,6 +72,7 @@ impl<'a> Loss<'a> {
                 Lost::Element(element) => Some(element.clone()),
                 Lost::Offset(_) => None,
             },
+            ..Subject::default()
         };
         draft.add_client_request(&rows[self.write[0]], Tone::Established);
         draft.add_client_request(&rows[self.read[0]], Tone::Wrong);

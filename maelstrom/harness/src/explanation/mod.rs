@@ -22,8 +22,8 @@
 //! `tests/audit/` checks the counts, the links and that rule against stored runs, with code of its own.
 //!
 //! An [`Explanation`] appears in the HTML pages, in `results.json` and in the report of a shrunk (minimized) run. Its
-//! [`Picture`] describes how to draw it. Module `exchange` quotes the messages behind its events, with what else their
-//! nodes did, and the console shows that below the headline. A detector therefore needs to cite only what proves its cause.
+//! [`Picture`] describes how to draw it. Module `exchange` quotes the messages behind its events, with the others that
+//! concern its subject, and the console shows that below the headline. A detector therefore needs to cite only what proves its cause.
 
 mod access;
 mod anomaly;
@@ -59,6 +59,8 @@ pub use crate::check::explanation::picture::{
 };
 pub use crate::check::explanation::{Event, Evidence, Explanation, Record};
 pub use crate::values::{ValueFields, ValueKind, element, entry};
+#[doc(hidden)]
+pub use onset::warning_with_operation;
 pub use phrases::value_in_words;
 pub use replayer::Replay;
 #[doc(hidden)]

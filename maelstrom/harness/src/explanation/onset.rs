@@ -163,7 +163,13 @@ impl<'a> Records<'a> {
 
 /// Returns the history index of the operation by which a warning proves a bug.
 pub(super) fn cited_operation(warnings: &[Warning]) -> Option<usize> {
-    proofs(warnings).find_map(|warning| first_operation_in(&warning.first))
+    first_operation_in(&warning_with_operation(warnings)?.first)
+}
+
+/// Returns the first warning that proves a bug by an operation. Without a story, that warning is the run's headline.
+#[doc(hidden)]
+pub fn warning_with_operation(warnings: &[Warning]) -> Option<&Warning> {
+    proofs(warnings).find(|warning| first_operation_in(&warning.first).is_some())
 }
 
 fn first_operation_in(text: &str) -> Option<usize> {

@@ -103,10 +103,10 @@ impl<'a> Records<'a> {
         let Some((first, last)) = times().min().zip(times().max()) else {
             return Vec::new();
         };
-        let faults = (self.faults.iter())
-            .filter(|it| it.name != Adversary::NAME)
-            .filter(|it| it.name != "partition" || !it.blocked.is_empty())
-            .filter(|it| events.iter().any(|(node, _)| it.affects(node)));
+        let faults = self
+            .faults
+            .iter()
+            .filter(|fault| events.iter().any(|(node, _)| hits(fault, node)));
         let last_kill = faults
             .clone()
             .rfind(|it| it.name == "kill" && it.from <= last);
@@ -128,13 +128,19 @@ impl<'a> Records<'a> {
         role(self.table.ends(message)[1]) == EndpointRole::Node
     }
 
-    /// Names the sender of a message. The recovery check sends each request from a new client, whose `msg_id`s start again.
+    /// Returns whether a request is the recovery check's. It sends each from a new client, whose `msg_id`s start again.
+    pub fn is_from_new_client(&self, message: &MessageRow) -> bool {
+        self.is_from_client(message)
+            && message.operation.is_none()
+            && message.msg_id == Some(1)
+            && message.sent_us > 0
+            && self.has_linked_messages()
+    }
+
+    /// Names the sender of a message.
     pub fn sender(&self, message: &MessageRow) -> String {
         let name = self.table.ends(message)[0];
-        let is_new = self.is_from_client(message)
-            && (message.operation, message.msg_id) == (None, Some(1))
-            && self.has_linked_messages();
-        if is_new {
+        if self.is_from_new_client(message) {
             format!("the new client {name}")
         } else {
             name.to_owned()
@@ -394,6 +400,13 @@ impl<'a> Records<'a> {
         let mut faults = self.faults.iter().filter(|fault| fault.name == kind);
         faults.rfind(|fault| fault.affects(receiver) && fault.overlaps(sent_at, ended_at))
     }
+}
+
+/// Returns whether a fault had an effect on a node or one of its links.
+pub(super) fn hits(fault: &FaultInterval, node: &str) -> bool {
+    fault.name != Adversary::NAME
+        && (fault.name != "partition" || !fault.blocked.is_empty())
+        && fault.affects(node)
 }
 
 /// Returns the amount that a counter operation added or read.

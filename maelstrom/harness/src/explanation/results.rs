@@ -8,6 +8,7 @@ use super::{
     Evidence, Explanation, MISSING_VALUE_ANOMALIES, Picture, Replayer, commit, conflict, crash,
     exchange, stall,
 };
+use crate::check::exchange::wrap_event;
 use crate::check::set_full::SetAnalysis;
 use crate::check::{Results, Verdict};
 use crate::history::History;
@@ -205,8 +206,11 @@ impl Results {
             Some(Picture::Cycle(transactions)) => lines.truncate(transactions.len()),
             _ => lines.clear(),
         }
-        lines.extend(self.exchange.lines());
         lines
+            .iter()
+            .flat_map(|line| wrap_event(line))
+            .chain(self.exchange.lines())
+            .collect()
     }
 
     /// Returns the diagnosis if it explains why the cluster made no progress.

@@ -26,8 +26,9 @@ impl MaelstromRun {
         {
             results.put_first(breach);
         }
-        // The journal lacks what an ignored or crashed node wrote, but has all that its clients and peers got.
-        if !self.has_all_traffic {
+        // The journal lacks what an ignored or crashed node wrote, but has all that its clients and peers got. A breach may
+        // name further messages.
+        if !self.has_all_traffic || results.breach().is_some() {
             results.find_exchange(run, self.trace.complete_messages(), &self.trace.log);
         }
         // The report of a crash and the warning about a stack trace quote the log already.

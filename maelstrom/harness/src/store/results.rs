@@ -32,7 +32,8 @@ impl RunSummary<'_> {
     /// | `explanation` | the reason for the verdict, or `null` if there is nothing to explain |
     /// | `story` | the diagnosis (how the anomaly came about), or `null` if there is no anomaly |
     /// | `facts` | lines about what is unusual in the messages and states, if no cause is known |
-    /// | `exchange` | the messages, log lines and faults around the failing requests |
+    /// | `exchange` | the messages, log lines and faults that concern the failure |
+    /// | `subject` | what that exchange is about, or `null` |
     /// | `node-logs` | the log lines of that exchange |
     /// | `seed`, `options`, `command` | the parameters of the run, or `null` if they are unknown |
     /// | `figures` | the metrics, named as in the JSON output of a test suite |
@@ -48,7 +49,9 @@ impl RunSummary<'_> {
     ///   says whether a replay of the run confirmed that cause. Either can be `null`.
     /// - Each event in `story` has `time-ms`, `place` (usually a node) and `text`. It also has one of three references:
     ///   `operation` (a history index), `fault` (a history index) or `message` (an ID in `messages.jsonl`).
-    /// - Each event in `exchange` has `time-ms`, `text` and `message`, which is an ID or `null`.
+    /// - Each event in `exchange` has `time-ms`, `text`, `message` (an ID or `null`) and `omitted`, which counts the
+    ///   events that are left out in its place.
+    /// - `subject` has `keys`, `value`, `nodes`, `link` (with `from` and `to`), `from-ms` and `to-ms`.
     /// - Each line in `node-logs` has `time-ms`, `node` and `text`.
     /// - Each warning has `kind`, `node`, `count` and `first` (a description of the first occurrence).
     pub fn results_json(
@@ -73,6 +76,7 @@ impl RunSummary<'_> {
                 json!(results.diagnosis().map(Explanation::to_json)),
             ),
             ("exchange", results.exchange().to_json()),
+            ("subject", results.exchange().subject.clone()),
             ("facts", json!(results.facts())),
             ("node-logs", node_logs_to_json(results)),
             ("seed", json!(record.map(|record| record.seed))),

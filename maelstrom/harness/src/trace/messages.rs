@@ -63,6 +63,10 @@ pub struct MessageRow {
     pub answer: Option<usize>,
     /// The body's `msg_id`, if that is a number.
     pub(crate) msg_id: Option<u64>,
+    /// The place of the sending among all sendings and arrivals, which orders those of one microsecond.
+    pub(crate) sent_order: u64,
+    /// The same for the first arrival, if there is one.
+    pub(crate) received_order: u64,
     /// The byte range of the body in the table's `bodies`.
     body: Range<usize>,
 }
@@ -97,6 +101,8 @@ pub struct MessageTable {
     first_id: u64,
     /// The time at which the history began, in microseconds. The times in the rows are relative to this time.
     origin_us: i64,
+    /// The number of sendings and arrivals so far.
+    event_count: u64,
     is_truncated: bool,
     /// Says what is missing, if the messages come from an incomplete journal of Maelstrom's.
     journal_gap: Option<String>,
@@ -285,7 +291,10 @@ impl MessageTable {
         if end < body.len() {
             self.bodies.push('…');
         }
+        self.event_count += 1;
         self.rows.push(MessageRow {
+            sent_order: self.event_count,
+            received_order: 0,
             id,
             sent_us: at,
             received_us: None,
@@ -317,6 +326,8 @@ impl MessageTable {
             Fate::Received if row.received_us.is_none() => {
                 (row.received_us, row.ended_us) = (Some(at), Some(at));
                 row.fate = Some(fate);
+                self.event_count += 1;
+                row.received_order = self.event_count;
             }
             _ if row.fate.is_none() => (row.fate, row.ended_us) = (Some(fate), Some(at)),
             _ => {}

@@ -3,6 +3,7 @@
 
 pub mod picture;
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
@@ -37,6 +38,35 @@ pub struct Explanation {
 pub(crate) struct Subject {
     pub key: Option<Value>,
     pub member: Option<Value>,
+    /// Further keys, as in a cycle of transactions.
+    pub other_keys: Vec<Value>,
+    /// The link on which the member should have traveled.
+    pub link: Option<Link>,
+}
+
+impl Subject {
+    /// Returns the subject that is one value of a key.
+    pub fn value_of(key: &Value, value: &Value) -> Subject {
+        Subject {
+            key: Some(key.clone()),
+            member: Some(value.clone()),
+            ..Subject::default()
+        }
+    }
+
+    pub fn keys(&self) -> Vec<Value> {
+        self.key.iter().chain(&self.other_keys).cloned().collect()
+    }
+}
+
+/// The messages to one node that an explanation blames.
+#[derive(Clone, Debug)]
+pub(crate) struct Link {
+    /// The sender, or `None` for any.
+    pub from: Option<String>,
+    pub to: String,
+    /// When those messages were sent.
+    pub period: RangeInclusive<Duration>,
 }
 
 /// An event in an explanation.

@@ -290,19 +290,28 @@ impl<'a> Register<'a> {
                 .saturating_sub(missed_call.ok_completion?.time),
         );
         let verb = missed_call.access.written.map_or("read", |_| "written");
-        let (observation, new_value) = (
-            self.describe_observation("still "),
-            describe_value(missed_call.value_after()?),
-        );
+        let new_value = describe_value(missed_call.value_after()?);
+        // The value is not old if a write that was reported as failed has just stored it again.
+        let failed_write = self.failed_writes().find(|call| {
+            let completion = self.records.history.completion(call.invocation);
+            completion.is_some_and(|end| end.index > missed_call.invocation.index)
+                && call
+                    .access
+                    .observed
+                    .is_none_or(|expected| Some(expected) == newest_value)
+        });
+        let last_write = self
+            .writers(value)
+            .max_by_key(|call| call.completion_index());
+        let observation = self.describe_observation(failed_write.map_or("still ", |_| ""));
         Some(Pattern {
             claim: format!("{observation}, {delay} after {new_value} had been {verb}"),
-            background: Vec::from_iter(
-                self.writers(value)
-                    .max_by_key(|call| call.completion_index()),
-            ),
+            background: last_write.into_iter().chain(failed_write).collect(),
             witness: Some(missed_call),
             missed_call: Some(missed_call),
-            detail: None,
+            detail: failed_write.map(
+                |_| "either that value was stale, or an operation that failed had written it again",
+            ),
             states_delay: true,
         })
     }

@@ -26,10 +26,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let append = find_append(records, key, element)?;
 
     let mut draft = Draft::new(records);
-    draft.subject = Subject {
-        key: Some(key.clone()),
-        member: Some(element.clone()),
-    };
+    draft.subject = Subject::value_of(key, element);
     let (name, value) = (key.to_prose(), element.to_prose());
     let action = format!("appended {value} to key {name}");
     let text = records.describe_action(append, &action, " on ") + ".";

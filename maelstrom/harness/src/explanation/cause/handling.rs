@@ -50,10 +50,7 @@ pub(super) fn detect_premature_error<'a>(
     }
     let (mut draft, message) = (draft.clone(), &table.rows[message]);
     let ([from, to], f) = (table.ends(message), &operation.f);
-    draft.subject = Subject {
-        key: Some(key.clone()),
-        member: Some(value.clone()),
-    };
+    draft.subject = Subject::value_of(key, value);
     draft.add_operation(operation, Tone::Past);
     let (label, quote) = (records.kind(message), draft.quote(message));
     let event = draft.add_message_with_default_text(message, Tone::Established, label, &quote);

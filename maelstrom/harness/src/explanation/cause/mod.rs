@@ -134,10 +134,7 @@ fn run_detectors<'a>(
         Symptom::MissedWrite(miss) => {
             let mut findings = replication::causes(draft, miss);
             let mut draft = draft.clone();
-            draft.subject = Subject {
-                key: Some(miss.key.clone()),
-                member: Some(miss.expected_value.clone()),
-            };
+            draft.subject = Subject::value_of(miss.key, miss.expected_value);
             findings.extend([
                 service::detect_stale_read(&draft, miss),
                 service::detect_conflict(&draft, [miss.write, miss.missed_by]),

@@ -1,11 +1,13 @@
 //! Finds out why a node lacks an element of a set. The analysis traces the messages that carried the element.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use serde_json::Value as Json;
 
 use super::{Cause, Finding, Row};
+use crate::check::explanation::Link;
 use crate::explanation::anomaly::MissingElement;
 use crate::explanation::draft::Draft;
 use crate::explanation::records::{Records, SetRead, format_duration, to_history_time};
@@ -92,10 +94,10 @@ pub(super) fn find_cause<'a>(
         .never_resent(&spread, node)
         .or_else(|| absence.not_forwarded(&spread, node))
         .unwrap_or_else(|| {
-            absence
-                .with_path(&[])
-                .0
-                .blame(Cause::NeverSent, describe_undelivered(records.table, &[]))
+            let (mut draft, _) = absence.with_path(&[]);
+            let (add, _) = records.invocation_and_completion(missing.add);
+            draft.subject.link = Some(absence.link(None, add.time..=missing.read.time));
+            draft.blame(Cause::NeverSent, describe_undelivered(records.table, &[]))
         });
     Some(finding.with_claim(claim))
 }
@@ -114,6 +116,15 @@ impl<'a> Absence<'a, '_> {
     /// Returns a claim such as `n2 lost the value 8`, which is more specific than the anomaly's own.
     fn claim(&self, verb: &str) -> String {
         format!("{} {verb} the value {}", self.node, self.value)
+    }
+
+    /// Returns the link from a node, or from any, to the node that lacks the element.
+    fn link(&self, from: Option<&str>, period: RangeInclusive<Duration>) -> Link {
+        Link {
+            from: from.map(str::to_owned),
+            to: self.node.clone(),
+            period,
+        }
     }
 
     /// Returns the draft with the addition and the messages that carried the element, and the last of those events.
@@ -160,6 +171,7 @@ impl<'a> Absence<'a, '_> {
         {
             draft.add_fault(kill, Some([node; 2]));
             draft.close_spans(node, kill.from);
+            draft.subject.link = Some(self.link(None, kill.to..=read_at));
             let clause = format!(
                 "it was killed {} after it had received the value",
                 format_duration(kill.from - received_at)
@@ -169,12 +181,14 @@ impl<'a> Absence<'a, '_> {
                 .due_to_fault(kill)
                 .with_claim(self.claim("lost"));
         }
-        // The exchange then shows what the node received between its last read with the element and its first without.
         let first_miss = next_read.filter(|_| last_sighting.is_some());
         if let Some(miss) = first_miss {
             draft.add_operation(miss.read, Tone::Wrong);
         }
         draft.close_spans(node, first_miss.map_or(read_at, |it| it.read.time));
+        // Something that the node received after it certainly had the element may have replaced it.
+        let missed_at = next_read.map_or(read_at, |next| next.read.time);
+        draft.subject.link = Some(self.link(None, held_at..=missed_at));
         let clause = match path.last() {
             Some(&row) => format!(
                 "it had received the value from {} at {:.3} s",
@@ -199,15 +213,18 @@ impl<'a> Absence<'a, '_> {
         // Show only the first and the last attempt.
         add_messages(&mut draft, &attempts[..1], value);
         add_messages(&mut draft, &attempts[1.max(attempts.len() - 1)..], value);
+        let [sender, _] = table.ends(last);
+        let mut since = to_history_time(last.sent_us);
         if let Some(fault) = draft.add_fault_that_dropped(last)
             && let Some(repair) = fault.repair.filter(|_| fault.to < self.missing.read.time)
         {
-            let [sender, _] = table.ends(last);
+            since = fault.to;
             let text = format!("the fault ended, and no node sent {value} to {node} again.");
             let event = draft.add_event(fault.to, sender, text, Record::Fault(repair));
             let label = format!("does not send {value} again");
             draft.add_mark_at_event(event, Shape::Note, Tone::Wrong, &label, sender);
         }
+        draft.subject.link = Some(self.link(Some(sender), since..=self.missing.read.time));
         Some(
             draft
                 .blame(Cause::NeverResent, describe_undelivered(table, &attempts))
@@ -249,6 +266,8 @@ impl<'a> Absence<'a, '_> {
         draft.add_mark_at_event(event, Shape::Note, Tone::Wrong, &label, neighbor);
         mark_membership(&mut draft, event, node, Tone::Missing, value);
         draft.add_operation(holder.read, Tone::Established);
+        let since = draft.events[event].at;
+        draft.subject.link = Some(self.link(Some(neighbor), since..=self.missing.read.time));
         let clause = format!("{neighbor} had it, and did not pass it on to {node}");
         Some(draft.blame(Cause::NotForwarded, clause))
     }

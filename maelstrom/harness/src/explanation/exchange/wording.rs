@@ -1,162 +1,398 @@
-//! Turns an item of an exchange into its line.
+//! Turns the items of an exchange into lines, with the sender, the receiver and the type in columns.
 
-use super::{Activity, Item};
-use crate::explanation::Picture;
+use std::collections::BTreeSet;
+
+use super::activity::{Item, Moment};
+use super::scope::Scope;
+use crate::check::exchange::{ExchangeEvent, TEXT_WIDTH};
+use crate::explanation::phrases::describe_fault;
+use crate::explanation::quote::Fields;
 use crate::explanation::records::{Row, to_history_time};
-use crate::text::{cut_off, list_nodes};
-use crate::trace::MessageRow;
+use crate::explanation::{Picture, Record};
+use crate::net::Fate;
+use crate::text::{cut_off, list_nodes, shortened};
+use crate::trace::{EndpointRole, MessageRow};
 use crate::warning::format_seconds;
 
-/// The maximum number of characters that are quoted from a log line.
-const LOG_CHARS_MAX: usize = 160;
+/// The maximum number of characters that are quoted from a log line, which then takes two lines.
+const LOG_CHARS_MAX: usize = 150;
 
-/// A node on a busy machine may take this long to send a message to all its peers.
-const FAN_OUT_US: i64 = 50_000;
+/// A longer type pushes only its own fields to the right.
+const TYPE_WIDTH_MAX: usize = 14;
 
-impl<'a> Activity<'a> {
-    /// Returns the line of one of the `shown` items, without its time.
-    pub(super) fn describe(&self, item: Item, shown: &[Item]) -> String {
-        let (records, node) = (self.records, self.node(item));
-        let row = match item {
-            Item::Received(row) | Item::Sent(row) | Item::Replied(row) => row,
-            Item::Logged(index) => {
-                let text = cut_off(&self.log.lines[index].text, LOG_CHARS_MAX);
-                return format!("{node} logged: {text}");
+/// The fields keep this many columns even if the notes then continue on the next line.
+const FIELDS_WIDTH_MIN: usize = 24;
+
+impl Scope<'_> {
+    /// Returns the lines of `items` in the order of the record.
+    pub fn lines(&self, items: &BTreeSet<Item>) -> Vec<(Moment, ExchangeEvent)> {
+        let activity = self.activity;
+        let page = Page::new(self, items);
+        let mut lines = Vec::new();
+        for &item in items {
+            let sentence = match item {
+                Item::Message(row) => {
+                    lines.extend(page.message_lines(row));
+                    continue;
+                }
+                Item::Log(index) => {
+                    let line = &activity.log.lines[index];
+                    let text = cut_off(&line.text, LOG_CHARS_MAX);
+                    format!(
+                        "{:>width$} logged: {text}",
+                        line.node,
+                        width = page.sender_width
+                    )
+                }
+                Item::Event(index) => {
+                    let event = &activity.story[index];
+                    self.with_end_of_fault(&event.text, event.record)
+                }
+                Item::Fault(index) => {
+                    let fault = &activity.records.faults[index];
+                    self.with_end_of_fault(&describe_fault(fault), Record::Fault(fault.index))
+                }
+            };
+            lines.push(line_at(activity.start(item), sentence, None));
+        }
+        lines.sort_by_key(|(moment, _)| *moment);
+        lines
+    }
+
+    /// Returns the equal messages that went to nodes outside the subject.
+    pub fn copies_for_bystanders(&self, row: Row) -> Vec<Row> {
+        let mut copies = self.activity.copies_for_others(row);
+        copies.retain(|&copy| !self.nodes.contains(&self.activity.message(copy).dest));
+        copies
+    }
+
+    fn with_end_of_fault(&self, sentence: &str, record: Record) -> String {
+        let mut faults = self.activity.records.faults.iter();
+        match faults.find(|fault| record == Record::Fault(fault.index) && fault.repair.is_some()) {
+            Some(fault) if fault.name == "kill" => {
+                format!(
+                    "{sentence} The restart was at {}.",
+                    format_seconds(fault.to)
+                )
             }
+            Some(fault) => format!("{sentence} That ended at {}.", format_seconds(fault.to)),
+            None => sentence.to_owned(),
+        }
+    }
+}
+
+fn line_at(moment: Moment, text: String, message: Option<&MessageRow>) -> (Moment, ExchangeEvent) {
+    let event = ExchangeEvent {
+        at_us: moment.at_us,
+        text,
+        message: message.map(|message| message.id),
+        omitted: 0,
+    };
+    (moment, event)
+}
+
+fn format_time(at_us: i64) -> String {
+    format_seconds(to_history_time(at_us))
+}
+
+/// The place of a line or a reply.
+struct Mark {
+    moment: Moment,
+    /// The endpoint that acted. A fault has none.
+    endpoint: Option<usize>,
+    is_client_read: bool,
+}
+
+/// What the lines of one exchange have in common.
+struct Page<'a> {
+    scope: &'a Scope<'a>,
+    marks: Vec<Mark>,
+    sender_width: usize,
+    receiver_width: usize,
+    type_width: usize,
+}
+
+impl<'a> Page<'a> {
+    fn new(scope: &'a Scope<'a>, items: &BTreeSet<Item>) -> Page<'a> {
+        let activity = scope.activity;
+        let records = activity.records;
+        let mut page = Page {
+            scope,
+            marks: Vec::new(),
+            sender_width: 0,
+            receiver_width: 0,
+            type_width: 0,
         };
-        let (request, subject) = (self.message(row), &records.results.subject);
-        let (mut quotes, mut notes) = (Vec::new(), Vec::from_iter(self.name_in_cycle(row)));
-        if item != Item::Replied(row) {
-            quotes.push(subject.quote_request(records.table, request));
-            notes.extend(self.notes_on_request(item, row));
-        }
-        match records.answer(request) {
-            Some(reply) if item == Item::Replied(row) || !shown.contains(&Item::Replied(row)) => {
-                quotes.push(subject.quote_message(records.table, reply));
-                notes.extend(self.notes_on_reply(item, request, reply));
+        let mut requests = Vec::new();
+        for &item in items {
+            let endpoint = match item {
+                Item::Message(row) => {
+                    let request = activity.message(row);
+                    requests.push(row);
+                    page.widen_for(request);
+                    Some(request.dest)
+                }
+                Item::Log(index) => records.endpoint_index(&activity.log.lines[index].node),
+                Item::Event(_) | Item::Fault(_) => None,
+            };
+            let is_client_read = matches!(item, Item::Message(row) if activity.is_client_read(row));
+            for moment in [activity.start(item), activity.end(item)] {
+                page.marks.push(Mark {
+                    moment,
+                    endpoint,
+                    is_client_read,
+                });
             }
-            None if self.is_unanswered(request) => quotes.push("no reply".to_owned()),
-            _ => {}
         }
-        let mut text = format!(
-            "{node} {}: {}",
-            self.action(item, request),
-            quotes.join(" → ")
-        );
-        if !notes.is_empty() {
-            text += &format!(" ({})", notes.join("; "));
+        // A reply that gets its own line widens the columns, and may so push another one off its request's line.
+        for _ in 0..2 {
+            for &row in &requests {
+                if let Some(reply) = activity.reply(row)
+                    && page.line_with_reply(row, reply).is_none()
+                {
+                    page.widen_for(reply);
+                }
+            }
         }
-        text
+        page
     }
 
-    fn action(&self, item: Item, request: &MessageRow) -> String {
-        let records = self.records;
-        let [sender, receiver] = records.table.ends(request);
-        let is_served = self.is_service_call(item) && request.answer.is_some();
-        match (item, records.kind(request)) {
-            (Item::Replied(_), _) => format!("replied to {sender}"),
-            (Item::Received(_), _) if request.received_us.is_none() => {
-                format!("did not receive from {sender}")
-            }
-            (Item::Received(_), _) => format!("received from {}", records.sender(request)),
-            _ if !is_served => format!("sent to {receiver}"),
-            (_, "read") => format!("read from {receiver}"),
-            (_, "write" | "cas") if !records.is_refused(request) => format!("wrote to {receiver}"),
-            _ => format!("called {receiver}"),
-        }
+    fn widen_for(&mut self, message: &MessageRow) {
+        let records = self.scope.activity.records;
+        let [sender, receiver] = records.table.ends(message);
+        let type_width = records.kind(message).len().min(TYPE_WIDTH_MAX);
+        self.sender_width = self.sender_width.max(sender.len());
+        self.receiver_width = self.receiver_width.max(receiver.len());
+        self.type_width = self.type_width.max(type_width);
     }
 
-    /// Returns the name by which the headline of a cycle calls this request, such as `T1`.
-    fn name_in_cycle(&self, row: Row) -> Option<String> {
-        let story = self.records.results.diagnosis()?;
-        let Picture::Cycle(transactions) = &story.picture else {
+    /// Returns the line of a message, and that of its reply if it needs one.
+    fn message_lines(&self, row: Row) -> Vec<(Moment, ExchangeEvent)> {
+        let activity = self.scope.activity;
+        let request = activity.message(row);
+        let start = activity.start(Item::Message(row));
+        let Some(reply) = activity.reply(row) else {
+            // The record lacks a late reply to a client that has closed.
+            let outcome = if !activity.is_unanswered(row) {
+                ""
+            } else if activity.is_from_client(row) {
+                " ← no reply in time"
+            } else {
+                " ← no reply"
+            };
+            let text = self.line(request, outcome, &self.notes_on_request(row));
+            return vec![line_at(start, text, Some(request))];
+        };
+        if let Some(text) = self.line_with_reply(row, reply) {
+            return vec![line_at(start, text, Some(request))];
+        }
+        let request_text = self.line(request, "", &self.notes_on_request(row));
+        let reply_text = self.line(reply, "", &self.notes_on_reply(row, reply, ""));
+        vec![
+            line_at(start, request_text, Some(request)),
+            line_at(Moment::of_sending(reply), reply_text, Some(reply)),
+        ]
+    }
+
+    fn columns(&self, message: &MessageRow) -> String {
+        let records = self.scope.activity.records;
+        let [sender, receiver] = records.table.ends(message);
+        let Page {
+            sender_width,
+            receiver_width,
+            type_width,
+            ..
+        } = *self;
+        let kind = records.kind(message);
+        format!("{sender:>sender_width$} → {receiver:<receiver_width$}  {kind:<type_width$}")
+    }
+
+    fn fields(&self, message: &MessageRow) -> Fields<'a> {
+        Fields::of(
+            &self.scope.subject,
+            self.scope.activity.records.table,
+            message,
+        )
+    }
+
+    /// Returns the line of one message, with as much of its fields as fits.
+    fn line(&self, message: &MessageRow, outcome: &str, notes: &[String]) -> String {
+        let columns = self.columns(message);
+        let ending = format!("{outcome}{}", parenthesized(notes));
+        let room = TEXT_WIDTH.saturating_sub(width(&columns) + width(&ending));
+        let mut fields = self.fields(message).fitted(room);
+        // Only a message that the headline cites may continue on the next line.
+        let row = self.scope.activity.records.row_of(message);
+        let request = self.scope.activity.request_of(row).unwrap_or(row);
+        if !self.scope.anchors.contains(&Item::Message(request)) {
+            fields = shortened(&fields, room.max(FIELDS_WIDTH_MIN));
+        }
+        format!("{columns}{fields}{ending}").trim_end().to_owned()
+    }
+
+    /// Returns one line for a request and its reply, unless that would be too long, hide a time that the headline names, or
+    /// put the reply before something that came first.
+    fn line_with_reply(&self, row: Row, reply: &MessageRow) -> Option<String> {
+        let activity = self.scope.activity;
+        let request = activity.message(row);
+        let start = activity.start(Item::Message(row));
+        let end = Moment::of_sending(reply);
+        // The order of two reads changes nothing.
+        let is_read = activity.is_client_read(row);
+        let is_interrupted = self.marks.iter().any(|mark| {
+            start < mark.moment && mark.moment < end && !(is_read && mark.is_client_read)
+        });
+        // A node's bare acknowledgement is not worth a line, so a note has its time.
+        let is_bare = activity.records.table.data(reply).is_empty();
+        let needs_own_place = is_interrupted && (!is_bare || activity.is_from_client(row));
+        if needs_own_place || reply.src != request.dest || self.is_named(end.at_us, start) {
             return None;
-        };
-        let index = (story.events.iter().take(transactions.len()))
-            .position(|it| self.records.message_row(it.record) == Some(row))?;
-        Some(format!("T{}", index + 1))
+        }
+        let mut notes = self.notes_on_request(row);
+        if is_interrupted && format_time(end.at_us) != format_time(start.at_us) {
+            notes.push(format!("replied at {}", format_time(end.at_us)));
+        }
+        notes.extend(self.notes_on_reply(row, reply, "reply "));
+        let kind = activity.records.kind(reply);
+        if is_bare {
+            return Some(self.line(request, &format!(" ← {kind}"), &notes));
+        }
+        let columns = self.columns(request);
+        let notes = parenthesized(&notes);
+        let reply_fields = self.fields(reply);
+        let request_fields = self.fields(request).without_those_in(&reply_fields);
+        request_fields
+            .renderings()
+            .zip(reply_fields.renderings())
+            .map(|(request, reply)| format!("{columns}{request} ← {kind}{reply}{notes}"))
+            .find(|line| width(line) <= TEXT_WIDTH)
     }
 
-    fn notes_on_request(&self, item: Item, row: Row) -> Vec<String> {
-        let (table, request) = (self.records.table, self.message(row));
-        let mut notes = Vec::new();
-        if !self.records.is_from_client(request) {
-            notes.extend(self.other_time(item, "sent", request.sent_us));
+    /// Returns whether the headline has a time that a line at `line` does not show.
+    fn is_named(&self, at_us: i64, line: Moment) -> bool {
+        let time = format_time(at_us);
+        time != format_time(line.at_us) && self.scope.named_times.contains(&time)
+    }
+
+    /// Returns whether the exchange shows something that `node` did while a message was on its way.
+    fn has_acted_during(&self, node: usize, message: &MessageRow) -> bool {
+        let Some(arrival) = Moment::of_arrival(message) else {
+            return false;
+        };
+        format_time(message.sent_us) != format_time(arrival.at_us)
+            && self.marks.iter().any(|mark| {
+                mark.endpoint == Some(node)
+                    && (Moment::of_sending(message)..arrival).contains(&mark.moment)
+            })
+    }
+
+    fn notes_on_request(&self, row: Row) -> Vec<String> {
+        let activity = self.scope.activity;
+        let records = activity.records;
+        let request = activity.message(row);
+        let start = activity.start(Item::Message(row));
+        let mut notes = Vec::from_iter(self.name_in_headline(row));
+        if records.is_from_new_client(request) {
+            notes.push("a new client".to_owned());
         }
-        match request.received_us {
-            Some(_) if self.is_service_call(item) => {}
-            Some(at_us) => notes.extend(self.other_time(item, "arrived", at_us)),
-            None if request.fate.is_some() => notes.push(table.fate(request)),
-            None => {}
+        let invocation = request
+            .operation
+            .and_then(|index| records.history.get(index));
+        let invoked_us = invocation.map(|invocation| invocation.time.as_micros() as i64);
+        if self.is_named(request.sent_us, start) || self.has_acted_during(request.src, request) {
+            notes.push(format!("sent at {}", format_time(request.sent_us)));
+        } else if let Some(at_us) = invoked_us.filter(|&at_us| self.is_named(at_us, start)) {
+            notes.push(format!("began at {}", format_time(at_us)));
         }
+        notes.extend(self.fate(request));
         if request.is_duplicated {
-            notes.push("the network duplicated it".to_owned());
+            notes.push("duplicated".to_owned());
         }
-        let mut others = Vec::from_iter(
-            self.copies_for_others(row)
-                .map(|it| &table.endpoints[it.dest]),
-        );
-        others.sort();
-        others.dedup();
-        if item == Item::Sent(row) && !others.is_empty() {
-            notes.push(format!("also sent to {}", list_nodes(others)));
+        if activity.reply(row).is_none() {
+            notes.extend(self.named_completion(row, start));
+        }
+        let bystanders: BTreeSet<&String> = self
+            .scope
+            .copies_for_bystanders(row)
+            .into_iter()
+            .map(|copy| &records.table.endpoints[activity.message(copy).dest])
+            .collect();
+        if !bystanders.is_empty() {
+            notes.push(format!("also sent to {}", list_nodes(bystanders)));
         }
         notes
     }
 
-    fn notes_on_reply(&self, item: Item, request: &MessageRow, reply: &MessageRow) -> Vec<String> {
-        let (records, table) = (self.records, self.records.table);
-        let mut notes = Vec::new();
-        if reply.src != request.dest && !matches!(item, Item::Replied(_)) {
-            notes.push(format!("{} replied", table.ends(reply)[0]));
-        }
-        if records.is_from_client(request) {
-            notes.extend(self.other_time(item, "replied", reply.sent_us));
-            if reply.received_us.is_some() && records.timely_answer(request).is_none() {
+    /// On the request's line, `prefix` says that a note is about the reply.
+    fn notes_on_reply(&self, row: Row, reply: &MessageRow, prefix: &str) -> Vec<String> {
+        let activity = self.scope.activity;
+        let request = activity.message(row);
+        let sending = Moment::of_sending(reply);
+        let mut notes = Vec::from_iter(self.fate(reply));
+        if activity.role(reply.dest) == EndpointRole::Client {
+            if reply.received_us.is_some() && activity.records.timely_answer(request).is_none() {
                 notes.push("after the client's timeout".to_owned());
             }
-        } else if let Some(at_us) = reply.received_us {
-            notes.extend(self.other_time(item, "reply arrived", at_us));
-        } else if reply.fate.is_some() {
-            notes.push(format!("the reply did not arrive: {}", table.fate(reply)));
+        } else if let Some(at_us) = reply.received_us
+            && (self.is_named(at_us, sending) || self.has_acted_during(reply.dest, reply))
+        {
+            notes.push(format!("arrived at {}", format_time(at_us)));
         }
         notes
+            .into_iter()
+            .map(|note| format!("{prefix}{note}"))
+            .chain(self.named_completion(row, sending))
+            .collect()
     }
 
-    /// States another time of an item, unless it is within a millisecond of its line's.
-    fn other_time(&self, item: Item, what_happened: &str, at_us: i64) -> Option<String> {
-        (at_us >= 0 && at_us.abs_diff(self.moment(item).0) >= 1000).then(|| {
-            format!(
-                "{what_happened} at {}",
-                format_seconds(to_history_time(at_us))
-            )
-        })
+    /// States when a client's operation ended, if the headline has that time. A client sees a reply after it was sent.
+    fn named_completion(&self, row: Row, line: Moment) -> Option<String> {
+        let activity = self.scope.activity;
+        let history = activity.records.history;
+        let completion = history.completion(history.get(activity.message(row).operation?)?)?;
+        self.is_named(completion.time.as_micros() as i64, line)
+            .then(|| format!("ended at {}", format_seconds(completion.time)))
     }
 
-    /// Returns whether a request with a `msg_id` arrived, and a complete record has no reply to it.
-    pub(super) fn is_unanswered(&self, request: &MessageRow) -> bool {
-        let (records, table) = (self.records, self.records.table);
-        // A retry may reuse its `msg_id`, so one reply answers every copy.
-        let id = |it: &MessageRow| (it.src, it.dest, it.msg_id);
-        request.answer.is_none()
-            && request.msg_id.is_some()
-            && records.is_to_node(request)
-            && !crate::net::is_reply(table.body(request))
-            && !table.is_truncated()
-            && records.is_overdue(request)
-            && !(table.rows[records.row_of(request)..].iter())
-                .any(|it| id(it) == id(request) && it.answer.is_some())
+    /// Returns the name by which the headline calls a request, such as `operation 45` or `T1`.
+    fn name_in_headline(&self, row: Row) -> Option<String> {
+        let activity = self.scope.activity;
+        let records = activity.records;
+        let is_request = |record: Record| records.message_row(record) == Some(row);
+        if let Some(Picture::Cycle(transactions)) =
+            records.results.diagnosis().map(|story| &story.picture)
+        {
+            let mut events = activity.story.iter().take(transactions.len());
+            return Some(format!(
+                "T{}",
+                events.position(|event| is_request(event.record))? + 1
+            ));
+        }
+        let mut operations = self.scope.named_operations.iter();
+        let index = operations.find(|&&index| is_request(Record::Operation(index)))?;
+        Some(format!("operation {index}"))
     }
 
-    /// Returns the equal messages that a node sent to other nodes at about the same time.
-    pub(super) fn copies_for_others(&self, row: Row) -> impl Iterator<Item = &'a MessageRow> {
-        let (table, message) = (self.records.table, self.message(row));
-        let start = (table.rows).partition_point(|it| it.sent_us < message.sent_us - FAN_OUT_US);
-        table.rows[start..]
-            .iter()
-            .take_while(move |it| it.sent_us <= message.sent_us + FAN_OUT_US)
-            .filter(move |it| (it.src, it.kind) == (message.src, message.kind))
-            .filter(move |it| it.dest != message.dest && table.is_between_servers(it))
-            .filter(move |it| !table.is_body_truncated(it) && table.data(it) == table.data(message))
+    /// Says what became of a message that was dropped.
+    fn fate(&self, message: &MessageRow) -> Option<String> {
+        let [_, receiver] = self.scope.activity.records.table.ends(message);
+        match message.fate? {
+            Fate::Partitioned => Some("dropped by a partition".to_owned()),
+            Fate::Lost => Some("lost by the network".to_owned()),
+            Fate::ReceiverDown => Some(format!("dropped: {receiver} was down")),
+            Fate::Received | Fate::Duplicated => None,
+        }
     }
+}
+
+fn parenthesized(notes: &[String]) -> String {
+    if notes.is_empty() {
+        String::new()
+    } else {
+        format!("  ({})", notes.join("; "))
+    }
+}
+
+fn width(text: &str) -> usize {
+    text.chars().count()
 }

@@ -9,7 +9,7 @@ use crate::edn::Value;
 use crate::explanation::access::KEY_DOES_NOT_EXIST;
 use crate::explanation::loss::{Loss, Lost};
 use crate::explanation::records::Row;
-use crate::explanation::{Spread, Tone, crash};
+use crate::explanation::{Tone, crash};
 use crate::history::{Kind, Process};
 use crate::values::{ValueKind, entry};
 use crate::workload::read_back::describe_missing;
@@ -157,10 +157,13 @@ fn compare_arrivals<'a>(
     if let Some(clause) = dropped {
         return Some(draft.blame(Cause::NeverResent, clause));
     }
-    let arrival = |spread: &Option<Spread<'_>>, node| spread.as_ref()?.received.get(&node).copied();
-    let kept_last = |own: usize| {
-        Some(arrival(&spreads[own], nodes[own])? > arrival(&spreads[1 - own], nodes[own])?)
+    // Two messages may arrive in one microsecond, so the order of the record decides.
+    let arrival = |write: usize, node: usize| {
+        let receipt = spreads[write].as_ref()?.received.get(&node)?;
+        let row = receipt.row.or_else(|| key.write_of(values[write]))?;
+        Some(table.rows[row].received_order)
     };
+    let kept_last = |own: usize| Some(arrival(own, nodes[own])? > arrival(1 - own, nodes[own])?);
     let which = match [kept_last(0)?, kept_last(1)?] {
         [true, true] => "last",
         [false, false] => "first",

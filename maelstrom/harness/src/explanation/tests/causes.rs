@@ -135,10 +135,7 @@ fn lost_element_is_blamed_on_an_overwrite() {
 
 #[test]
 fn quote_keeps_the_part_about_the_key() {
-    let subject = phrases::Subject {
-        key: Some(27.into()),
-        member: Some(3.into()),
-    };
+    let subject = phrases::Subject::value_of(&27.into(), &3.into());
     let mut lists = Json::from_iter((10..40).map(|key| (key.to_string(), Vec::from_iter(1..=30))));
     assert!(subject.quote(&lists).starts_with(r#"{…,"27":[1,2,3,4,"#));
     lists.as_object_mut().unwrap().remove("27");

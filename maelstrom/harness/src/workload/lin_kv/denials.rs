@@ -37,11 +37,12 @@ impl Audit for Denials {
             };
             if let Some((answer, write)) = register.denial(invocation, entry, first_effect) {
                 let first = format!(
-                    "{} {answer}, although the write of value {} to key {} had been acknowledged at {}",
+                    "{} {answer}, although the write of value {} to key {} had been acknowledged at {} (operation {})",
                     run.cite(entry),
                     json_excerpt(write.value),
                     json_excerpt(first_effect.key),
-                    format_seconds(write.completion.time)
+                    format_seconds(write.completion.time),
+                    write.completion.index
                 );
                 warnings.push(Warning::of_cluster(WarningKind::DeniedWrite, 1, first));
             }

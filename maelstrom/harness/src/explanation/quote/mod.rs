@@ -1,5 +1,7 @@
 //! Quotes JSON in a sentence. Of a long list or map, a quote keeps the items that the explanation is about.
 
+mod fields;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -10,6 +12,7 @@ use super::layout::entries;
 use super::phrases::Subject;
 use crate::edn::Value;
 use crate::trace::{MessageRow, MessageTable, scalars};
+pub(super) use fields::Fields;
 
 /// The length in bytes above which a value is abridged. A message with two such values still fits on two lines.
 const VALUE_LEN_MAX: usize = 60;
@@ -17,8 +20,8 @@ const VALUE_LEN_MAX: usize = 60;
 /// A transaction or a record with this many parts keeps them all. By default, no transaction has more steps.
 const PARTS_MAX: usize = 4;
 
-/// A string may be the text of an error, so it gets more room.
-const STRING_CHARS_MAX: usize = 120;
+/// Below this length, even a transaction keeps only the steps about the subject.
+const STEPS_LEN_MIN: usize = 20;
 
 impl Subject {
     /// Returns a message's body with its type first, and without its IDs.
@@ -49,19 +52,28 @@ impl Subject {
 
     /// Returns a value as JSON, with `…` in place of the parts that do not fit.
     pub fn quote(&self, value: &Json) -> String {
+        self.quote_within(value, VALUE_LEN_MAX)
+    }
+
+    /// Like `quote`, but abridges the lists and maps that are longer than `len_max` bytes.
+    fn quote_within(&self, value: &Json, len_max: usize) -> String {
         let text = value.to_string();
         match value {
-            _ if text.len() <= VALUE_LEN_MAX => text,
+            _ if text.len() <= len_max => text,
             // Any step of a transaction may be the one in question.
-            Json::Array(steps) if steps.len() <= PARTS_MAX && steps[0][0].is_string() => {
-                format!(
-                    "[{}]",
-                    Vec::from_iter(steps.iter().map(|it| self.quote(it))).join(",")
-                )
+            Json::Array(steps)
+                if steps.len() <= PARTS_MAX
+                    && (value[0][0].is_string() && len_max >= STEPS_LEN_MIN || is_step(value)) =>
+            {
+                let steps: Vec<String> = steps
+                    .iter()
+                    .map(|step| self.quote_within(step, len_max))
+                    .collect();
+                format!("[{}]", steps.join(","))
             }
             Json::Array(items) => {
                 let items = items.iter().map(|item| (None, item));
-                format!("[{}]", self.quote_items(&Vec::from_iter(items)))
+                format!("[{}]", self.quote_items(&Vec::from_iter(items), len_max))
             }
             // So may any field of a small record, such as a write with its key, value and timestamp.
             Json::Object(fields)
@@ -70,20 +82,21 @@ impl Subject {
             {
                 let fields = fields
                     .iter()
-                    .map(|(name, it)| format!("{name:?}:{}", self.quote(it)));
+                    .map(|(name, field)| format!("{name:?}:{}", self.quote_within(field, len_max)));
                 format!("{{{}}}", Vec::from_iter(fields).join(","))
             }
             Json::Object(fields) => {
                 let items = fields.iter().map(|(name, item)| (Some(&**name), item));
-                format!("{{{}}}", self.quote_items(&Vec::from_iter(items)))
+                format!("{{{}}}", self.quote_items(&Vec::from_iter(items), len_max))
             }
-            _ => self.quote_string(&text),
+            // A string may be the text of an error, so it gets more room.
+            _ => self.quote_string(&text, 2 * len_max),
         }
     }
 
     /// Quotes the most relevant items and their neighbors. If no item is relevant, quotes those around the place where
     /// the key would be in a map or the member in a list, or else the end.
-    fn quote_items(&self, items: &[(Option<&str>, &Json)]) -> String {
+    fn quote_items(&self, items: &[(Option<&str>, &Json)], len_max: usize) -> String {
         let relevance = Vec::from_iter(items.iter().map(|&(name, it)| self.relevance(name, it)));
         let mut order = Vec::from_iter(0..items.len());
         let key = self.key_text();
@@ -103,11 +116,13 @@ impl Subject {
         let (mut shown, mut len) = (BTreeMap::new(), 0);
         for index in order {
             let text = match items[index] {
-                (Some(name), item) => format!("{name:?}:{}", self.quote(item)),
-                (None, item) => self.quote(item),
+                (Some(name), item) => format!("{name:?}:{}", self.quote_within(item, len_max)),
+                (None, item) => self.quote_within(item, len_max),
             };
             len += text.len() + 1;
-            if len > VALUE_LEN_MAX && !shown.is_empty() {
+            // A transaction may have several steps on the keys in question.
+            let is_needed = relevance[index][0] && is_step(items[index].1);
+            if len > len_max && !shown.is_empty() && !is_needed {
                 break;
             }
             shown.insert(index, text);
@@ -118,11 +133,17 @@ impl Subject {
         texts.join(",")
     }
 
+    /// Returns whether a value has one of the subject's keys, or its member.
+    fn is_in(&self, value: &Json) -> bool {
+        self.relevance(None, value) != [false; 2]
+    }
+
     /// Returns whether an item concerns the subject's key, and whether it holds the subject's member.
     fn relevance(&self, name: Option<&str>, item: &Json) -> [bool; 2] {
-        let has_key = self.key_text().is_some_and(|key| {
-            let is_step = item[0].is_string() && key_text(&item[1]) == key;
-            name == Some(&key) || *item == *key || is_step || !entries(item, &key).is_empty()
+        let has_key = self.keys().iter().any(|key| {
+            let key = key_text(&key.to_plain_json());
+            let is_its_step = item[0].is_string() && key_text(&item[1]) == key;
+            name == Some(&key) || *item == *key || is_its_step || !entries(item, &key).is_empty()
         });
         // Another key's entry may hold an equal value.
         let is_entry = self.key.is_some() && name.is_some_and(|name| name.parse::<i64>().is_ok());
@@ -135,12 +156,12 @@ impl Subject {
     }
 
     /// Quotes both ends of a string. If the string is a map in JSON, the second part begins at the subject's key.
-    fn quote_string(&self, text: &str) -> String {
+    fn quote_string(&self, text: &str, chars_max: usize) -> String {
         let chars = Vec::from_iter(text.chars());
-        if chars.len() <= STRING_CHARS_MAX {
+        if chars.len() <= chars_max {
             return text.to_owned();
         }
-        let half = STRING_CHARS_MAX / 2;
+        let half = chars_max / 2;
         let entry = (self.key_text()).and_then(|key| text.find(&format!("\\\"{key}\\\":")));
         let start = entry
             .map_or(chars.len(), |at| text[..at].chars().count())
@@ -157,4 +178,12 @@ impl Subject {
     fn key_text(&self) -> Option<String> {
         Some(key_text(&self.key.as_ref()?.to_plain_json()))
     }
+}
+
+/// Returns whether a value looks like a step of a transaction, such as `["r", 7, [1, 2]]`.
+fn is_step(value: &Json) -> bool {
+    matches!(
+        value.as_array().map(Vec::as_slice),
+        Some([Json::String(_), _, _])
+    )
 }

@@ -1,0 +1,412 @@
+//! Derives what an exchange is about: the items that the headline cites, their keys and nodes, and their period.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use serde_json::{Value as Json, json};
+
+use super::activity::{Activity, Item, Moment};
+use crate::check::references::{Part, parts};
+use crate::edn::Value;
+use crate::explanation::onset::{Service, warning_with_operation};
+use crate::explanation::phrases::Subject;
+use crate::explanation::records::{Row, to_history_time};
+use crate::explanation::{EVENTS_MAX, Explanation, Record};
+use crate::text::{list, list_nodes};
+use crate::trace::EndpointRole;
+use crate::warning::{Warning, format_seconds};
+use crate::workload::normalize;
+
+/// What went wrong.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Topic {
+    /// One value, of a set or of a key.
+    Value,
+    /// The values of some keys.
+    Keys,
+    /// The whole state of the nodes, such as a counter.
+    State,
+    /// This request of a client, which was not served.
+    Request(Row),
+}
+
+/// The subject of an exchange, with its place in the record.
+pub(super) struct Scope<'a> {
+    pub activity: &'a Activity<'a>,
+    pub subject: Subject,
+    pub topic: Topic,
+    /// The items that always appear.
+    pub anchors: BTreeSet<Item>,
+    /// The clients' requests among them, in order.
+    pub requests: Vec<Row>,
+    pub nodes: BTreeSet<usize>,
+    /// The time from when the subject was last right until it was wrong.
+    pub period: RangeInclusive<Moment>,
+    /// The times that the headline states or compares, as they are written there.
+    pub named_times: BTreeSet<String>,
+    /// The history indices by which the headline names operations.
+    pub named_operations: Vec<usize>,
+}
+
+impl<'a> Scope<'a> {
+    /// Returns `None` if the failure cites no message.
+    pub fn of(activity: &'a Activity<'a>, warnings: &[Warning]) -> Option<Scope<'a>> {
+        let records = activity.records;
+        let headline = headline(activity, warnings);
+        let named_operations = operations_in(&headline);
+        let mut anchors = cited_items(activity, warnings, &named_operations);
+        anchors.extend(
+            unanswered_requests_in_breach(activity)
+                .into_iter()
+                .map(Item::Message),
+        );
+        let mut requests = client_requests(activity, &anchors);
+
+        let mut subject = records.results.subject.clone();
+        if subject.key.is_none() && subject.member.is_none() {
+            let mut keys = shared_keys(activity, &requests).into_iter();
+            subject.key = keys.next();
+            subject.other_keys = keys.collect();
+            if named_operations.len() > 1 && subject.other_keys.is_empty() {
+                subject.member = written_value(activity, &requests, &subject);
+            }
+        }
+        let topic = match requests.last() {
+            _ if subject.member.is_some() => Topic::Value,
+            Some(&row) if records.service(activity.message(row)) >= Service::Refused => {
+                Topic::Request(row)
+            }
+            _ if subject.key.is_some() => Topic::Keys,
+            _ => Topic::State,
+        };
+        let messages = |anchors: &BTreeSet<Item>| -> Vec<Item> {
+            let items = anchors.iter().copied();
+            items
+                .filter(|item| matches!(item, Item::Message(_)))
+                .collect()
+        };
+        if let [request] = requests[..]
+            && messages(&anchors).first() == Some(&Item::Message(request))
+            && let Some(earlier) = last_right(activity, request, topic, &subject)
+        {
+            anchors.insert(Item::Message(earlier));
+            requests.insert(0, earlier);
+        }
+
+        let messages = messages(&anchors);
+        let from = messages.iter().map(|&item| activity.start(item)).min()?;
+        let to = messages.iter().map(|&item| activity.end(item)).max()?;
+        let sentences = activity.story.iter().map(|event| &event.text);
+        let mut scope = Scope {
+            activity,
+            nodes: nodes(activity, &anchors, &subject),
+            subject,
+            topic,
+            anchors,
+            requests,
+            period: from..=to,
+            named_times: sentences
+                .chain([&headline])
+                .flat_map(|text| times_in(text))
+                .collect(),
+            named_operations,
+        };
+        scope.add_faults();
+        Some(scope)
+    }
+
+    /// Adds the faults that hit the nodes and that the story does not have. A request may fail because of any node.
+    fn add_faults(&mut self) {
+        let activity = self.activity;
+        let records = activity.records;
+        let nodes = match self.topic {
+            Topic::Request(_) => records.results.settings().nodes.clone(),
+            _ => self.node_names(),
+        };
+        let mut places = Vec::new();
+        for &item in &self.anchors {
+            let Item::Message(row) = item else { continue };
+            let end = if activity.is_from_client(row) {
+                activity.closing(row)
+            } else {
+                activity.end(item)
+            };
+            for moment in [activity.start(item), end] {
+                places.extend(
+                    nodes
+                        .iter()
+                        .map(|node| (node.as_str(), to_history_time(moment.at_us))),
+                );
+            }
+        }
+        let hits = records.faults_that_hit(&places);
+        for (index, fault) in records.faults.iter().enumerate() {
+            if hits.iter().any(|hit| hit.index == fault.index) && !self.cites_fault(fault.index) {
+                self.anchors.insert(Item::Fault(index));
+            }
+        }
+    }
+
+    /// Returns whether the story has the nemesis's entry with this history index.
+    pub fn cites_fault(&self, index: usize) -> bool {
+        let mut events = self.activity.story.iter();
+        events.any(|event| event.record == Record::Fault(index))
+    }
+
+    /// Returns the names of the nodes, in display order.
+    pub fn node_names(&self) -> Vec<String> {
+        let table = self.activity.records.table;
+        table
+            .order()
+            .into_iter()
+            .filter(|endpoint| self.nodes.contains(endpoint))
+            .map(|node| table.endpoints[node].clone())
+            .collect()
+    }
+
+    /// Returns the line above the exchange.
+    pub fn heading(&self) -> String {
+        let keys: Vec<String> = self.subject.keys().iter().map(Value::to_prose).collect();
+        let keys = match keys.len() {
+            0 => None,
+            1 => Some(format!("key {}", list(keys))),
+            _ => Some(format!("keys {}", list(keys))),
+        };
+        let topic = match (self.topic, &self.subject.member, keys) {
+            (Topic::Request(_), _, _) | (_, None, None) => String::new(),
+            (_, Some(value), None) => format!(" about value {}", value.to_prose()),
+            (_, _, Some(keys)) => format!(" about {keys}"),
+        };
+        let nodes = list_nodes(&self.node_names());
+        format!("The exchange{topic} on {nodes} (← is the reply):")
+    }
+
+    /// Returns the entry `subject` of `results.json`.
+    pub fn to_json(&self) -> Json {
+        let keys: Vec<Json> = self
+            .subject
+            .keys()
+            .iter()
+            .map(Value::to_plain_json)
+            .collect();
+        let link = self.subject.link.as_ref();
+        json!({
+            "keys": keys,
+            "value": self.subject.member.as_ref().map(Value::to_plain_json),
+            "nodes": self.node_names(),
+            "link": link.map(|link| json!({ "from": link.from, "to": link.to })),
+            "from-ms": self.period.start().at_us as f64 / 1e3,
+            "to-ms": self.period.end().at_us as f64 / 1e3,
+        })
+    }
+}
+
+/// Returns the sentences below which the exchange appears.
+fn headline(activity: &Activity<'_>, warnings: &[Warning]) -> String {
+    let results = activity.records.results;
+    let breach = results.breach().map(|breach| breach.headline.clone());
+    let diagnosis = results.diagnosis().map(Explanation::headline);
+    let sentences: Vec<String> = breach.into_iter().chain(diagnosis).collect();
+    if !sentences.is_empty() {
+        return sentences.join(" ");
+    }
+    match warning_with_operation(warnings) {
+        Some(warning) => warning.first.clone(),
+        None => {
+            let reason = results.main_reason().unwrap_or_default();
+            reason.lines().next().unwrap_or_default().to_owned()
+        }
+    }
+}
+
+/// Returns the unanswered requests that a breach, such as a deadlock, names by their node and time.
+fn unanswered_requests_in_breach(activity: &Activity<'_>) -> Vec<Row> {
+    let records = activity.records;
+    let Some(breach) = records.results.breach() else {
+        return Vec::new();
+    };
+    let words = parts(&breach.headline);
+    let find_request = |time: &String| {
+        (0..records.table.rows.len()).find(|&row| {
+            let request = activity.message(row);
+            let invocation = request
+                .operation
+                .and_then(|index| records.history.get(index));
+            let times = [
+                request.received_us.map(to_history_time),
+                invocation.map(|entry| entry.time),
+            ];
+            request.answer.is_none()
+                && request.msg_id.is_some()
+                && words.contains(&Part::Word(records.table.ends(request)[1]))
+                && times
+                    .into_iter()
+                    .flatten()
+                    .any(|at| format_seconds(at) == *time)
+        })
+    };
+    times_in(&breach.headline)
+        .iter()
+        .filter_map(find_request)
+        .collect()
+}
+
+fn operations_in(text: &str) -> Vec<usize> {
+    parts(text)
+        .into_iter()
+        .filter_map(|part| match part {
+            Part::Operation(index) => index.parse().ok(),
+            _ => None,
+        })
+        .take(EVENTS_MAX)
+        .collect()
+}
+
+fn times_in(text: &str) -> Vec<String> {
+    parts(text)
+        .into_iter()
+        .filter_map(|part| match part {
+            Part::Time(seconds) => Some(format!("{seconds} s")),
+            _ => None,
+        })
+        .collect()
+}
+
+/// Returns the events of the story and the operations that the headline names, or else the run's failing request.
+fn cited_items(
+    activity: &Activity<'_>,
+    warnings: &[Warning],
+    operations: &[usize],
+) -> BTreeSet<Item> {
+    let records = activity.records;
+    let mut items = BTreeSet::new();
+    let mut rows: Vec<Row> = operations
+        .iter()
+        .filter_map(|&index| records.message_row(Record::Operation(index)))
+        .collect();
+    // The line of a fault says when it ended.
+    let is_repair_of_cited_fault = |record: Record| {
+        records.faults.iter().any(|fault| {
+            let mut events = activity.story.iter();
+            fault.repair.map(Record::Fault) == Some(record)
+                && events.any(|event| event.record == Record::Fault(fault.index))
+        })
+    };
+    for (index, event) in activity.story.iter().enumerate() {
+        if let Some(row) = records.message_row(event.record) {
+            rows.push(row);
+        } else if !is_repair_of_cited_fault(event.record) {
+            items.insert(Item::Event(index));
+        }
+    }
+    if activity.story.is_empty() {
+        rows.extend(records.failing_request(warnings));
+    }
+    for row in rows {
+        items.insert(Item::Message(activity.request_of(row).unwrap_or(row)));
+    }
+    items
+}
+
+fn client_requests(activity: &Activity<'_>, items: &BTreeSet<Item>) -> Vec<Row> {
+    items
+        .iter()
+        .filter_map(|&item| match item {
+            Item::Message(row) if activity.is_from_client(row) => Some(row),
+            _ => None,
+        })
+        .collect()
+}
+
+/// Returns the keys that several requests have, or all keys of a single request.
+fn shared_keys(activity: &Activity<'_>, requests: &[Row]) -> BTreeSet<Value> {
+    let mut seen = BTreeSet::new();
+    requests
+        .iter()
+        .flat_map(|&row| activity.keys_of(row))
+        .filter(|key| !seen.insert(key.clone()) || requests.len() == 1)
+        .collect()
+}
+
+/// Returns the value that the requests wrote to the subject's key, if they wrote only one.
+fn written_value(activity: &Activity<'_>, requests: &[Row], subject: &Subject) -> Option<Value> {
+    let key = subject.key.as_ref()?;
+    let mut values = Vec::new();
+    for operation in requests.iter().filter_map(|&row| activity.operation(row)) {
+        let writes = activity.records.workload.writes(&operation);
+        values.extend(
+            writes
+                .filter(|write| *normalize(write.key) == *key)
+                .map(|write| write.value.clone()),
+        );
+    }
+    let [value] = values.try_into().ok()?;
+    Some(value)
+}
+
+/// Returns the request with which the subject was last right, before the only cited one: the last write of its key, or
+/// else the last request that its node served.
+fn last_right(
+    activity: &Activity<'_>,
+    request: Row,
+    topic: Topic,
+    subject: &Subject,
+) -> Option<Row> {
+    let records = activity.records;
+    let keys = subject.keys();
+    let arrival = activity.start(Item::Message(request));
+    let concerns_subject = |row: Row| match topic {
+        Topic::Value => false,
+        Topic::Keys => activity.has_any_key(row, &keys) && activity.is_update(row),
+        Topic::State | Topic::Request(_) => {
+            activity.message(row).dest == activity.message(request).dest
+        }
+    };
+    (0..request).rev().find(|&row| {
+        let message = activity.message(row);
+        activity.is_from_client(row)
+            && message.operation.is_some()
+            && message.answer.is_some()
+            && activity.end(Item::Message(row)) < arrival
+            && concerns_subject(row)
+            && records.service(message) == Service::Served
+    })
+}
+
+/// Returns the nodes of the cited messages, of their replies and of the blamed link.
+fn nodes(activity: &Activity<'_>, anchors: &BTreeSet<Item>, subject: &Subject) -> BTreeSet<usize> {
+    let mut nodes = BTreeSet::new();
+    for &item in anchors {
+        if let Item::Message(row) = item {
+            let rows = [Some(row), activity.message(row).answer];
+            nodes.extend(
+                rows.into_iter()
+                    .flatten()
+                    .flat_map(|row| node_ends(activity, row)),
+            );
+        }
+    }
+    // An event's place is the node that served a forwarded request.
+    let places = activity
+        .story
+        .iter()
+        .filter(|event| event.operation().is_some())
+        .map(|event| &event.place);
+    let link_ends = subject
+        .link
+        .iter()
+        .flat_map(|link| link.from.iter().chain([&link.to]));
+    nodes.extend(
+        places
+            .chain(link_ends)
+            .filter_map(|name| activity.records.endpoint_index(name)),
+    );
+    nodes
+}
+
+fn node_ends<'a>(activity: &'a Activity<'_>, row: Row) -> impl Iterator<Item = usize> + 'a {
+    let message = activity.message(row);
+    [message.src, message.dest]
+        .into_iter()
+        .filter(|&end| activity.role(end) == EndpointRole::Node)
+}

@@ -1,0 +1,318 @@
+//! Lists everything that concerns the subject of an exchange.
+//!
+//! A *strand* holds the items that concern it for one reason, in the order of the record.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use super::activity::{Item, Moment, Step};
+use super::scope::{Scope, Topic};
+use crate::explanation::records::{Row, hits, to_history_time};
+use crate::trace::EndpointRole;
+use crate::values::{ValueKind, element};
+use crate::workload::{DataModel, Effect};
+
+pub(super) type Strand = Vec<Item>;
+
+impl Scope<'_> {
+    /// Returns the strands, with those that bear most directly on the wrong result first.
+    pub fn strands(&self) -> Vec<Strand> {
+        let activity = self.activity;
+        let mut strands = vec![self.on_blamed_link()];
+        strands.extend(self.requests.iter().rev().map(|&row| self.work_for(row)));
+        strands.push(self.requests_behind_cited_calls());
+        match self.topic {
+            Topic::Value => strands.extend([self.with_value(), self.with_keys()]),
+            Topic::Keys => strands.push(self.with_keys()),
+            Topic::State => strands.push(self.about_state()),
+            Topic::Request(row) => {
+                strands.extend([self.calls_pending_at(row), self.leading_up_to(row)])
+            }
+        }
+        for strand in &mut strands {
+            strand.retain(|item| !self.anchors.contains(item));
+            strand.sort_by_key(|&item| activity.start(item));
+            strand.dedup();
+        }
+        strands
+    }
+
+    /// Returns the faults that hit the nodes during the period, apart from those that are shown anyway.
+    pub fn further_faults(&self) -> Vec<Item> {
+        let records = self.activity.records;
+        let nodes = self.node_names();
+        let [from, to] =
+            [self.period.start(), self.period.end()].map(|end| to_history_time(end.at_us));
+        records
+            .faults
+            .iter()
+            .enumerate()
+            .filter(|(_, fault)| fault.overlaps(from, to) && !self.cites_fault(fault.index))
+            .filter(|(_, fault)| nodes.iter().any(|node| hits(fault, node)))
+            .map(|(index, _)| Item::Fault(index))
+            .filter(|item| !self.anchors.contains(item))
+            .collect()
+    }
+
+    /// Returns the work for a request, without that on other keys. Of a message to all peers, the copies for the subject's nodes stand for the others.
+    fn work_for(&self, request: Row) -> Strand {
+        let activity = self.activity;
+        let is_for_subject = |row: Row| self.nodes.contains(&activity.message(row).dest);
+        let keys = self.subject.keys();
+        let request_keys = activity.keys_near(request);
+        // A name such as `n0-17` may have any number, so this rule needs messages that are known to name their keys.
+        let mut work = activity.work_for(request);
+        let names_keys = work
+            .iter()
+            .any(|&item| matches!(item, Item::Message(row) if activity.has_any_key(row, &keys)));
+        let is_about_other_key = |row: Row| {
+            activity.has_any_key(row, &request_keys)
+                && !self
+                    .with_reply(row)
+                    .any(|row| activity.has_any_key(row, &keys))
+        };
+        work.retain(|&item| match item {
+            Item::Message(row) if names_keys && is_about_other_key(row) => false,
+            Item::Message(row) if !is_for_subject(row) => !activity
+                .copies_for_others(row)
+                .into_iter()
+                .any(is_for_subject),
+            _ => true,
+        });
+        work
+    }
+
+    /// Returns the messages in `period` that one of the nodes sent or was sent, without their replies.
+    fn messages_in(&self, period: RangeInclusive<Moment>) -> impl Iterator<Item = Row> {
+        let activity = self.activity;
+        (0..activity.records.table.rows.len()).filter(move |&row| {
+            let message = activity.message(row);
+            (self.nodes.contains(&message.src) || self.nodes.contains(&message.dest))
+                && activity.start(Item::Message(row)) <= *period.end()
+                && activity.end(Item::Message(row)) >= *period.start()
+                && activity.request_of(row).is_none()
+        })
+    }
+
+    /// Returns the messages that can tell one of the nodes something about the subject: the clients' updates, the calls to
+    /// services, and whatever else the nodes get or ask for. A forwarded read is left out like the client's own.
+    fn updates_in(&self, period: RangeInclusive<Moment>) -> impl Iterator<Item = Row> {
+        let activity = self.activity;
+        let is_forwarded_read = |row: Row| {
+            self.subject.key.is_some()
+                && ["read", "poll"].contains(&activity.records.kind(activity.message(row)))
+        };
+        self.messages_in(period).filter(move |&row| {
+            let message = activity.message(row);
+            match activity.role(message.dest) {
+                EndpointRole::Client => false,
+                EndpointRole::Service => true,
+                EndpointRole::Node if activity.is_from_client(row) => activity.is_update(row),
+                EndpointRole::Node if is_forwarded_read(row) => false,
+                EndpointRole::Node => {
+                    self.nodes.contains(&message.dest)
+                        || activity
+                            .reply(row)
+                            .is_some_and(|reply| !activity.records.table.data(reply).is_empty())
+                }
+            }
+        })
+    }
+
+    /// Returns a request and its reply.
+    fn with_reply(&self, row: Row) -> impl Iterator<Item = Row> {
+        [row].into_iter().chain(self.activity.message(row).answer)
+    }
+
+    /// Returns the node that gave the wrong result.
+    fn wrong_node(&self) -> Option<usize> {
+        match &self.subject.link {
+            Some(link) => self.activity.records.endpoint_index(&link.to),
+            None => Some(self.activity.message(*self.requests.last()?).dest),
+        }
+    }
+
+    /// Returns what was sent on the link while it should have carried the value, whether in requests or in replies.
+    fn on_blamed_link(&self) -> Strand {
+        let Some(link) = &self.subject.link else {
+            return Strand::new();
+        };
+        let activity = self.activity;
+        let table = activity.records.table;
+        let is_on_link = |row: Row| {
+            let message = activity.message(row);
+            let [sender, receiver] = table.ends(message);
+            let is_bare_reply =
+                || activity.request_of(row).is_some() && table.data(message).is_empty();
+            receiver == link.to
+                && link.from.as_ref().is_none_or(|from| from == sender)
+                && !activity.is_from_client(row)
+                && link.period.contains(&to_history_time(message.sent_us))
+                && !is_bare_reply()
+        };
+        (0..table.rows.len())
+            .filter(|&row| is_on_link(row))
+            .map(|row| Item::Message(activity.request_of(row).unwrap_or(row)))
+            .collect()
+    }
+
+    /// Returns the messages between servers that the headline cites.
+    fn cited_calls(&self) -> Vec<Row> {
+        self.anchors
+            .iter()
+            .filter_map(|&item| match item {
+                Item::Message(row) if !self.activity.is_from_client(row) => Some(row),
+                _ => None,
+            })
+            .collect()
+    }
+
+    /// Returns the client's request for which a node made each cited call to a service, if no other was open.
+    fn requests_behind_cited_calls(&self) -> Strand {
+        let activity = self.activity;
+        self.cited_calls()
+            .into_iter()
+            .filter(|&call| activity.is_to_service(call))
+            .filter_map(|call| match activity.open_requests(call)[..] {
+                [request] => Some(Item::Message(request)),
+                _ => None,
+            })
+            .collect()
+    }
+
+    /// Returns the messages with the value, up to its first arrival at each node. All of those count that went to the wrong
+    /// node or to a service.
+    fn with_value(&self) -> Strand {
+        let activity = self.activity;
+        let Some(value) = &self.subject.member else {
+            return Strand::new();
+        };
+        let key = self.subject.key.as_ref().unwrap_or(Effect::NO_KEY);
+        let traced_rows = self.traced_rows();
+        let has_value = |row: Row| match &traced_rows {
+            Some(rows) if !activity.is_from_client(row) => rows.contains(&row),
+            _ => activity.has_value(row, key, value),
+        };
+        let wrong_node = self.wrong_node();
+        let mut updates: Vec<Row> = self.updates_in(self.period.clone()).collect();
+        updates.sort_by_key(|&row| activity.start(Item::Message(row)));
+
+        let mut holders = BTreeSet::new();
+        let mut strand = Strand::new();
+        for update in updates {
+            let carrier = self.with_reply(update).find(|&row| {
+                let receiver = activity.message(row).dest;
+                let is_news = self.nodes.contains(&receiver) && !holders.contains(&receiver);
+                (is_news || Some(receiver) == wrong_node || activity.is_to_service(row))
+                    && has_value(row)
+            });
+            if let Some(carrier) = carrier.map(|row| activity.message(row)) {
+                strand.push(Item::Message(update));
+                if carrier.received_us.is_some() {
+                    holders.insert(carrier.dest);
+                }
+            }
+        }
+        strand
+    }
+
+    /// Returns the messages that carry an element of a set, if it is known which of their fields hold elements. Any other
+    /// field may have an equal number by chance.
+    fn traced_rows(&self) -> Option<BTreeSet<Row>> {
+        let records = self.activity.records;
+        if records.workload.data_model() != Some(DataModel::Set) {
+            return None;
+        }
+        let values = [element(self.subject.member.as_ref()?)?];
+        let fields = records.trace(ValueKind::Elements, &values)?;
+        Some(fields.rows_with(&values[0]).into_iter().collect())
+    }
+
+    /// Returns the updates of the keys. If one value of a list or a log is in question, the other values matter only where
+    /// the wrong node got them in its place.
+    fn with_keys(&self) -> Strand {
+        let activity = self.activity;
+        let keys = self.subject.keys();
+        if keys.is_empty() {
+            return Strand::new();
+        }
+        let is_any_update_relevant = self.topic == Topic::Keys || activity.records.has_registers();
+        let wrong_node = self.wrong_node();
+        let is_relevant = |row: Row| {
+            let is_for_wrong_node =
+                Some(activity.message(row).dest) == wrong_node && !activity.is_from_client(row);
+            (is_any_update_relevant || is_for_wrong_node) && activity.has_any_key(row, &keys)
+        };
+        self.updates_in(self.period.clone())
+            .filter(|&row| self.with_reply(row).any(is_relevant))
+            .map(Item::Message)
+            .collect()
+    }
+
+    /// Returns every update, unless the headline narrows the subject to some calls. Then it returns the other calls to the
+    /// services in between those, and the repetitions of those to nodes.
+    fn about_state(&self) -> Strand {
+        let activity = self.activity;
+        let calls = self.cited_calls();
+        let starts = || {
+            calls
+                .iter()
+                .map(|&call| activity.start(Item::Message(call)))
+        };
+        let Some((first, last)) = starts().min().zip(starts().max()) else {
+            return self
+                .updates_in(self.period.clone())
+                .map(Item::Message)
+                .collect();
+        };
+        let concerns_calls = |row: Row| {
+            if activity.is_to_service(row) {
+                (first..=last).contains(&activity.start(Item::Message(row)))
+            } else {
+                calls.iter().any(|&call| activity.is_repetition(row, call))
+            }
+        };
+        self.messages_in(self.period.clone())
+            .filter(|&row| concerns_calls(row))
+            .map(Item::Message)
+            .collect()
+    }
+
+    /// Returns the calls for whose replies a node was waiting when `request` arrived. It may hold a lock for one of them.
+    fn calls_pending_at(&self, request: Row) -> Strand {
+        let activity = self.activity;
+        let node = activity.message(request).dest;
+        let arrival = activity.start(Item::Message(request));
+        let is_pending = |row: Row| {
+            let call = activity.message(row);
+            let reply_arrival = || activity.reply(row).and_then(Moment::of_arrival);
+            call.src == node
+                && call.msg_id.is_some()
+                && activity.request_of(row).is_none()
+                && Moment::of_sending(call) < arrival
+                && reply_arrival().unwrap_or(activity.closing(row)) > arrival
+        };
+        (0..activity.records.table.rows.len())
+            .filter(|&row| is_pending(row))
+            .map(Item::Message)
+            .collect()
+    }
+
+    /// Returns what a node received and logged between the last request that it served and `request`.
+    fn leading_up_to(&self, request: Row) -> Strand {
+        let activity = self.activity;
+        let arrival = activity.start(Item::Message(request));
+        activity
+            .steps_from(activity.message(request).dest, *self.period.start())
+            .iter()
+            .take_while(|(moment, _)| *moment < arrival)
+            .filter_map(|&(_, step)| match step {
+                Step::Received(row) if activity.request_of(row).is_none() => {
+                    Some(Item::Message(row))
+                }
+                Step::Logged(index) => Some(Item::Log(index)),
+                Step::Received(_) | Step::Sent(_) => None,
+            })
+            .collect()
+    }
+}

@@ -1,0 +1,139 @@
+//! Quotes the fields of a message as `name=value`, within the width of a line.
+
+use serde_json::Value as Json;
+
+use super::VALUE_LEN_MAX;
+use crate::explanation::phrases::Subject;
+use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
+
+/// The lengths to which values are abridged in turn, until a line fits. The last still shows an item with its neighbors.
+const VALUE_LENS: [usize; 3] = [VALUE_LEN_MAX, 44, 28];
+
+/// The length of values on a line that is too long even so.
+const VALUE_LEN_MIN: usize = 14;
+
+/// The fields of a message's body, with the key first.
+pub(in crate::explanation) struct Fields<'a> {
+    subject: &'a Subject,
+    fields: Vec<(String, Json)>,
+    /// The `msg_id` or `in_reply_to`, which is quoted if there is room.
+    id: String,
+    /// Whether some fields are missing.
+    is_partial: bool,
+}
+
+impl<'a> Fields<'a> {
+    pub fn of(subject: &'a Subject, table: &MessageTable, message: &MessageRow) -> Fields<'a> {
+        let mut body = match table.body(message).parse() {
+            Ok(Json::Object(body)) => body,
+            _ => serde_json::Map::new(),
+        };
+        body.remove("type");
+        let ids =
+            ["in_reply_to", "msg_id"].map(|name| Some(format!(" {name}={}", body.remove(name)?)));
+        // A client waits for one reply at a time.
+        let is_to_client = role(table.ends(message)[1]) == EndpointRole::Client;
+        let id = ids.into_iter().flatten().next();
+        let mut fields: Vec<(String, Json)> = body.into_iter().collect();
+        fields.sort_by_key(|(name, _)| name != "key");
+        Fields {
+            subject,
+            fields,
+            id: if is_to_client {
+                String::new()
+            } else {
+                id.unwrap_or_default()
+            },
+            // The table has only the start of a large body.
+            is_partial: table.is_body_truncated(message),
+        }
+    }
+
+    /// Removes the lists that the reply repeats with its results filled in, such as the steps of a transaction.
+    pub fn without_those_in(mut self, reply: &Fields<'_>) -> Fields<'a> {
+        self.fields.retain(|(name, request)| {
+            let mut results = reply.fields.iter().filter(|(other, _)| other == name);
+            !(request.is_array() && results.any(|(_, result)| completes(result, request)))
+        });
+        self
+    }
+
+    /// Returns ever shorter texts that each have all fields. The first also has the ID of a request.
+    pub fn renderings(&self) -> impl Iterator<Item = String> {
+        let id = if self.id.starts_with(" msg_id") {
+            &self.id
+        } else {
+            ""
+        };
+        let with_id = self.render(VALUE_LEN_MAX) + id;
+        [with_id]
+            .into_iter()
+            .chain(VALUE_LENS.map(|len| self.render(len)))
+    }
+
+    /// Returns the fullest text of at most `room` characters. The fields about the subject stay even if they do not fit.
+    pub fn fitted(mut self, room: usize) -> String {
+        let fits = |text: &String| text.chars().count() <= room;
+        let with_id = self.render(VALUE_LEN_MAX) + &self.id;
+        let abridged = VALUE_LENS.map(|len| self.render(len));
+        if let Some(text) = [with_id].into_iter().chain(abridged).find(fits) {
+            return text;
+        }
+        while !fits(&self.render(VALUE_LEN_MIN))
+            && let Some(index) = self.longest_other_field()
+        {
+            self.fields.remove(index);
+            self.is_partial = true;
+        }
+        self.render(VALUE_LEN_MIN)
+    }
+
+    fn is_about_subject(&self, (name, value): &(String, Json)) -> bool {
+        self.subject.is_in(value) || name == "key" && self.subject.key.is_some()
+    }
+
+    /// Returns the index of the longest field that is not about the subject. The last remaining field stays.
+    fn longest_other_field(&self) -> Option<usize> {
+        if self.fields.len() < 2 {
+            return None;
+        }
+        (0..self.fields.len())
+            .filter(|&index| !self.is_about_subject(&self.fields[index]))
+            .max_by_key(|&index| self.render_field(&self.fields[index], VALUE_LEN_MIN).len())
+    }
+
+    /// Returns the fields, each after a space.
+    fn render(&self, len_max: usize) -> String {
+        let mut text: String = self
+            .fields
+            .iter()
+            .map(|field| self.render_field(field, len_max))
+            .collect();
+        if self.is_partial {
+            text += " …";
+        }
+        text
+    }
+
+    fn render_field(&self, (name, value): &(String, Json), len_max: usize) -> String {
+        format!(
+            " {}={}",
+            name.escape_debug(),
+            self.subject.quote_within(value, len_max)
+        )
+    }
+}
+
+/// Returns whether `result` equals `request`, apart from where that has `null`.
+fn completes(result: &Json, request: &Json) -> bool {
+    match (result, request) {
+        (Json::Array(results), Json::Array(requests)) => {
+            results.len() == requests.len()
+                && results
+                    .iter()
+                    .zip(requests)
+                    .all(|(result, request)| completes(result, request))
+        }
+        _ => request.is_null() || result == request,
+    }
+}
