@@ -14,6 +14,8 @@ use serde_json::Value as Json;
 
 use super::canvas::{Canvas, HALF_BAR_HEIGHT, LANES, LEFT, RIGHT};
 use super::fault::Fault;
+use super::labels::{LabelRules, fill_template};
+use super::traffic::Traffic;
 
 /// The CSS class of a bar that shows a fault.
 const FAULT_BAR_CLASS: &str = "never";
@@ -21,6 +23,8 @@ const FAULT_BAR_CLASS: &str = "never";
 const FAULT_TEXT_CLASS: &str = "never-text";
 /// The CSS class of a bar that shows a node's state.
 const STATE_BAR_CLASS: &str = "has";
+/// The CSS class of a state bar that stands out from the others.
+const EMPHASIZED_BAR_CLASS: &str = "waits";
 /// The CSS class of the arrow for a message with a label.
 const LABELED_ARROW_CLASS: &str = "carries";
 /// The CSS class of the faint arrow for a message without a label.
@@ -47,24 +51,22 @@ pub(super) struct Exchange {
     /// The duration that the picture covers, in milliseconds.
     #[serde(rename = "until-ms")]
     duration_ms: u32,
-    /// The rules for labeling messages. Each rule is a pair of a condition and a template. The first rule whose
-    /// condition matches a message provides the label. A message that matches no rule is drawn faintly, without a
-    /// label.
-    ///
-    /// A condition has one of three forms:
-    ///
-    /// - A message type, such as `write`, matches the messages of that type.
-    /// - A [JSON pointer](Json::pointer), such as `/key`, matches if the message body has that field.
-    /// - A pointer with a value, such as `/key=a`, matches if the field has that value.
-    ///
-    /// A template can contain JSON pointers in braces, as in `write {/value}`. Each pointer is replaced by the value of
-    /// that field in the message body.
-    texts: Vec<(String, String)>,
+    /// The labels of the messages. A message that matches no rule is drawn faintly, without a label.
+    texts: LabelRules,
+    /// Whether to leave out the messages that match no rule.
+    #[serde(default)]
+    labeled_only: bool,
+    /// Whether labels go to the right of their arrows, instead of on them. This suits steep arrows that are far apart.
+    #[serde(default)]
+    labels_beside: bool,
     /// The rule for drawing state bars, as a tuple of a JSON pointer, an expected value and a label template. Each node
     /// [reports](glomers::Context::show) its state as JSON, and the pointer selects a field of that state. The node's
     /// lane has a bar for as long as the field has the expected value. In the expected value, `{}` stands for the
-    /// node's name. The expected value `*` matches any value.
+    /// node's name. The expected value `*` matches any value. The state of a key-value service is an object with
+    /// all its keys.
     state: Option<(String, String, String)>,
+    /// The label of the state bars that should stand out from the others.
+    emphasize: Option<String>,
 }
 
 impl Exchange {
@@ -100,8 +102,12 @@ impl Exchange {
         // Draw the unlabeled arrows first, then the labeled arrows, and finally the labels on top of all arrows.
         let mut labels = Vec::new();
         for is_labeled in [false, true] {
+            if self.labeled_only && !is_labeled {
+                continue;
+            }
             for row in &table.rows {
-                let text = self.label_text(&table, row);
+                let body = serde_json::from_str(table.body(row)).unwrap_or_default();
+                let text = self.texts.label(&body);
                 if text.is_some() == is_labeled {
                     labels.extend(drawing.draw_message(row, text));
                 }
@@ -115,35 +121,31 @@ impl Exchange {
         }
         Ok(drawing.canvas.svg.finish())
     }
-
-    /// Returns a message's label, or `None` if no condition in `texts` matches.
-    fn label_text(&self, table: &MessageTable, row: &MessageRow) -> Option<String> {
-        let body: Json = serde_json::from_str(table.body(row)).ok()?;
-        let mut rules = self.texts.iter();
-        let (_, template) = rules.find(|(condition, _)| matches_condition(condition, &body))?;
-        Some(fill_template(template, &body))
-    }
 }
 
-/// Replaces each `{pointer}` in a template with that field of `body`.
-fn fill_template(template: &str, body: &Json) -> String {
-    let mut result = String::new();
-    let mut rest = template;
-    while let Some((before, (pointer, after))) = rest
-        .split_once('{')
-        .and_then(|(before, after)| Some((before, after.split_once('}')?)))
-    {
-        let field = match body.pointer(pointer) {
-            Some(Json::String(text)) => text.clone(),
-            // Remove the quotation marks, which would take up most of the space in a list of short strings.
-            Some(field) => field.to_string().replace('"', ""),
-            None => "nothing".to_owned(),
-        };
-        result += before;
-        result += &field;
-        rest = after;
+/// Returns the states of a node or service, each with the time from which it holds. The state of a key-value service is
+/// an object with all its keys.
+fn states(run: &Run, name: &str) -> Vec<(i64, Json)> {
+    if role(name) != EndpointRole::Service {
+        return run
+            .states()
+            .iter()
+            .filter(|report| report.node == name)
+            .map(|report| {
+                let state = serde_json::from_str(&report.state).unwrap_or_default();
+                (report.at_us, state)
+            })
+            .collect();
     }
-    result + rest
+    let mut store = Json::Null;
+    let mut states = Vec::new();
+    for write in Traffic::of(run).writes(name) {
+        if write.is_stored {
+            store[write.key] = write.value.clone();
+            states.push((write.answered_us, store.clone()));
+        }
+    }
+    states
 }
 
 /// A label's CSS class, position and text.
@@ -213,6 +215,10 @@ impl Drawing<'_> {
                     self.canvas.point_on_lane(to, received_us),
                 ];
                 LANES.message(&mut self.canvas.svg, class, ends, LEFT..RIGHT);
+                if self.exchange.labels_beside {
+                    let (x, y) = LANES.between(ends[0], ends[1], 0.5);
+                    return Some(("halo", (x + 14.0, y + 5.0), text?));
+                }
                 // The label normally goes at the arrow's midpoint, but that spot is crowded in two cases. The midpoint
                 // may lie on another lane. Or the picture may have only two lanes, so that the arrows cross in the
                 // middle. In both cases, move the label toward the sender.
@@ -283,10 +289,7 @@ impl Drawing<'_> {
             .collect();
         for (name, lane) in lanes {
             let expected_value = expected_value.replace("{}", name);
-            let reports = run.states().iter().filter(|state| state.node == name);
-            let reports = reports.map(|state| {
-                let time_us = state.at_us;
-                let state: Json = serde_json::from_str(&state.state).unwrap_or_default();
+            let reports = states(run, name).into_iter().map(|(time_us, state)| {
                 let is_match = state
                     .pointer(pointer)
                     .is_some_and(|field| expected_value == "*" || *field == *expected_value);
@@ -317,7 +320,11 @@ impl Drawing<'_> {
                 }
                 if let Some((start_us, text)) = open_bar.take() {
                     let span = (start_us - self.origin_us, time_us - self.origin_us);
-                    self.draw_bar(STATE_BAR_CLASS, "small", lane, span, &text);
+                    if self.exchange.emphasize.as_ref() == Some(&text) {
+                        self.draw_bar(EMPHASIZED_BAR_CLASS, "waits-text", lane, span, &text);
+                    } else {
+                        self.draw_bar(STATE_BAR_CLASS, "small", lane, span, &text);
+                    }
                 }
                 open_bar = text.map(|text| (time_us, text));
             }
@@ -347,18 +354,5 @@ impl Drawing<'_> {
         let class = format!("{text_class} middle");
         let position = ((from + to) / 2.0, y + 6.0);
         self.canvas.svg.text(&class, position, text);
-    }
-}
-
-/// Returns whether a message body matches a condition. The condition is a message type, a JSON pointer, or
-/// `pointer=value`.
-fn matches_condition(condition: &str, body: &Json) -> bool {
-    match condition.split_once('=') {
-        Some((pointer, value)) => body.pointer(pointer).is_some_and(|field| match field {
-            Json::String(text) => text == value,
-            // Compare values other than strings as JSON.
-            field => serde_json::from_str(value).is_ok_and(|value: Json| value == *field),
-        }),
-        None => body["type"] == *condition || body.pointer(condition).is_some(),
     }
 }

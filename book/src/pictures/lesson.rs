@@ -160,12 +160,17 @@ impl Lesson {
         }
         if claim.step == run.step {
             self.figures.push(metrics::format_line(run.name(), &values));
-            self.draw_pictures(run, &outcome)?;
+            self.draw_pictures(challenge, run, &outcome)?;
         }
         Ok(report)
     }
 
-    fn draw_pictures(&mut self, run: &LessonRun, outcome: &Run) -> Result<(), String> {
+    fn draw_pictures(
+        &mut self,
+        challenge: &str,
+        run: &LessonRun,
+        outcome: &Run,
+    ) -> Result<(), String> {
         let mut add_picture = |file: &str, svg| self.pictures.push((file.to_owned(), svg));
         if let Some(picture) = &run.picture {
             let scene = Scene::from_run(outcome, picture)?;
@@ -178,13 +183,23 @@ impl Lesson {
             add_picture(&overwrite.file, overwrite.draw(outcome)?);
         }
         if let Some(slots) = &run.slots {
-            add_picture(&slots.file, slots.draw(outcome)?);
+            let simulate = |step: &str| run.simulate(challenge, step);
+            add_picture(&slots.file, slots.draw(outcome, simulate)?);
         }
         if let Some(lines) = &run.lines {
             add_picture(&lines.file, lines.draw(outcome)?);
         }
         if let Some(exchange) = &run.exchange {
             add_picture(&exchange.file, exchange.draw(outcome)?);
+        }
+        if let Some(replicas) = &run.replicas {
+            add_picture(&replicas.file, replicas.draw(outcome)?);
+        }
+        if let Some(shared_log) = &run.shared_log {
+            add_picture(&shared_log.file, shared_log.draw(outcome)?);
+        }
+        if let Some(tree) = &run.tree {
+            add_picture(&tree.file, tree.draw(outcome)?);
         }
         Ok(())
     }

@@ -126,8 +126,9 @@
 //! `overwrite` finds an overwritten entry in those states, and module `attack` searches for a run with such an entry.
 //!
 //! The other modules draw pictures. These show the path of a value (`scene` and `draw`), messages (`exchange`), node
-//! states (`logs`), jobs on workers (`slots`), or one request and its reply (`lines`). Modules `canvas` and `fault`
-//! contain the shared drawing code.
+//! states (`logs` and `replicas`), the contents of `lin-kv` (`shared_log` and `tree`), jobs on workers (`slots`), or
+//! one request and its reply (`lines`). Modules `canvas`, `fault`, `labels` and `tiles` contain the shared drawing
+//! code, and module `traffic` finds stored values in a run's messages.
 
 mod attack;
 mod blocks;
@@ -136,16 +137,22 @@ mod draw;
 mod exchange;
 mod fault;
 mod items;
+mod labels;
 mod lesson;
 mod lines;
 mod logs;
 mod metrics;
 mod overwrite;
 mod replay;
+mod replicas;
 mod scene;
+mod shared_log;
 mod slots;
 mod spec;
 mod state;
+mod tiles;
+mod traffic;
+mod tree;
 
 pub use self::lesson::Lesson;
 pub use self::replay::{list_runs, replay};

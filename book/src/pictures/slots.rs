@@ -1,12 +1,12 @@
 //! Draws the jobs on each worker node. A worker has a fixed number of slots, and each slot runs one job at a time. A
 //! slot is drawn as a row, a running job as a bar, and a waiting job as a line below the slots.
 
-use std::collections::BTreeMap;
-
 use eddy_harness::simulation::Run;
+use eddy_harness::svg::Svg;
 use serde::Deserialize;
 
 use super::canvas::{Canvas, LANES, LEFT, RIGHT};
+use super::{metrics, tiles};
 
 /// The total height of a node's slots, in pixels.
 const SLOTS_HEIGHT: f64 = 34.0;
@@ -43,6 +43,16 @@ pub(super) struct Slots {
     /// The duration that the picture covers, in milliseconds.
     #[serde(rename = "until-ms")]
     duration_ms: u32,
+    /// Steps to draw side by side, in place of the run's own step. Each is a pair of a step's name and a heading.
+    #[serde(default)]
+    compare: Vec<(String, String)>,
+}
+
+/// The part of a picture that shows one run.
+struct Panel {
+    left: f64,
+    right: f64,
+    duration_us: i64,
 }
 
 /// The request that sets a node's capacity. A job's size is measured in units of work, and each unit takes
@@ -61,25 +71,87 @@ struct Job {
 }
 
 impl Slots {
-    /// Returns the picture as a standalone SVG document.
-    pub fn draw(&self, run: &Run) -> Result<String, String> {
-        let span = 0..=i64::from(self.duration_ms) * 1000;
-        let mut canvas = Canvas::new(self.lanes.len(), span, &self.title);
+    /// Returns the picture as a standalone SVG document. `simulate` runs a step in the same scenario as `run`.
+    pub fn draw(
+        &self,
+        run: &Run,
+        simulate: impl Fn(&str) -> Result<Run, String>,
+    ) -> Result<String, String> {
+        if !self.compare.is_empty() {
+            return self.draw_comparison(simulate);
+        }
+        let panel = self.panel(LEFT, RIGHT);
+        let mut canvas = Canvas::new(self.lanes.len(), 0..=panel.duration_us, &self.title);
         canvas.draw_time_ticks();
-        let capacities = capacities(run);
         for (lane, node) in self.lanes.iter().enumerate() {
-            let capacity = capacities.get(node);
-            let capacity =
-                capacity.ok_or_else(|| format!("the lesson gives {node} no capacity"))?;
-            let jobs = self.jobs(run, node, *capacity);
             // `across` returns the lane's y coordinate.
             let y = LANES.across(lane) - 30.0;
             canvas.svg.text("name", (16.0, y + 24.0), node);
-            draw_slots(&mut canvas, y, capacity.slots, &jobs);
-            draw_waiting_jobs(&mut canvas, y + SLOTS_HEIGHT + 5.0, &jobs);
+            self.draw_worker(&mut canvas.svg, &panel, y, run, node)?;
         }
-        draw_legend(&mut canvas);
+        draw_legend(&mut canvas.svg, LEFT, canvas.axis_y + 42.0);
         Ok(canvas.svg.finish())
+    }
+
+    fn draw_comparison(
+        &self,
+        simulate: impl Fn(&str) -> Result<Run, String>,
+    ) -> Result<String, String> {
+        let names_width = 60.0;
+        let panel_gap = 24.0;
+        let lane_top = |lane: usize| 70.0 + (SLOTS_HEIGHT + WAITING_HEIGHT + 12.0) * lane as f64;
+        let bottom = lane_top(self.lanes.len());
+        let mut svg = tiles::new_picture(bottom + 34.0, &self.title);
+        for (lane, node) in self.lanes.iter().enumerate() {
+            svg.text("name", (16.0, lane_top(lane) + 24.0), node);
+        }
+        let pitch = (tiles::WIDTH - names_width) / self.compare.len() as f64;
+        for (index, (step, heading)) in self.compare.iter().enumerate() {
+            let run = simulate(step)?;
+            let left = names_width + pitch * index as f64;
+            let panel = self.panel(left, left + pitch - panel_gap);
+            let (_, slowdown) = metrics::compute(&run)
+                .into_iter()
+                .find(|(name, _)| name == "slowdown-p99")
+                .ok_or_else(|| format!("step {step} has no slowdown-p99"))?;
+            let slowdown = metrics::format_rounded(slowdown);
+            svg.text("value", (left, 32.0), heading);
+            let result = format!("p99 slowdown in the whole run: {slowdown}");
+            svg.text("small", (left, 54.0), &result);
+            for (lane, node) in self.lanes.iter().enumerate() {
+                self.draw_worker(&mut svg, &panel, lane_top(lane), &run, node)?;
+            }
+        }
+        draw_legend(&mut svg, names_width, bottom + 16.0);
+        let scale = format!("each side: {} ms", self.duration_ms);
+        let position = (tiles::WIDTH - panel_gap, bottom + 16.0);
+        svg.text("small end", position, &scale);
+        Ok(svg.finish())
+    }
+
+    fn panel(&self, left: f64, right: f64) -> Panel {
+        Panel {
+            left,
+            right,
+            duration_us: i64::from(self.duration_ms) * 1000,
+        }
+    }
+
+    /// Draws a node's slots, with their top edge at `y`, and its waiting jobs below them.
+    fn draw_worker(
+        &self,
+        svg: &mut Svg,
+        panel: &Panel,
+        y: f64,
+        run: &Run,
+        node: &str,
+    ) -> Result<(), String> {
+        let capacity = capacity(run, node);
+        let capacity = capacity.ok_or_else(|| format!("the lesson gives {node} no capacity"))?;
+        let jobs = self.jobs(run, node, capacity);
+        draw_slots(svg, panel, y, capacity.slots, &jobs);
+        draw_waiting_jobs(svg, panel, y + SLOTS_HEIGHT + 5.0, &jobs);
+        Ok(())
     }
 
     /// Returns the jobs that a node ran, ordered by start time.
@@ -103,45 +175,38 @@ impl Slots {
     }
 }
 
-/// Returns each node's capacity, as set by the first capacity request that was sent to the node.
-fn capacities(run: &Run) -> BTreeMap<String, Capacity> {
+/// Returns a node's capacity, as set by the first capacity request that was sent to the node.
+fn capacity(run: &Run, node: &str) -> Option<Capacity> {
     let table = run.message_table();
-    let mut capacities = BTreeMap::new();
-    for row in &table.rows {
-        if let Ok(capacity) = serde_json::from_str(table.body(row)) {
-            let node = table.endpoints[row.dest].clone();
-            capacities.entry(node).or_insert(capacity);
-        }
-    }
-    capacities
+    table
+        .rows
+        .iter()
+        .filter(|row| table.endpoints[row.dest] == node)
+        .find_map(|row| serde_json::from_str(table.body(row)).ok())
 }
 
 /// Draws a node's slots and the jobs that ran in them. Each job goes into the slot that became free earliest.
-fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
+fn draw_slots(svg: &mut Svg, panel: &Panel, y: f64, slot_count: usize, jobs: &[Job]) {
     let slot_height = SLOTS_HEIGHT / slot_count as f64;
     let top = |slot: usize| y + slot_height * slot as f64;
     for slot in 0..slot_count {
-        let bottom_right = (RIGHT, top(slot) + slot_height - 2.0);
-        canvas
-            .svg
-            .rounded_rect(SLOT_CLASS, (LEFT, top(slot)), bottom_right, 2.0);
+        let bottom_right = (panel.right, top(slot) + slot_height - 2.0);
+        svg.rounded_rect(SLOT_CLASS, (panel.left, top(slot)), bottom_right, 2.0);
     }
     let mut free_at = vec![i64::MIN; slot_count];
     for job in jobs {
         let slot = (0..slot_count).min_by_key(|&slot| free_at[slot]);
         let slot = slot.expect("a worker has a slot");
         free_at[slot] = job.end_us;
-        if let Some((from, to)) = visible_x_range(canvas, job.start_us, job.end_us) {
+        if let Some((from, to)) = panel.visible_x_range(job.start_us, job.end_us) {
             let bottom_right = (to - 1.5, top(slot) + slot_height - 2.0);
-            canvas
-                .svg
-                .rounded_rect(RUNNING_JOB_CLASS, (from, top(slot)), bottom_right, 2.0);
+            svg.rounded_rect(RUNNING_JOB_CLASS, (from, top(slot)), bottom_right, 2.0);
         }
     }
 }
 
 /// Draws a line for each job that had to wait, from its arrival time to its start time.
-fn draw_waiting_jobs(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
+fn draw_waiting_jobs(svg: &mut Svg, panel: &Panel, y: f64, jobs: &[Job]) {
     // The x coordinate at which each row of lines becomes free.
     let mut row_ends: Vec<f64> = Vec::new();
     let mut lines = Vec::new();
@@ -149,7 +214,7 @@ fn draw_waiting_jobs(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
     waiting_jobs.retain(|job| job.start_us - job.arrival_us > MAX_TRANSIT_US);
     waiting_jobs.sort_by_key(|job| job.arrival_us);
     for job in waiting_jobs {
-        let Some((from, to)) = visible_x_range(canvas, job.arrival_us, job.start_us) else {
+        let Some((from, to)) = panel.visible_x_range(job.arrival_us, job.start_us) else {
             continue;
         };
         let free_row = row_ends.iter().position(|&end| end < from);
@@ -161,29 +226,31 @@ fn draw_waiting_jobs(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
     let line_spacing = MAX_LINE_SPACING.min(WAITING_HEIGHT / row_ends.len().max(1) as f64);
     for (row, from, to) in lines {
         let y = y + line_spacing * row as f64;
-        canvas.svg.line(WAITING_JOB_CLASS, (from, y), (to, y));
+        svg.line(WAITING_JOB_CLASS, (from, y), (to, y));
     }
 }
 
-/// Returns the x coordinates of the visible part of an interval, if any.
-fn visible_x_range(canvas: &Canvas, from: i64, to: i64) -> Option<(f64, f64)> {
-    let (from, to) = (canvas.x(from).max(LEFT), canvas.x(to).min(RIGHT));
-    (from < to).then_some((from, to))
+impl Panel {
+    /// Returns the x coordinates of the visible part of an interval, if any.
+    fn visible_x_range(&self, from_us: i64, to_us: i64) -> Option<(f64, f64)> {
+        let width = self.right - self.left;
+        let x = |time_us: i64| self.left + time_us as f64 / self.duration_us as f64 * width;
+        let from = x(from_us).max(self.left);
+        let to = x(to_us).min(self.right);
+        (from < to).then_some((from, to))
+    }
 }
 
-fn draw_legend(canvas: &mut Canvas) {
-    let y = canvas.axis_y + 42.0;
-    canvas.svg.rounded_rect(
+fn draw_legend(svg: &mut Svg, left: f64, y: f64) {
+    svg.rounded_rect(
         RUNNING_JOB_CLASS,
-        (LEFT, y - 12.0),
-        (LEFT + 26.0, y + 2.0),
+        (left, y - 12.0),
+        (left + 26.0, y + 2.0),
         2.0,
     );
-    canvas.svg.text("small", (LEFT + 34.0, y), "a job runs");
-    let x = LEFT + 140.0;
-    canvas
-        .svg
-        .line(WAITING_JOB_CLASS, (x, y - 5.0), (x + 26.0, y - 5.0));
+    svg.text("small", (left + 34.0, y), "a job runs");
+    let x = left + 140.0;
+    svg.line(WAITING_JOB_CLASS, (x, y - 5.0), (x + 26.0, y - 5.0));
     let text = "a job waits, and runs on the node above";
-    canvas.svg.text("small", (x + 34.0, y), text);
+    svg.text("small", (x + 34.0, y), text);
 }

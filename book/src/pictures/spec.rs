@@ -15,7 +15,10 @@ use super::exchange::Exchange;
 use super::lines::Lines;
 use super::logs::Logs;
 use super::overwrite::OverwritePicture;
+use super::replicas::Replicas;
+use super::shared_log::SharedLog;
 use super::slots::Slots;
+use super::tree::Tree;
 use crate::RunRequest;
 use crate::network::Network;
 use crate::request::ResolvedRequest;
@@ -92,6 +95,12 @@ pub(super) struct LessonRun {
     pub lines: Option<Lines>,
     /// A picture of all messages in a short interval.
     pub exchange: Option<Exchange>,
+    /// A picture of the totals or registers that the nodes hold at selected times.
+    pub replicas: Option<Replicas>,
+    /// A picture of a log in `lin-kv`.
+    pub shared_log: Option<SharedLog>,
+    /// A picture of a race for the root of a tree in `lin-kv`.
+    pub tree: Option<Tree>,
 }
 
 /// The results that the lesson claims for one step in one scenario.
