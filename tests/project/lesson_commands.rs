@@ -326,6 +326,20 @@ fn test_of_each_fix_rejects_the_step_before_and_accepts_the_step_for_release() {
     });
 }
 
+/// A program in the middle of a step is in no source file, so nothing else compiles it.
+#[test]
+#[ignore = "compiles and simulates each program in the middle of a step; `make ci` runs it"]
+fn command_in_the_middle_of_a_step_gives_the_result_in_its_comment() {
+    run_pages("halves", |steps| {
+        steps
+            .iter()
+            .flat_map(|step| &step.commands)
+            .filter(|command| steps.iter().all(|step| step.source != command.source))
+            .map(|command| (command, with_one_seed(&command.line)))
+            .collect()
+    });
+}
+
 #[test]
 #[ignore = "runs whole official tests; the weekly workflow runs it"]
 fn every_command_gives_the_result_in_its_comment_on_demand() {

@@ -8,10 +8,6 @@
 //! Each exercise also has wrong answers, which a command must reject. They are in the challenge's `tests/rules.toml`,
 //! under a heading such as `[[exercise.README]]`, so a page has only one coding exercise. Each is an edit of the right
 //! answer, in the format of [`Rule`]. Its `name` describes the mistake, and its `symptom` is required.
-//!
-//! A line that starts with `@@` begins a hunk, and the rest of that line is for the reader. A hunk that only adds lines
-//! has whole items, which are pasted like those of a step. Any other hunk must match one place within one item,
-//! whatever its indentation.
 
 use std::path::Path;
 use std::{env, fs};
@@ -22,7 +18,6 @@ use crate::compile::compile_in_starter;
 use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
 use crate::lesson_rules::{Rule, Rules};
 use crate::lesson_steps::{Command, files_in, follow_section, project_after};
-use crate::program::Program;
 
 const AFTER_THE_CHANGE: &str = "after the change";
 
@@ -44,54 +39,6 @@ impl Exercise {
     }
 }
 
-#[derive(Default)]
-struct Hunk<'a> {
-    old: Vec<&'a str>,
-    new: Vec<&'a str>,
-}
-
-fn hunks(diff: &str) -> Vec<Hunk<'_>> {
-    let mut hunks = vec![Hunk::default()];
-    for line in diff.lines() {
-        let hunk = hunks.last_mut().unwrap();
-        match line.split_at_checked(1).unwrap_or((" ", "")) {
-            ("@", _) => hunks.push(Hunk::default()),
-            ("-", code) => hunk.old.push(code),
-            ("+", code) => hunk.new.push(code),
-            (" ", code) => {
-                hunk.old.push(code);
-                hunk.new.push(code);
-            }
-            _ => panic!("not a line of a diff: {line}"),
-        }
-    }
-    hunks
-}
-
-/// Returns the source of `program` with the changes of `diff`.
-fn apply(diff: &str, mut program: Program) -> String {
-    let (additions, edits): (Vec<_>, Vec<_>) = hunks(diff)
-        .into_iter()
-        .partition(|hunk| hunk.old.is_empty());
-    for hunk in additions {
-        program.paste(&hunk.new.join("\n"));
-    }
-    let source = program.source();
-    let mut lines: Vec<&str> = source.lines().collect();
-    for hunk in edits {
-        let old: Vec<&str> = hunk.old.into_iter().map(str::trim).collect();
-        let starts: Vec<usize> = (0..lines.len())
-            .filter(|&start| lines[start..].starts_with(&old))
-            .collect();
-        let [start] = starts[..] else {
-            panic!("a hunk matches {} places: {old:#?}", starts.len());
-        };
-        let new = hunk.new.into_iter().map(str::trim);
-        lines.splice(start..start + old.len(), new);
-    }
-    lines.join("\n")
-}
-
 fn exercises_of(page: &Path, challenges: &Path) -> Vec<Exercise> {
     let name = page.file_stem().unwrap().to_str().unwrap();
     let mut wrong_answers = Rules::of(page.parent().unwrap()).exercise.remove(name);
@@ -105,10 +52,12 @@ fn exercises_of(page: &Path, challenges: &Path) -> Vec<Exercise> {
             let (diff, _) = answer.split_once("```").unwrap();
             let mut project = project_after(page);
             let commands = follow_section(task, &mut project);
+            let before = project.program.source();
+            project.program.apply(diff);
             Exercise {
                 page: page.strip_prefix(challenges).unwrap().display().to_string(),
-                before: project.program.source(),
-                after: apply(diff, project.program),
+                before,
+                after: project.program.source(),
                 commands,
                 wrong_answers: wrong_answers.take().unwrap_or_default(),
             }

@@ -169,8 +169,8 @@ fn last_quoted_file(section: &str) -> Option<&str> {
     rest.split_whitespace().next()
 }
 
-/// Deletes the items that a "Delete" sentence names, pastes the Rust blocks, and writes the files. Returns the tests that
-/// state a result.
+/// Deletes the items that a "Delete" sentence names, pastes the Rust blocks, applies the diffs, and
+/// writes the files. Returns the tests that state a result.
 pub fn follow_section(section: &str, project: &mut Project) -> Vec<Command> {
     let mut commands: Vec<Command> = Vec::new();
     for (index, part) in section.split("```").enumerate() {
@@ -187,6 +187,7 @@ pub fn follow_section(section: &str, project: &mut Project) -> Vec<Command> {
         match info.split_whitespace().collect::<Vec<_>>()[..] {
             ["rust", _whole_file] => project.program = Program::parse(content),
             ["rust", ..] => project.program.paste(content),
+            ["diff"] => project.program.apply(content),
             ["text", "node-logs"] => commands.last_mut().unwrap().quoted_logs = content.to_owned(),
             _ => commands.extend(follow_shell(content, project)),
         }

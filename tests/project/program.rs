@@ -14,6 +14,25 @@ struct Name {
     declaration: String,
 }
 
+impl Name {
+    /// Returns whether a hunk's heading, such as `fn new` or `fn new in impl Replica`, fits this item.
+    fn fits(&self, heading: &str) -> bool {
+        let Some((declaration, block)) = heading.split_once(" in ") else {
+            return self.declaration == heading;
+        };
+        self.declaration == declaration && self.block == Some(format!("{block} {{"))
+    }
+}
+
+/// A part of a `diff` block, from one line that starts with `@@` to the next.
+#[derive(Default)]
+struct Hunk<'a> {
+    /// The rest of the `@@` line.
+    heading: &'a str,
+    old: Vec<&'a str>,
+    new: Vec<&'a str>,
+}
+
 /// The unindented text of each item.
 #[derive(Default)]
 pub struct Program(BTreeMap<Name, String>);
@@ -86,6 +105,43 @@ impl Program {
         self.0.insert(name, text);
     }
 
+    /// Makes the changes of a `diff` block. A hunk that only adds lines has whole items, which are
+    /// pasted. Any other hunk must name one item in its heading, and match one place in that item,
+    /// whatever its indentation.
+    pub fn apply(&mut self, diff: &str) {
+        for hunk in hunks(diff) {
+            if hunk.old.is_empty() {
+                self.paste(&hunk.new.join("\n"));
+            } else {
+                self.edit(&hunk);
+            }
+        }
+    }
+
+    fn edit(&mut self, hunk: &Hunk) {
+        let heading = hunk.heading;
+        let mut items: Vec<&mut String> = self
+            .0
+            .iter_mut()
+            .filter(|(name, _)| name.fits(heading))
+            .map(|(_, text)| text)
+            .collect();
+        let [text] = &mut items[..] else {
+            panic!("`@@ {heading}` names {} items", items.len());
+        };
+        let mut lines: Vec<&str> = text.lines().collect();
+        let old: Vec<&str> = hunk.old.iter().map(|line| line.trim()).collect();
+        let starts: Vec<usize> = (0..lines.len())
+            .filter(|&start| lines[start..].starts_with(&old))
+            .collect();
+        let [start] = starts[..] else {
+            panic!("`@@ {heading}` matches {} places: {old:#?}", starts.len());
+        };
+        let new = hunk.new.iter().map(|line| line.trim());
+        lines.splice(start..start + old.len(), new);
+        **text = lines.join("\n");
+    }
+
     /// Deletes the one item called `name`. An import is written out, as in `use std::ops::Range;`.
     pub fn delete(&mut self, name: &str) {
         let count = self.0.len();
@@ -119,6 +175,30 @@ impl Program {
     }
 }
 
+fn hunks(diff: &str) -> Vec<Hunk<'_>> {
+    let mut hunks = vec![Hunk::default()];
+    for line in diff.lines() {
+        if let Some(heading) = line.strip_prefix("@@ ") {
+            hunks.push(Hunk {
+                heading,
+                ..Hunk::default()
+            });
+            continue;
+        }
+        let hunk = hunks.last_mut().unwrap();
+        match line.split_at_checked(1).unwrap_or((" ", "")) {
+            ("-", code) => hunk.old.push(code),
+            ("+", code) => hunk.new.push(code),
+            (" ", code) => {
+                hunk.old.push(code);
+                hunk.new.push(code);
+            }
+            _ => panic!("not a line of a diff: {line}"),
+        }
+    }
+    hunks
+}
+
 /// Returns where a reader puts an item that a lesson shows without its `impl` block.
 fn default_block(declaration: &str, text: &str) -> Option<&'static str> {
     match declaration {
@@ -139,4 +219,31 @@ fn single_imports(import: &str) -> Vec<String> {
             .collect(),
         None => vec![import.to_owned()],
     }
+}
+
+const TWO_CONSTRUCTORS: &str = "\
+impl A {
+    fn new() {
+        one();
+    }
+}
+impl B {
+    fn new() {
+        one();
+    }
+}
+";
+
+#[test]
+fn hunk_changes_only_the_item_that_it_names() {
+    let mut program = Program::parse(TWO_CONSTRUCTORS);
+    program.apply("@@ fn new in impl A\n-one();\n+two();\n");
+    let expected = Program::parse(&TWO_CONSTRUCTORS.replacen("one", "two", 1));
+    program.assert_eq(&expected, "after the diff");
+}
+
+#[test]
+#[should_panic(expected = "`@@ fn new` names 2 items")]
+fn hunk_with_an_ambiguous_heading_is_rejected() {
+    Program::parse(TWO_CONSTRUCTORS).apply("@@ fn new\n-one();\n+two();\n");
 }
