@@ -24,6 +24,7 @@ import { compare } from './verdict.js';
  * @property {string} challenge
  * @property {{ name: string, run: string, note: string | null }[]} steps
  * @property {Record<string, Scenario>} runs
+ * @property {{ run: string, step: string }} [opening]  what a further page of the lesson runs first
  */
 
 /** How long a run continues after the reader's last command, in seconds, so that its effect can be seen. */
@@ -51,7 +52,11 @@ export class Lesson {
     this.runs = new Runs(clusters);
     this.challenge = challenge;
     this.onStep = onStep;
-    this.step = challenge.steps[0].name;
+    /** The steps on offer. A further page has only those that its text runs. */
+    this.steps = challenge.steps.filter(
+      ({ name }) => !about.opening || document.querySelector(`article [data-step="${name}"]`),
+    );
+    this.step = about.opening?.step ?? challenge.steps[0].name;
     /** The name of the current scenario. A lesson without `lesson.toml` has none. @type {string | undefined} */
     this.run = undefined;
     /** Whether the reader has changed the scenario's commands, so that the lesson's claims no longer apply. */
@@ -66,7 +71,7 @@ export class Lesson {
     document.addEventListener('keydown', (event) => this.playOnSpace(event));
   }
 
-  /** Runs the step and the scenario that the address names, or the first step. */
+  /** Runs the step and the scenario that the address names, or else the page's own. */
   open() {
     const query = new URLSearchParams(location.search);
     /** @param {string} key */
@@ -75,7 +80,9 @@ export class Lesson {
     const step = stepIn('step') ?? this.step;
     // A scenario that is named after a step has that step's aliases too.
     const run = [query.get('run'), stepIn('run')].find((name) => name && Object.keys(this.about.runs).includes(name));
-    return run ? this.selectScenario(run, step) : this.selectStep(step);
+    if (run) return this.selectScenario(run, step);
+    const { opening } = this.about;
+    return opening?.step === step ? this.selectScenario(opening.run, step) : this.selectStep(step);
   }
 
   get scenario() {
@@ -84,9 +91,8 @@ export class Lesson {
 
   /** Makes a button for each step above the cluster. */
   offerSteps() {
-    const { steps } = this.challenge;
-    by('steps').hidden = steps.length < 2;
-    for (const { name, summary } of steps) {
+    by('steps').hidden = this.steps.length < 2;
+    for (const { name, summary } of this.steps) {
       const button = element('button', { textContent: name, title: summary });
       button.dataset.step = name;
       button.onclick = () => {
@@ -264,7 +270,7 @@ export class Lesson {
     if (number !== this.requestCount) return;
     const isSmall = answer.bodies.length <= COMPARED_MAX;
     const answers = [];
-    for (const { name } of isSmall ? this.challenge.steps : []) {
+    for (const { name } of isSmall ? this.steps : []) {
       answers.push(name === answer.step ? answer : await this.runs.summary(request, name));
       if (number !== this.requestCount) return;
     }

@@ -7,6 +7,7 @@
 mod spec;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use anyhow::{Context, Result};
 use maud::{Markup, html};
@@ -46,13 +47,14 @@ pub fn render(text: &str, resolver: &mut dyn Resolver) -> RenderedMarkdown {
     Writer::parse(text, CommandStyle::Text, resolver).finish()
 }
 
-/// Renders a lesson. Adds a button to each heading that introduces a step, and turns the commands that replay a
-/// scenario into buttons.
+/// Renders `file`, a page of a lesson that has a cluster. Adds a button to each heading that
+/// introduces a step, and turns the commands that replay a scenario into buttons.
 ///
 /// `spec` is the lesson's `lesson.toml`. Fails if a heading in `spec` is missing from the text, or if a command names
 /// an unknown scenario or step.
 pub fn render_lesson(
     text: &str,
+    file: &Path,
     spec: &LessonSpec,
     resolver: &mut dyn Resolver,
 ) -> Result<RenderedMarkdown> {
@@ -60,7 +62,7 @@ pub fn render_lesson(
     if let Some(error) = writer.error.take() {
         return Err(error);
     }
-    spec.check_headings(&writer.headings)?;
+    spec.check_headings(file, &writer.headings)?;
     Ok(writer.finish())
 }
 
@@ -293,6 +295,7 @@ impl<'a, 't> Writer<'a, 't> {
         let markup = match words.next() {
             Some("rust") => self.render_rust_block(words.next(), code),
             Some("json") => html! { pre { code { (render_rows(code, highlight::json)) } } },
+            Some("diff") => html! { pre { code { (render_diff(code)) } } },
             Some("console") => self.render_console_block(code),
             _ => html! { pre { code { (code) } } },
         };
@@ -334,6 +337,23 @@ fn render_rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
     }
 }
 
+/// Renders a diff of Rust code. The stylesheet shows each row's sign, so that a reader who copies
+/// an added line gets only the code.
+fn render_diff(diff: &str) -> Markup {
+    html! {
+        @for line in diff.split_inclusive('\n') {
+            @match line.split_at_checked(1) {
+                Some(("@", _)) => span.code-row.hunk { (line) },
+                Some(("+", code)) => ins.diff-row { (render_rows(code, highlight::rust)) },
+                Some(("-", code)) => del.diff-row { (render_rows(code, highlight::rust)) },
+                _ => span.diff-row {
+                    (render_rows(line.strip_prefix(' ').unwrap_or(line), highlight::rust))
+                },
+            }
+        }
+    }
+}
+
 /// Returns the ID that GitHub generates for a heading.
 fn slug(text: &str) -> String {
     let slug_chars = text
@@ -367,7 +387,7 @@ mod tests {
 
     fn render_test_lesson(text: &str, lesson_toml: &str) -> Result<String> {
         let spec = LessonSpec::parse("broadcast", lesson_toml)?;
-        Ok(render_lesson(text, &spec, &mut StubResolver)?.html)
+        Ok(render_lesson(text, Path::new("README.md"), &spec, &mut StubResolver)?.html)
     }
 
     #[test]
@@ -418,6 +438,34 @@ mod tests {
         ] {
             assert!(html.contains(part), "{html}");
         }
+    }
+
+    #[test]
+    fn diff_marks_added_and_removed_lines() {
+        let html = render("```diff\n@@ fn f\n a\n-b\n+c\n```", &mut StubResolver).html;
+        for part in [
+            "hunk\">@@ fn f\n</span>",
+            ">a\n</span></span><del ",
+            ">b\n</span></del><ins ",
+            ">c\n</span></ins>",
+        ] {
+            assert!(html.contains(part), "{html}");
+        }
+    }
+
+    #[test]
+    fn heading_is_required_only_on_the_page_of_its_step() {
+        let steps = LESSON_TOML.replace("heading =", "page = 'MORE.md', heading =");
+        let error = render_test_lesson("", &steps).unwrap_err();
+        assert!(error.to_string().contains("`pages` does not list"));
+
+        let lesson_toml = format!("pages = ['MORE.md']{steps}");
+        render_test_lesson("", &lesson_toml).unwrap();
+        let spec = LessonSpec::parse("broadcast", &lesson_toml).unwrap();
+        let render_more =
+            |text| render_lesson(text, Path::new("MORE.md"), &spec, &mut StubResolver);
+        assert!(render_more("").is_err());
+        assert!(render_more("## 1. Flood").is_ok());
     }
 
     #[test]

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use maud::{Markup, PreEscaped, html};
 use serde_json::json;
 
-use self::course::{BASICS_PATH, Card, LESSONS, Links, TAGLINE};
+use self::course::{BASICS_PATH, Card, LESSONS, Links, SEQUELS, TAGLINE};
 use crate::excerpt::{Location, Sources};
 use crate::lesson::{self, LessonSpec, Resolver};
 use crate::page::{Page, SiteUrl};
@@ -152,6 +152,7 @@ impl Site<'_> {
         let sources = Some(Sources::read(&folder.join("src"))?);
         let rendered = lesson::render_lesson(
             &text,
+            file,
             spec,
             &mut FileResolver {
                 site: self,
@@ -357,6 +358,7 @@ impl Site<'_> {
             .unwrap_or_default();
         let mut title = file.display().to_string();
         let mut description = TAGLINE.to_owned();
+        let mut page_data = None;
         let content = if absolute_path.is_dir() {
             self.render_folder(file)?
         } else if IMAGE_EXTENSIONS.contains(&extension) {
@@ -377,9 +379,14 @@ impl Site<'_> {
                         page: file,
                         sources: None,
                     };
-                    let rendered = match spec {
-                        Some(spec) => lesson::render_with_links(&text, spec, &mut resolver),
-                        None => lesson::render(&text, &mut resolver),
+                    let sequel = SEQUELS.iter().find(|sequel| file == Path::new(sequel.path));
+                    let rendered = match (spec, sequel) {
+                        (Some(spec), Some(sequel)) => {
+                            page_data = Some(spec.sequel_data(sequel.run, sequel.step)?);
+                            lesson::render_lesson(&text, file, spec, &mut resolver)?
+                        }
+                        (Some(spec), None) => lesson::render_with_links(&text, spec, &mut resolver),
+                        (None, _) => lesson::render(&text, &mut resolver),
                     };
                     if !rendered.title.is_empty() {
                         title = rendered.title;
@@ -402,7 +409,7 @@ impl Site<'_> {
                 html! { b { (file.display()) } }
             },
             content,
-            page_data: None,
+            page_data,
         };
         self.write_page(&site_path, page)
     }

@@ -34,9 +34,12 @@ pub struct LessonSpec {
 #[serde(deny_unknown_fields)]
 struct Step {
     name: String,
-    /// The heading of the step's section. It is `None` if the step appears only in an exercise, or on a further page.
+    /// The heading of the step's section. It is `None` if the step appears only in an exercise.
     #[serde(skip_serializing)]
     heading: Option<String>,
+    /// The further page that has the heading. It is `None` for `README.md`.
+    #[serde(skip_serializing)]
+    page: Option<String>,
     /// The name of the scenario that demonstrates the step.
     run: String,
     /// A hint that tells the reader what to watch for. A step needs a hint if the verdict alone does not show the
@@ -178,6 +181,13 @@ impl LessonSpec {
             }
         }
         for step in &spec.steps {
+            if let Some(page) = &step.page {
+                ensure!(
+                    spec.pages.contains(page),
+                    "step {} is on the page {page}, which `pages` does not list",
+                    step.name
+                );
+            }
             let run = spec
                 .find_run(&step.run)
                 .with_context(|| format!("step {}", step.name))?;
@@ -213,6 +223,18 @@ impl LessonSpec {
         json!({ "challenge": self.challenge, "steps": self.steps, "runs": runs })
     }
 
+    /// Returns the data for the scripts of a further page, which opens with `step` in the scenario
+    /// `run`. Fails unless the lesson expects a verdict for that pair.
+    pub fn sequel_data(&self, run: &str, step: &str) -> Result<Json> {
+        ensure!(
+            self.find_run(run)?.expected_verdict(step).is_some(),
+            "the page opens with run {run}, which expects no verdict for step {step}"
+        );
+        let mut data = self.page_data();
+        data["opening"] = json!({ "run": run, "step": step });
+        Ok(data)
+    }
+
     /// Returns the button for the step with this heading, or `None` if no step has the heading.
     pub(super) fn heading_button(&self, heading: &str) -> Option<Markup> {
         let step = self
@@ -226,9 +248,14 @@ impl LessonSpec {
         )
     }
 
-    /// Checks that each step's heading occurs exactly once in `headings`.
-    pub(super) fn check_headings(&self, headings: &[String]) -> Result<()> {
-        for heading in self.steps.iter().filter_map(|step| step.heading.as_ref()) {
+    /// Checks that the heading of each step on the page `file` occurs exactly once in `headings`.
+    pub(super) fn check_headings(&self, file: &Path, headings: &[String]) -> Result<()> {
+        let expected_headings = self
+            .steps
+            .iter()
+            .filter(|step| file.ends_with(step.page.as_deref().unwrap_or("README.md")))
+            .filter_map(|step| step.heading.as_ref());
+        for heading in expected_headings {
             let count = headings
                 .iter()
                 .filter(|candidate| *candidate == heading)

@@ -54,6 +54,34 @@ pub const LESSONS: [LessonEntry; 14] = [
     entry("jobs", Part::Eddy),
 ];
 
+/// A further page of a lesson that has a cluster of its own.
+pub struct Sequel {
+    /// The page's path in the repository.
+    pub path: &'static str,
+    /// The scenario with which the page opens.
+    pub run: &'static str,
+    /// The step with which the page opens, which is the program that its text arrives at.
+    pub step: &'static str,
+}
+
+pub const SEQUELS: [Sequel; 3] = [
+    Sequel {
+        path: "challenges/broadcast/FAILOVER.md",
+        run: "merge",
+        step: "failover",
+    },
+    Sequel {
+        path: "challenges/kafka/FAILOVER.md",
+        run: "failover",
+        step: "failover",
+    },
+    Sequel {
+        path: "challenges/lin-kv/RAFT.md",
+        run: "deposed",
+        step: "simple",
+    },
+];
+
 /// A lesson's card on the index page.
 pub struct Card {
     pub entry: &'static LessonEntry,

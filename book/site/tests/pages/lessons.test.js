@@ -125,6 +125,20 @@ test('a button that is pressed before the simulator has loaded runs when it has'
     },
   ));
 
+for (const [path, step] of [
+  ['broadcast/FAILOVER', 'failover'],
+  ['kafka/FAILOVER', 'failover'],
+  ['lin-kv/RAFT', 'simple'],
+]) {
+  test(`${path} opens with its own program, and does not offer the first page's first step`, () =>
+    withPage(`challenges/${path}.html`, async (page) => {
+      await page.locator('html[data-shown]').waitFor();
+      assert.equal(await page.locator('#summary b').textContent(), step);
+      const [first] = JSON.parse(await page.locator('#about').textContent()).steps;
+      assert.equal(await page.locator(`#steps [data-step="${first.name}"]`).count(), 0);
+    }));
+}
+
 test('a hint links to its scenario in the lesson', () =>
   withPage('challenges/kafka/own.html', async (page) => {
     const { href, label } = await page

@@ -13,7 +13,8 @@ export async function tourLesson() {
   const about = JSON.parse(one('#about').textContent);
   await settle();
   const [first] = about.steps;
-  if (first) checkRun(about, first.run, first.name);
+  if (about.opening) checkRun(about, about.opening.run, about.opening.step);
+  else if (first) checkRun(about, first.run, first.name);
   await checkDisclosures();
 
   // Buttons that run the same scenario are pressed in a row, so that the page simulates it once.
@@ -77,15 +78,21 @@ function checkRun(about, run, step) {
   checkText('#verdict .verdict', new RegExp(`^${expected}$`));
 }
 
-/** Follows the advice below a failing run, which offers a step that survives the same scenario. */
+/** Follows the advice, which offers a step that survives this scenario, or a scenario that this step fails. */
 async function checkAdvice() {
   const [button] = all('#advice button');
   if (!button || isChecked(button)) return;
-  const [, step] = /step “(.+)”/.exec(button.textContent);
+  const [, kind, name] = /(step|scenario) “(.+)”/.exec(button.textContent);
   click(button);
   await settle();
-  checkText('#steps [aria-current]', new RegExp(`^${step}$`));
-  checkText('#verdict .verdict', /^valid$/);
+  if (kind === 'step') {
+    checkText('#steps [aria-current]', new RegExp(`^${name}$`));
+    checkText('#verdict .verdict', /^valid$/);
+  } else {
+    checkText('#summary', `Scenario “${name}”: `);
+    checkText('#verdict .verdict', /^invalid$/);
+    await checkStory();
+  }
 }
 
 /** Selects another row of the table that compares all steps, which only small scenarios have. */
