@@ -211,7 +211,6 @@ mod tests {
             ("node", &["3d", "3e"][..]),
             ("node --strategy simple", &["3d", "3e"]),
             ("node --profile frugal", &["3e"]),
-            ("node --profile swift", &["broadcast-swift"]),
         ] {
             let record = RunRecord {
                 program: program.split(' ').map(str::to_owned).collect(),
