@@ -198,18 +198,15 @@ impl State<'_> {
         let (job, description) = (run.jobs[0], run.describe());
         let finished_count = self.finished_count;
         let finished = match self.total {
-            Some(total) => format!(
-                "; {finished_count} of {} finished",
-                counted(total as usize, "run")
-            ),
-            None if finished_count == 0 => String::new(),
-            None => format!("; {} finished", counted(finished_count as usize, "run")),
+            Some(total) => format!("{finished_count} of {}", counted(total as usize, "run")),
+            None => counted(finished_count as usize, "run"),
         };
+        let message = format!("{finished} finished; now {description}");
         let unfinished_runs = self.active.values().filter(|run| !run.is_replay);
         let fractions = unfinished_runs.map(|run| run.monitor.status().fraction());
         let steps = (finished_count as f64 + fractions.sum::<f64>()) * STEPS_PER_RUN as f64;
         self.bar.set_position(steps as u64);
-        self.bar.set_message(format!("{description}{finished}"));
+        self.bar.set_message(message.clone());
 
         let has_own_progress = match job.purpose {
             // The console has a bar for a terminal, and the log of a real-time run follows the clock.
@@ -219,7 +216,7 @@ impl State<'_> {
         if self.bar.is_hidden() && !has_own_progress && Instant::now() >= self.next_line_at {
             self.next_line_at = Instant::now() + LINE_INTERVAL;
             progress::print_above(format_args!(
-                "Still running after {} s: {description}{finished}.",
+                "After {} s: {message}",
                 self.start_time.elapsed().as_secs()
             ));
         }

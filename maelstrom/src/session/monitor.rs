@@ -126,18 +126,22 @@ impl Status {
         Some(position)
     }
 
-    /// Returns a text such as `load, 7.0 of 30 s` or `writing the report`.
+    /// Returns a text such as `7.0 of 30 s simulated`, `recovery check, at 31.5 s` or `writing the
+    /// report`.
     pub fn activity(&self) -> String {
         let Some(position) = self.position() else {
             return self.step.unwrap_or("starting").to_owned();
         };
-        let name = self.step.unwrap_or(position.phase);
         let seconds = position.time.as_secs_f64();
-        match position.total {
-            Some(total) if position.time <= total => {
-                format!("{name}, {seconds:.1} of {} s", total.as_secs_f64())
-            }
-            _ => format!("{name}, at {seconds:.1} s"),
+        let Some(total) = position.total.filter(|total| position.time <= *total) else {
+            let name = self.step.unwrap_or(position.phase);
+            return format!("{name}, at {seconds:.1} s");
+        };
+        let time = format!("{seconds:.1} of {} s", total.as_secs_f64());
+        match self.step {
+            Some(step) => format!("{step}, {time}"),
+            None if self.reported_at.is_some() => time,
+            None => format!("{time} simulated"),
         }
     }
 

@@ -152,7 +152,7 @@ fn interrupted_run_that_has_shown_a_bug_is_reported_as_failed() {
         process.send_signal(Signal::INT);
         let output = process.wait();
         output.expect(code, &texts);
-        output.expect(code, &[", seed 1 (load, ", " of 80000 s)."]);
+        output.expect(code, &[", seed 1 (", " of 80000 s simulated)."]);
     }
 }
 
@@ -167,7 +167,14 @@ fn interrupted_run_without_answers_is_inconclusive() {
     });
     process.send_signal(Signal::INT);
     let output = process.wait();
-    output.expect(255, &["Interrupted echo, seed 1 (load, ", "INCONCLUSIVE"]);
+    output.expect(
+        255,
+        &[
+            "Interrupted echo, seed 1 (",
+            " of 80000 s).",
+            "INCONCLUSIVE",
+        ],
+    );
     assert!(!output.text.contains("NOT SOLVED"), "{}", output.text);
 }
 
@@ -178,7 +185,7 @@ fn repeating_message_is_named_after_an_interrupt() {
     let Some(mut process) = start_python_node(&eddy, "1 --seed 1", "reread") else {
         return;
     };
-    wait_for_output(&eddy, " of 80000 s); 0 of 1 run finished.");
+    wait_for_output(&eddy, " of 80000 s simulated)");
     process.send_signal(Signal::INT);
     let output = process.wait();
     let mut lines = output.text.lines();
