@@ -60,6 +60,7 @@ help:
 	@echo '  make test-broadcast BENCH=simulated           on Eddy in simulated time, even if Maelstrom is installed'
 	@echo '  make test-broadcast BENCH=eddy                on Eddy in real time; BENCH=both adds Maelstrom'
 	@echo "  make test-broadcast ARGS='--strategy flood'   test one step of the lesson instead, or pass test options"
+	@echo '  make test-broadcast ARGS=-v                   also print our own goals, more metrics and every note'
 	@echo '  make test-broadcast REPEAT=10                 ten runs of each test'
 	@echo
 	@echo 'To maintain the project (see CONTRIBUTING.md):'
@@ -125,7 +126,7 @@ test-%: ## Tests and compares both solutions of a challenge: make test-broadcast
 	$(if $(filter command,$(origin BIN)),$(error $@ runs our solutions and takes no BIN. For your node, use make compare-NAME BIN=$(BIN)))
 	@scripts/check-bench $(BENCH)
 	@CARGO="$(CARGO)" scripts/build-suite $* "$(BENCH)" $(ARGS)
-	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(ARGS),-- $(ARGS),--both-solutions))
+	@$(strip $(EDDY) suite $(HARNESS) $(REPEAT:%=--repeat %) $* $(if $(filter-out -v --verbose,$(ARGS)),-- $(ARGS),--both-solutions $(ARGS)))
 
 # Our stored results are simulated. On another harness, only BIN runs, or our steps if there is no BIN or ARGS has --measure.
 COMPARE_BENCH = $(or $(BENCH),$(if $(MAELSTROM),maelstrom))

@@ -82,12 +82,8 @@ impl Table {
 
     /// Returns the width of the plain-text output in characters, ignoring notes.
     pub fn width(&self) -> usize {
-        let rows: Vec<Vec<String>> = self
-            .header_and_rows()
-            .filter(|row| row.len() > 1)
-            .cloned()
-            .collect();
-        align_columns(&rows)
+        let rows = self.header_and_rows().filter(|row| row.len() > 1);
+        align_columns(&split_lines(rows))
             .lines()
             .map(|line| line.chars().count())
             .max()
@@ -100,15 +96,7 @@ impl Table {
 
     /// Returns the table as text, with a trailing newline.
     pub fn to_text(&self) -> String {
-        let mut lines = Vec::new();
-        for row in self.header_and_rows() {
-            let height = row.iter().map(|cell| cell.lines().count()).max();
-            lines.extend((0..height.unwrap_or(1)).map(|line| {
-                row.iter()
-                    .map(|cell| cell.lines().nth(line).unwrap_or_default().to_owned())
-                    .collect()
-            }));
-        }
+        let lines = split_lines(self.header_and_rows());
         align_with_options(&lines, &self.numeric_columns, &self.min_widths)
     }
 
@@ -139,6 +127,20 @@ impl Table {
         };
         self.header_and_rows().map(format_row).collect()
     }
+}
+
+/// Returns the cells of each line of text. A row has as many lines as its tallest cell.
+fn split_lines<'a>(rows: impl Iterator<Item = &'a Vec<String>>) -> Vec<Vec<String>> {
+    let mut lines = Vec::new();
+    for row in rows {
+        let height = row.iter().map(|cell| cell.lines().count()).max();
+        lines.extend((0..height.unwrap_or(1)).map(|line| {
+            row.iter()
+                .map(|cell| cell.lines().nth(line).unwrap_or_default().to_owned())
+                .collect()
+        }));
+    }
+    lines
 }
 
 /// Formats `lines` as text with aligned columns. Each line is a list of cells, and the lists may differ in length.
@@ -229,6 +231,7 @@ mod tests {
             table.to_text(),
             "who      said\n=1+1  a | <b>\n       \"c\", d\n"
         );
+        assert_eq!(table.width(), "=1+1  a | <b>".len());
         assert_eq!(
             table.to_markdown(),
             "| who | said |\n|---|--:|\n| =1+1 | a \\| \\<b\\><br>\"c\", d |\n"

@@ -26,6 +26,7 @@ use crate::results::{Bench, SuiteResult};
 use crate::scheduler::{HarnessChoice, Purpose, RunPreferences, Storage, Task};
 use crate::spec::TestConfig;
 use crate::suite::{BUNDLED_PROGRAMS_ADVICE, Suite, directory_of_eddy, selects_step};
+use crate::table::wrap_text;
 use crate::views::suites::both_solutions;
 use crate::views::{json, junit, suites};
 
@@ -59,6 +60,10 @@ pub(super) struct SuiteOptions {
     /// Run our one-file solution on the official tests first, and compare it with the hardened solution
     #[arg(long, conflicts_with_all = ["bin", "strategy", "file"])]
     both_solutions: bool,
+
+    /// With --both-solutions, also print our goals, more metrics, every note and the conditions of each test
+    #[arg(long, short, requires = "both_solutions")]
+    verbose: bool,
 
     /// Select only the suite with exactly this name, such as lin-kv but not lin-kv-partition
     #[arg(long, requires = "name")]
@@ -144,10 +149,9 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, workbench).map_err(usage_error)?;
     let benches = options.bench.map_or_else(Vec::new, BenchOption::benches);
-    let has_both_solutions = tasks.iter().any(|task| task.suite.is_beside_hardened);
     let preferences = RunPreferences {
         may_take_minutes: true,
-        prints_each_result: !has_both_solutions,
+        prints_each_result: !options.both_solutions,
         ..options.harness.run_preferences(benches)
     };
     let mut harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
@@ -155,14 +159,17 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
-    if let Some(duration) = harness.maelstrom_duration().filter(|_| has_both_solutions) {
-        harness.announcement += &format!(" {duration}");
+    if options.both_solutions {
+        if let Some(duration) = harness.maelstrom_duration() {
+            harness.announcement += &format!(" {duration}");
+        }
+        harness.announcement = wrap_text(&harness.announcement, "");
     }
-    print(&format!("{}\n", harness.announcement));
+    print(&harness.announcement);
     let start_time = ZonedDateTime::now();
     harness.vary_replays()?;
-    let results = if has_both_solutions {
-        run_and_compare(&harness)?
+    let results = if options.both_solutions {
+        run_and_compare(&harness, options.verbose)?
     } else {
         run_and_print(&harness)?
     };
@@ -173,16 +180,25 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         &start_time,
         &junit::suite_cases(&results),
     )?;
-    if let Some(note) = suites::one_file_note(&results, options.bench.is_some()) {
-        print(&format!("\n{note}\n"));
+    if options.both_solutions {
+        print(&both_solutions::links(
+            &results,
+            &json_path,
+            options.verbose,
+        ));
+    } else {
+        if let Some(note) = suites::one_file_note(&results, options.bench.is_some()) {
+            print(&format!("\n{note}\n"));
+        }
+        print(&suites::links(&results, &json_path, options.file.is_none()));
     }
-    print(&suites::links(&results, &json_path, options.file.is_none()));
     Ok(suite_exit_code(&results))
 }
 
 /// Runs the suites and prints a table of the results. If any suite uses Maelstrom, each row is printed as soon as its
 /// suite finishes, because a Maelstrom run takes minutes.
 fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
+    print("");
     if harness.jobs.iter().all(|job| job.bench != Bench::Maelstrom) {
         let results = harness.run()?;
         print(&suites::to_text(&results));
@@ -205,15 +221,17 @@ fn run_and_print(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
     Ok(results)
 }
 
-/// Runs both solutions and prints the tables. On Maelstrom, each suite also gets a line as soon as it finishes.
-fn run_and_compare(harness: &HarnessChoice) -> Result<Vec<SuiteResult>> {
+/// Runs both solutions and prints their comparison, after the details if those are wanted. On
+/// Maelstrom, each suite also gets a line as soon as it finishes.
+fn run_and_compare(harness: &HarnessChoice, is_verbose: bool) -> Result<Vec<SuiteResult>> {
     let results = harness.run_each(|_, result| {
         if result.bench == Bench::Maelstrom {
             print(&both_solutions::progress_line(result));
         }
     })?;
-    if harness.jobs.iter().any(|job| job.bench == Bench::Maelstrom) {
-        print("");
+    print("");
+    if is_verbose {
+        print(&both_solutions::details(&harness.jobs, &results));
     }
     print(&both_solutions::to_text(&harness.jobs, &results));
     Ok(results)

@@ -111,19 +111,23 @@ fn command_on(bench: Bench, command: &str) -> String {
 
 /// Describes a test's cluster size, request rate, latency and faults in one line.
 pub fn describe_conditions(spec: &TestSpec) -> String {
-    let TestSpec {
-        settings, config, ..
-    } = spec;
     let mut parts = vec![
-        counted(settings.nodes.len(), "node"),
-        format!("{} ops/s", settings.rate),
+        counted(spec.settings.nodes.len(), "node"),
+        format!("{} ops/s", spec.settings.rate),
     ];
-    if !settings.latency.is_zero() {
-        parts.push(format!("{} ms per hop", settings.latency.as_millis()));
+    parts.extend(describe_network(spec));
+    parts.join(", ")
+}
+
+/// Returns a phrase for a test's latency, if it has any, and for each of its faults.
+fn describe_network(spec: &TestSpec) -> Vec<String> {
+    let mut parts = Vec::new();
+    if !spec.settings.latency.is_zero() {
+        parts.push(format!("{} ms per hop", spec.settings.latency.as_millis()));
     }
-    parts.extend(config.faults().iter().map(|fault| match &**fault {
+    parts.extend(spec.config.faults().iter().map(|fault| match &**fault {
         "partition" => "partitions".to_owned(),
         other => format!("{other} faults"),
     }));
-    parts.join(", ")
+    parts
 }

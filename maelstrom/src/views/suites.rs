@@ -11,7 +11,7 @@
 pub mod both_solutions;
 mod rows;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use eddy_harness::text::counted;
@@ -33,7 +33,7 @@ pub use rows::RowPrinter;
 pub fn to_text(results: &[SuiteResult]) -> String {
     let mut parts = Vec::new();
     for group in group_by_program(results) {
-        let columns = Columns::fit_to_line(&group, results, TargetStyle::InCell);
+        let columns = Columns::fit_to_line(&group, results);
         parts.push(columns.table(&group).to_text());
     }
     parts.push(format_footer(results));
@@ -140,32 +140,34 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
             .iter()
             .all(|result| result.suite.bin == featured.suite.bin)
     {
-        if featured.suite.is_beside_hardened {
-            let program = &featured.suite.bin;
-            lines.push(format!("Read:   challenges/{program}/src/simple.rs"));
-        }
         lines.push(format!("Lesson: {}", featured.suite.lesson()));
-        if featured.run_with_timeouts().is_none()
-            && featured
-                .runs
-                .iter()
-                .any(|run| run.directory.is_some() && run.metrics().is_some())
-        {
-            let (eddy, name) = (own_program_name(), featured.suite.short_name());
-            let run = featured.runs.iter().find_map(|run| run.directory.as_ref());
-            // The name would select the hardened solution's run, and a path that exists would take precedence over it.
-            let argument = match run.filter(|_| featured.suite.is_beside_hardened) {
-                Some(run) => Some(shell_quote(&run.to_string_lossy())),
-                None => (!Path::new(name).exists()).then(|| name.to_owned()),
-            };
-            if let Some(argument) = argument {
-                lines.push(format!(
-                    "Next:   {eddy} traffic {argument}  # where the messages go"
-                ));
-            }
-        }
+        lines.extend(traffic_command(featured).map(|command| format!("Next:   {command}")));
     }
     lines.join("\n")
+}
+
+/// Returns the command that shows where the messages of a stored run go, unless timeouts have
+/// distorted them.
+fn traffic_command(result: &SuiteResult) -> Option<String> {
+    let is_measured = |run: &RunResult| run.directory.is_some() && run.metrics().is_some();
+    if result.run_with_timeouts().is_some() || !result.runs.iter().any(is_measured) {
+        return None;
+    }
+    let name = result.suite.short_name();
+    let argument = if result.suite.is_beside_hardened {
+        // The name would select the hardened solution's run.
+        let directory = result.runs.iter().find_map(|run| run.directory.as_ref())?;
+        shell_quote(&directory.to_string_lossy())
+    } else if Path::new(name).exists() {
+        // The path would take precedence over the name.
+        return None;
+    } else {
+        name.to_owned()
+    };
+    Some(format!(
+        "{} traffic {argument}  # where the messages go",
+        own_program_name()
+    ))
 }
 
 /// Returns the metrics to show for `group`, which holds the results of one program. Every metric with a target or in a
@@ -199,18 +201,8 @@ fn metrics_with_targets(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     suite.limits.keys().chain(goals)
 }
 
-/// Where a table has the targets of a metric.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum TargetStyle {
-    /// The limit and the goal follow the value.
-    InCell,
-    /// The goals have a row below the suite's. The limits are in another table.
-    OwnRow,
-}
-
 /// The columns of one program's table.
 struct Columns {
-    target_style: TargetStyle,
     metrics: Vec<Metric>,
     /// Whether to show the `bench` column, which names the test harness that ran each suite.
     has_bench_column: bool,
@@ -221,13 +213,8 @@ struct Columns {
 impl Columns {
     /// Chooses the columns for one program's table, with as many metrics as fit on a line. `group` contains the results
     /// of that program, and `all_results` contains the results of all programs.
-    fn fit_to_line(
-        group: &[&SuiteResult],
-        all_results: &[SuiteResult],
-        target_style: TargetStyle,
-    ) -> Columns {
+    fn fit_to_line(group: &[&SuiteResult], all_results: &[SuiteResult]) -> Columns {
         let with_main_metrics = |count: usize| Columns {
-            target_style,
             metrics: displayed_metrics(group, count),
             has_bench_column: all_results
                 .iter()
@@ -246,10 +233,7 @@ impl Columns {
         header.extend(self.has_bench_column.then_some("bench"));
         header.push("verdict");
         header.extend(self.metrics.iter().map(Metric::name));
-        header.push(match self.target_style {
-            TargetStyle::InCell => "",
-            TargetStyle::OwnRow => "result",
-        });
+        header.push("");
         header.extend(self.has_flags_column.then_some("flags"));
         header
     }
@@ -261,10 +245,11 @@ impl Columns {
                 .then(|| result.bench.name().to_owned()),
         );
         cells.push(verdict_cell(result));
-        cells.extend(self.metrics.iter().map(|metric| match self.target_style {
-            TargetStyle::InCell => metric_cell(result, metric),
-            TargetStyle::OwnRow => value_cell(result, metric, result.suite.target(metric).as_ref()),
-        }));
+        cells.extend(
+            self.metrics
+                .iter()
+                .map(|metric| metric_cell(result, metric)),
+        );
         cells.extend([
             result.outcome_label().to_owned(),
             result.suite.args.join(" "),
@@ -276,18 +261,6 @@ impl Columns {
         let mut table = Table::new(self.header());
         for (index, result) in results.iter().enumerate() {
             table.push(self.cells(result));
-            if self.target_style == TargetStyle::OwnRow
-                && let Some(goals) = target_cells(&self.metrics, &result.suite.goals)
-            {
-                let label = if result.suite.goal_policy.is_enforced() {
-                    "  our goal"
-                } else {
-                    "  our goal in simulation"
-                };
-                let mut row = vec![label.to_owned(), String::new()];
-                row.extend(self.has_bench_column.then(String::new));
-                table.push(row.into_iter().chain(goals));
-            }
             let cause = abort_cause(result);
             let has_same_cause =
                 |earlier: &&&SuiteResult| cause.is_some() && abort_cause(earlier) == cause;
@@ -345,25 +318,6 @@ fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
         text += &format!(" ({goal}{mark})");
     }
     text
-}
-
-/// Formats the worst value of a metric. A `✗` marks a value that misses `target`.
-fn value_cell(result: &SuiteResult, metric: &Metric, target: Option<&f64>) -> String {
-    let value = result.worst(metric);
-    let text = format_metric_or_dash(metric, value);
-    match value.zip(target) {
-        Some((value, target)) if !metric.is_within(value, *target) => text + " ✗",
-        _ => text,
-    }
-}
-
-/// Returns a cell such as `≤ 30` for each metric, or `None` if none of the metrics has a target.
-fn target_cells(metrics: &[Metric], targets: &BTreeMap<Metric, f64>) -> Option<Vec<String>> {
-    let cell = |metric| Some(format_bound(metric, *targets.get(metric)?));
-    let cells = metrics
-        .iter()
-        .map(|metric| cell(metric).unwrap_or_default());
-    (metrics.iter().any(|metric| targets.contains_key(metric))).then(|| cells.collect())
 }
 
 /// Returns the worst verdict of any run.

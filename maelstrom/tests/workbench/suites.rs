@@ -113,10 +113,9 @@ fn both_solutions_on_maelstrom_keep_the_row_and_the_json_object_of_the_suite() {
     for text in [
         "That takes about 1 min for 2 runs.",
         "one-file echo: solved hardened echo: solved",
-        "1 one file valid 0.25 3 3 solved",
-        "1 hardened valid 0.25 3 3 solved",
-        "echo valid 0.25 3 3 met",
-        "1 of 1 met on Maelstrom.",
+        "on Maelstrom one file hardened",
+        "1 1 node 0.25 3 3 0.25 3 3 solved",
+        "Both solutions solved echo.",
     ] {
         assert!(words.contains(text), "{text}: {output}");
     }
@@ -125,6 +124,11 @@ fn both_solutions_on_maelstrom_keep_the_row_and_the_json_object_of_the_suite() {
     assert_eq!(json.as_array().unwrap().len(), 1);
     assert_eq!(json[0]["args"], serde_json::json!([]));
     assert_eq!(json[0]["one-file"]["args"][1], "simple");
+
+    let (_, details) = run_eddy(dir.path(), &format!("{arguments} -v"));
+    for text in ["--strategy simple", "echo: 1 node, 5 ops/s."] {
+        assert!(details.contains(text) && !output.contains(text), "{text}");
+    }
 
     let (code, output) = run_eddy(
         dir.path(),

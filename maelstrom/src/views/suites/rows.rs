@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Columns, TargetStyle, add_notes, metric_cell};
+use super::{Columns, add_notes, metric_cell};
 use crate::results::{Metric, SuiteResult};
 use crate::table::Table;
 
@@ -52,8 +52,7 @@ impl RowPrinter {
         let is_same_program = |other: &&SuiteResult| other.suite.bin == result.suite.bin;
         let program_suites: Vec<&SuiteResult> =
             self.planned_suites.iter().filter(is_same_program).collect();
-        let columns =
-            Columns::fit_to_line(&program_suites, &self.planned_suites, TargetStyle::InCell);
+        let columns = Columns::fit_to_line(&program_suites, &self.planned_suites);
         let mut table =
             Table::new(columns.header()).with_widths(estimate_widths(&columns, &program_suites));
         table.push(columns.cells(result));

@@ -1,0 +1,264 @@
+use std::collections::BTreeSet;
+
+use expect_test::expect;
+
+use super::*;
+use crate::Workbench;
+use crate::results::MachineLoad;
+use crate::scheduler::{RunPreferences, Task};
+use crate::suite::Suite;
+use crate::table::LINE_WIDTH;
+
+/// The height of the result, which leaves room for the command and a prompt in 40 lines.
+const MAX_LINES: usize = 32;
+
+/// The jobs of `make test-NAME`, and results that meet every target.
+struct Example {
+    jobs: Vec<Job>,
+    results: Vec<SuiteResult>,
+}
+
+impl Example {
+    fn new(name: &str, bench: Bench) -> Example {
+        let workbench = Workbench::new();
+        let suites = Suite::adapt(Suite::named(name).unwrap(), None, None, &[]);
+        let mut example = Example {
+            jobs: Vec::new(),
+            results: Vec::new(),
+        };
+        for suite in Suite::with_one_file_solution(suites) {
+            let task = Task::new(suite, Path::new("node"), &workbench).unwrap();
+            // A job for Maelstrom would ask the installed one for its faults.
+            let planned_bench = match bench {
+                Bench::Simulated => Bench::Simulated,
+                _ => Bench::Eddy,
+            };
+            let mut job =
+                Job::new(&task, planned_bench, &RunPreferences::default(), &workbench).unwrap();
+            let needs_eddy = job
+                .spec
+                .config
+                .faults()
+                .iter()
+                .any(|fault| fault != "partition");
+            job.bench = match bench {
+                Bench::Maelstrom if needs_eddy => Bench::Simulated,
+                _ => bench,
+            };
+            example.results.push(passing_result(&job));
+            example.jobs.push(job);
+        }
+        example
+    }
+
+    fn result(&mut self, label: &str) -> &mut SuiteResult {
+        self.results
+            .iter_mut()
+            .find(|result| result.suite.label() == label)
+            .unwrap()
+    }
+
+    fn set_cost(&mut self, label: &str, msgs_per_op: f64) {
+        let result = self.result(label);
+        result.runs = vec![run(&result.suite, Some(msgs_per_op))];
+    }
+
+    fn text(&self) -> String {
+        let json = Path::new("store/suites/20270102T072724.364+0000.json");
+        let links =
+            links(&self.results, json, false).replace(&own_program_name(), "target/release/eddy");
+        format!("{}\n{links}\n", to_text(&self.jobs, &self.results))
+    }
+}
+
+/// Returns a run whose metrics equal their targets, or else have several digits.
+fn run(suite: &Suite, msgs_per_op: Option<f64>) -> RunResult {
+    let mut values = vec![("msgs_per_op", 11.5), ("median", 1234.0), ("max", 12345.0)];
+    values.extend(
+        suite
+            .shown_metrics
+            .iter()
+            .map(|metric| (metric.name(), 1.25)),
+    );
+    for (metric, &target) in suite.limits.iter().chain(&suite.goals) {
+        let key = match metric {
+            Metric::Ok => "ok",
+            Metric::MsgsPerOp => "msgs_per_op",
+            Metric::P99 => "p99",
+            _ => metric.name().trim_end_matches(" ms"),
+        };
+        values.push((key, target));
+    }
+    values.extend(msgs_per_op.map(|value| ("msgs_per_op", value)));
+    SuiteResult::example(&suite.name, &[&values]).runs.remove(0)
+}
+
+fn passing_result(job: &Job) -> SuiteResult {
+    let runs = vec![run(&job.suite, None); job.seeds.count() as usize];
+    SuiteResult::new(job.suite.clone(), job.bench, runs)
+}
+
+fn assert_width(text: &str) {
+    for line in text.lines() {
+        assert!(line.chars().count() <= LINE_WIDTH, "{line}\n\n{text}");
+    }
+}
+
+#[test]
+fn result_of_every_challenge_and_suite_fits_on_a_screen() {
+    let mut names = BTreeSet::from(["txn".to_owned()]);
+    for suite in Suite::built_in() {
+        names.extend([suite.bin, suite.name]);
+    }
+    for name in names {
+        for bench in [Bench::Simulated, Bench::Eddy, Bench::Maelstrom] {
+            let mut example = Example::new(&name, bench);
+            if bench != Bench::Simulated {
+                // On a slow machine, every suite has a note about its request rate.
+                for (job, result) in example.jobs.iter().zip(&mut example.results) {
+                    result.settings = Some(job.spec.settings.clone());
+                    result.runs[0].load = Some(MachineLoad {
+                        average: 4.0,
+                        cores: 2,
+                    });
+                }
+            }
+            let text = example.text();
+            assert!(
+                example.results.iter().all(SuiteResult::is_passing),
+                "{text}"
+            );
+            // The path of the report is one more line, and `txn` has two challenges.
+            let allowance = if name == "txn" { 2 } else { 0 };
+            assert!(text.lines().count() < MAX_LINES + allowance, "{text}");
+            assert_width(&text);
+        }
+    }
+}
+
+#[test]
+fn result_of_all_challenges_ends_with_what_failed() {
+    let mut example = Example::new("all", Bench::Simulated);
+    example.set_cost("one-file broadcast-3d", 31.0);
+    let text = example.text();
+    assert_width(&text);
+    let mut last_lines = text.lines().rev().take(MAX_LINES);
+    assert!(
+        last_lines.any(|line| line == "NOT SOLVED: one-file broadcast-3d."),
+        "{text}"
+    );
+}
+
+#[test]
+fn solutions_are_side_by_side_with_the_limits() {
+    let mut example = Example::new("broadcast", Bench::Simulated);
+    example.set_cost("one-file broadcast-3d", 1.25);
+    example.set_cost("broadcast-3d", 1.0);
+    expect![[r#"
+        broadcast: values sent to one node must become readable at all nodes
+
+        in simulation                 one file                    hardened
+        test                           msgs/op  median     max     msgs/op  median     max  result
+        3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
+        3b  5 nodes                      11.50    1234   12345       11.50    1234   12345  solved
+        3c  5 nodes, partitions          11.50       –       –       11.50       –       –  solved
+        3d  25 nodes, 100 ms per hop      1.25     400     600        1.00     400     600  solved
+            Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
+        3e  25 nodes, 100 ms per hop      0.52    1000    2000        0.52    1000    2000  solved
+            Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
+        harder tests:
+        broadcast-swift                                              12.50     100     125  solved
+        broadcast-partition                                           2.00       –       –  solved
+        broadcast-partition-frugal                                    2.00       –       –  solved
+
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        median, max: ms until a value is in every read, or – if that depends on a fault's length.
+        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
+
+        Both solutions solved all 5 parts, and the hardened one also solved 3 harder tests.
+        In 3d, the hardened solution sent 20% fewer messages per request.
+
+        JSON:      store/suites/20270102T072724.364+0000.json
+        More:      add -v (with make, ARGS=-v) for our own goals and more metrics
+        Read:      challenges/broadcast/src/simple.rs and challenges/broadcast/README.md
+        Your node: target/release/eddy test 3 --bin ./node
+    "#]]
+    .assert_eq(&example.text());
+}
+
+#[test]
+fn missed_limit_missed_goal_and_skipped_suite_are_explained() {
+    let mut example = Example::new("broadcast", Bench::Simulated);
+    example.set_cost("one-file broadcast-3e", 25.0);
+    example.set_cost("broadcast-3d", 1.2);
+    let skipped = example.result("broadcast-partition");
+    skipped.runs.clear();
+    skipped.skip_reason = Some("Maelstrom has no kill".to_owned());
+    expect![[r#"
+        broadcast: values sent to one node must become readable at all nodes
+
+        in simulation                 one file                    hardened
+        test                           msgs/op  median     max     msgs/op  median     max  result
+        3a  1 node                        0.00    1234   12345        0.00    1234   12345  solved
+        3b  5 nodes                      11.50    1234   12345       11.50    1234   12345  solved
+        3c  5 nodes, partitions          11.50       –       –       11.50       –       –  solved
+        3d  25 nodes, 100 ms per hop      1.10     400     600      ✗ 1.20     400     600  MISSED GOAL
+            Fly.io's limit                ≤ 30   ≤ 400   ≤ 600        ≤ 30   ≤ 400   ≤ 600
+          The hardened solution, in simulation:
+            msgs/op is 1.20, above our goal of 1.1
+        3e  25 nodes, 100 ms per hop   ✗ 25.00    1000    2000        0.52    1000    2000  NOT SOLVED
+            Fly.io's limit                ≤ 20  ≤ 1000  ≤ 2000        ≤ 20  ≤ 1000  ≤ 2000
+          The one-file solution, in simulation:
+            msgs/op is 25.00, above Fly.io's limit of 20
+        harder tests:
+        broadcast-swift                                              12.50     100     125  solved
+        broadcast-partition                                              –       –       –  skipped
+          The hardened solution, in simulation:
+            Maelstrom has no kill
+        broadcast-partition-frugal                                    2.00       –       –  solved
+
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        median, max: ms until a value is in every read, or – if that depends on a fault's length.
+        In 3e, hardened runs with --profile frugal. Each number is the worst of 1 to 10 runs.
+
+        Solved 10 of 13 tests.
+        skipped: hardened broadcast-partition.
+        MISSED GOAL: hardened broadcast-3d.
+        NOT SOLVED: one-file broadcast-3e.
+    "#]].assert_eq(&to_text(&example.jobs, &example.results));
+}
+
+#[test]
+fn goal_that_is_missed_in_real_time_is_shown_and_fails_nothing() {
+    let mut example = Example::new("3d", Bench::Maelstrom);
+    example.set_cost("one-file broadcast-3d", 1.2);
+    example.set_cost("broadcast-3d", 1.5);
+    expect![[r#"
+        broadcast: values sent to one node must become readable at all nodes
+
+        on Maelstrom                  one file                   hardened
+        test                           msgs/op  median    max     msgs/op  median    max  result
+        3d  25 nodes, 100 ms per hop      1.20     400    600        1.50     400    600  solved
+            Fly.io's limit                ≤ 30   ≤ 400  ≤ 600        ≤ 30   ≤ 400  ≤ 600
+            hardened: msgs/op is 1.50, above our goal of 1.1 (goals count only in simulation)
+
+        msgs/op: messages between nodes, or with Maelstrom's stores, per client request.
+        median, max: ms until a value is in every read.
+
+        Both solutions solved broadcast-3d.
+        In 3d, the one-file solution sent 20% fewer messages per request.
+    "#]]
+    .assert_eq(&to_text(&example.jobs, &example.results));
+}
+
+#[test]
+fn error_that_aborts_every_suite_is_shown_once() {
+    let mut example = Example::new("broadcast", Bench::Simulated);
+    for (job, result) in example.jobs.iter().zip(&mut example.results) {
+        result.settings = Some(job.spec.settings.clone());
+        result.runs = vec![RunResult::aborted("n0 exited early".to_owned())];
+    }
+    let text = example.text();
+    assert_eq!(text.matches("exited early").count(), 1, "{text}");
+    assert!(text.contains("Solved 0 of 13 tests."), "{text}");
+}
