@@ -373,6 +373,55 @@ fn quick_build_never_replaces_an_optimized_eddy() {
 }
 
 #[test]
+fn only_a_first_build_is_announced() {
+    for (suite, version, expected_count) in [
+        ("broadcast", "", 1),
+        ("broadcast", "eddy 1.0.0, a quick build", 0),
+        ("broadcast", "eddy 1.0.0", 0),
+        ("all", "", 1),
+        ("all", "eddy 1.0.0, a quick build", 1),
+        ("all", "eddy 1.0.0", 0),
+    ] {
+        let clone = tempfile::tempdir().unwrap();
+        create_stub_project(clone.path());
+        let script = format!(
+            r#"
+            mock_cargo() {{ [ "$1" = build ] || cargo "$@"; }}
+            export -f mock_cargo
+            if [ -n "{version}" ]; then
+                mkdir -p built/release
+                echo 'echo "{version}"' >built/release/eddy
+                chmod +x built/release/eddy
+            fi
+            CARGO=mock_cargo CARGO_TARGET_DIR=built scripts/build-suite {suite} 2>&1"#
+        );
+        let output = Command::new("bash")
+            .args(["-c", &script])
+            .current_dir(&clone)
+            .output();
+        let count = stdout(output.unwrap()).matches("several minutes").count();
+        assert_eq!(count, expected_count, "{suite} with {version:?}");
+    }
+}
+
+#[test]
+fn make_test_compares_both_solutions_unless_it_gets_test_options() {
+    for (arguments, expected) in [
+        ("ARGS=", "suite echo --both-solutions"),
+        ("ARGS=-v", "suite echo --both-solutions -v"),
+        ("ARGS=--rate 7", "suite echo -- --rate 7"),
+    ] {
+        let output = Command::new("make")
+            .args(["-n", "--no-print-directory", "test-echo", arguments])
+            .env_remove("MAKEFLAGS")
+            .current_dir(root())
+            .output();
+        let commands = stdout(output.unwrap());
+        assert!(commands.trim_end().ends_with(expected), "{commands}");
+    }
+}
+
+#[test]
 fn lessons_reuse_the_libraries_that_eddy_was_built_with() {
     let of_eddy =
         packages_with_features(&["--package=eddy", "--package=broadcast", "--edges=no-dev"]);
