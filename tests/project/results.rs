@@ -42,8 +42,6 @@ fn regenerated(document: &str) -> String {
         let (_, after) = rest.split_once(END).unwrap();
         let generated = match name {
             "install" => install_command(env!("CARGO_PKG_REPOSITORY")),
-            "headline" => tables::headline(),
-            "failure" => format!("```console\n{}```\n", sources::first_failure_in_lesson()),
             "reference" => tables::reference(),
             "simulated" => tables::simulated(),
             "maelstrom" => tables::maelstrom(),

@@ -23,15 +23,6 @@ fn read<T: DeserializeOwned>(file: &str) -> T {
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{file}: {error}"))
 }
 
-/// Returns the first console block of the broadcast lesson. The lessons' tests check it against its run.
-pub fn first_failure_in_lesson() -> String {
-    let lesson = fs::read_to_string(root().join("challenges/broadcast/README.md")).unwrap();
-    let (_, rest) = lesson.split_once("```console\n").unwrap();
-    let (block, _) = rest.split_once("```").unwrap();
-    assert!(block.contains("RUN=flood\n"), "{block}");
-    block.to_owned()
-}
-
 /// One element of the output of `eddy suite --json`.
 #[derive(Deserialize)]
 pub struct SuiteResult {

@@ -263,35 +263,3 @@ pub fn one_file_cell(challenge: &str) -> Option<String> {
     let source = fs::read_to_string(root().join(&path)).ok()?;
     Some(format!("[{} lines]({path})", source.lines().count()))
 }
-
-/// Returns the README's table: Fly.io's limits for broadcast, and the results of both solutions on Maelstrom.
-pub fn headline() -> String {
-    const METRICS: [(&str, &str); 3] = [
-        ("msgs/op", "msgs_per_op"),
-        ("median ms", "median"),
-        ("max ms", "max"),
-    ];
-    let all_rows = Row::all_in(MAELSTROM);
-    let mut rows = Vec::new();
-    for suite in suites()
-        .iter()
-        .filter(|it| it.fly.contains_key("msgs_per_op"))
-    {
-        let mut add = |label: &str, [cost, median, max]: [String; 3]| {
-            let part = suite.challenge.clone().unwrap();
-            rows.push([part, label.to_owned(), cost, median, max]);
-        };
-        let has_suite = |row: &&Row<SuiteResult>| row.suites.iter().any(|it| it.name == suite.name);
-        for row in all_rows.iter().filter(has_suite) {
-            let [_, median, max] =
-                METRICS.map(|(name, _)| format!("{:.0}", row.result.metric(name)));
-            add(&row.solution(), [row.msgs_per_op(), median, max]);
-        }
-        add(
-            "Fly.io's limit",
-            METRICS.map(|(_, key)| suite.fly[key].to_string()),
-        );
-    }
-    let table = table(["part", "solution", "msgs/op", "median ms", "max ms"], rows);
-    format!("{table}\n{}", origins(&all_rows))
-}
