@@ -89,7 +89,7 @@ pub const RULES: &[(&str, Rule)] = &[
         s.carriers(w[0], w[1]).all(|it| it.received.is_none())
             && !s.answers(w[0], "read").any(|it| holds(&it.content(), w[1]))
     }),
-    ("% never got the value %: % sent it once", |s, w| {
+    ("% never got the value %: % sent it there once", |s, w| {
         s.carriers(w[0], w[1]).map(|it| &it.src).eq([w[2]])
     }),
     ("% never got the value %: none of the % messages", |s, w| {

@@ -131,3 +131,19 @@ pub(super) fn entries(data: &Json, key: &str) -> Vec<Json> {
         _ => Vec::new(),
     }
 }
+
+/// Returns the pairs in lists such as `[[7, 1], [9, 2]]`, at any depth.
+pub(super) fn pairs(data: &Json) -> Vec<[&Json; 2]> {
+    match data {
+        Json::Object(fields) => fields.values().flat_map(pairs).collect(),
+        Json::Array(items) => items
+            .iter()
+            .flat_map(|item| match item.as_array().map(Vec::as_slice) {
+                Some([first, second]) if !first.is_array() => vec![[first, second]],
+                _ if item[0].is_string() => Vec::new(),
+                _ => pairs(item),
+            })
+            .collect(),
+        _ => Vec::new(),
+    }
+}

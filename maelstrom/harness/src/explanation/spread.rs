@@ -147,9 +147,9 @@ pub(super) fn describe_undelivered(table: &MessageTable, undelivered_rows: &[usi
     };
     let ([from, _], cause) = (table.ends(last), table.fate(last));
     match undelivered_rows.len() {
-        1 => format!("{from} sent it once, {cause}, and no node sent it again"),
+        1 => format!("{from} sent it there once, {cause}, and no node sent it there again"),
         count => format!(
-            "none of the {count} messages with it arrived (the last because {cause}), and no node sent it again"
+            "none of the {count} messages with it arrived (the last because {cause}), and no node sent it there again"
         ),
     }
 }

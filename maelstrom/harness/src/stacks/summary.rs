@@ -180,6 +180,13 @@ impl Stacks {
         self
     }
 
+    /// Returns whether a thread waits for a lock.
+    #[doc(hidden)]
+    pub fn has_lock_wait(&self) -> bool {
+        let mut groups = self.nodes.iter().flat_map(|node| &node.groups);
+        groups.any(|group| group.stack.state == State::WaitsForLock)
+    }
+
     /// Returns whether a node's table has the exception after which it reads no input.
     pub(crate) fn has_exception(&self) -> bool {
         self.nodes.iter().any(|node| node.exception.is_some())

@@ -73,7 +73,7 @@ fn run(cluster: Simulation) -> Run {
 fn assert_shows(run: &Run, parts: &[&str]) {
     assert_truthful(run);
     let lines = run.explained_results().event_lines();
-    assert!(lines.len() <= 13, "{lines:#?}");
+    assert!(lines.len() <= 15, "{lines:#?}");
     assert!(
         lines.iter().all(|line| line.chars().count() <= 100),
         "{lines:#?}"

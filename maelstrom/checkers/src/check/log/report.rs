@@ -344,6 +344,9 @@ impl Report<'_, '_> {
         } else {
             text += ", which is not a later offset";
         }
+        if order.messages_at.iter().any(|messages| messages.len() > 1) {
+            text += " (the key's offsets conflict, so this process may have seen others)";
+        }
         let mut operations = ops.iter().map(|&op| self.op_to_edn(op, key, messages));
         entries.push(if ops[0] == ops[1] {
             ("op", operations.next().into())

@@ -16,6 +16,7 @@ use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::anomaly::MissedWrite;
 use crate::explanation::draft::Draft;
+use crate::explanation::onset::DELAY_MAX;
 use crate::explanation::records::to_history_time;
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageRow, role};
@@ -191,6 +192,8 @@ fn detect_update_in_transit<'a>(
         to == execution.node
             && role(from) == EndpointRole::Node
             && to_history_time(message.sent_us) >= write_execution.arrived_at
+            // A much later message, such as the reply to a poll, was not meant to pass the write on.
+            && to_history_time(message.sent_us) <= execution.replied_at + DELAY_MAX
             && !records.is_refused(message)
             && !execution.hops.contains(row)
     });

@@ -233,7 +233,7 @@ impl<'a> Absence<'a, '_> {
     }
 
     /// Detects that a read shows the element on a neighbor. A node counts as a neighbor if the two exchanged messages, or
-    /// are adjacent in the topology. The first kind is preferred, because a program may ignore the topology.
+    /// are adjacent in a topology that the program follows. The first kind is preferred.
     fn not_forwarded(&self, spread: &Spread<'_>, endpoint: usize) -> Option<Finding<'a>> {
         let (records, Absence { node, value, .. }) = (self.draft.records, self);
         let rows = &records.table.rows;
@@ -242,7 +242,16 @@ impl<'a> Absence<'a, '_> {
             .find(|row| records.kind(row) == "topology")
             .map(|row| Json::Object(records.table.data(row)))
             .unwrap_or_default();
-        let adjacent = topology["topology"][node].as_array();
+        let are_adjacent = |from: &str, to: &str| {
+            let neighbors = topology["topology"][from].as_array();
+            neighbors.is_some_and(|neighbors| neighbors.contains(&to.into()))
+        };
+        let links: BTreeSet<[&str; 2]> = rows
+            .iter()
+            .filter(|row| records.table.is_between_servers(row) && records.is_to_node(row))
+            .map(|row| records.table.ends(row))
+            .collect();
+        let follows_topology = links.iter().all(|[from, to]| are_adjacent(from, to));
         let mut seen_nodes = BTreeSet::new();
         let ((_, path), holder) = self
             .reads
@@ -250,10 +259,9 @@ impl<'a> Absence<'a, '_> {
             .filter(|it| it.has_element && seen_nodes.insert(&it.node))
             .filter_map(|holder| {
                 let peer = records.endpoint_index(&holder.node)?;
-                let is_in_touch = rows
-                    .iter()
-                    .any(|row| [[endpoint, peer], [peer, endpoint]].contains(&[row.src, row.dest]));
-                let is_adjacent = adjacent.is_some_and(|it| it.contains(&(&*holder.node).into()));
+                let is_in_touch =
+                    links.contains(&[node, &holder.node]) || links.contains(&[&holder.node, node]);
+                let is_adjacent = follows_topology && are_adjacent(node, &holder.node);
                 let path = spread
                     .path_to(peer)
                     .filter(|_| is_in_touch || is_adjacent)?;

@@ -1,10 +1,9 @@
 //! Tells which of the clients' keys and values a message has, in any protocol.
 
-use serde_json::Value as Json;
-
-use super::activity::Activity;
+use super::activity::{Activity, Item, Step};
 use crate::edn::Value;
 use crate::explanation::access::key_text;
+use crate::explanation::layout::pairs;
 use crate::explanation::records::Row;
 use crate::history::{Kind, Operation, Process};
 use crate::trace::scalars;
@@ -55,6 +54,20 @@ impl Activity<'_> {
                 .is_some_and(|reply| self.records.table.data(reply).is_empty())
     }
 
+    /// Returns whether a node passed a client's request on unchanged.
+    pub fn is_forwarded(&self, row: Row) -> bool {
+        let table = self.records.table;
+        let request = self.message(row);
+        let closing = self.closing(row);
+        self.steps_from(request.dest, self.start(Item::Message(row)))
+            .iter()
+            .take_while(|(moment, _)| *moment < closing)
+            .any(|&(_, step)| {
+                matches!(step, Step::Sent(copy) if table.rows[copy].kind == request.kind
+                    && table.data(&table.rows[copy]) == table.data(request))
+            })
+    }
+
     pub fn is_client_read(&self, row: Row) -> bool {
         let reads = |operation: Operation| self.records.workload.reads(&operation).next().is_some();
         self.is_from_client(row) && !self.is_update(row) && self.operation(row).is_some_and(reads)
@@ -90,21 +103,5 @@ impl Activity<'_> {
         let json = value.to_plain_json();
         let body = self.records.table.body(self.message(row));
         json.is_array() || json.is_object() || body.contains(&key_text(&json))
-    }
-}
-
-/// Returns the pairs in lists such as `[[7, 1], [9, 2]]`, at any depth.
-fn pairs(data: &Json) -> Vec<[&Json; 2]> {
-    match data {
-        Json::Object(fields) => fields.values().flat_map(pairs).collect(),
-        Json::Array(items) => items
-            .iter()
-            .flat_map(|item| match item.as_array().map(Vec::as_slice) {
-                Some([first, second]) if !first.is_array() => vec![[first, second]],
-                _ if item[0].is_string() => Vec::new(),
-                _ => pairs(item),
-            })
-            .collect(),
-        _ => Vec::new(),
     }
 }

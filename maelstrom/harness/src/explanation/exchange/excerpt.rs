@@ -10,7 +10,7 @@ use crate::text::log_line_kind;
 
 /// The exchange has more lines than this only if the cited items need them. With the headline and the commands, a failure
 /// then fits in about 30 lines.
-const LINES_MAX: usize = 12;
+const LINES_MAX: usize = 14;
 
 /// With more gaps than this, one line at the end counts them all. The gaps would otherwise crowd out the messages.
 const GAPS_MAX: usize = 2;

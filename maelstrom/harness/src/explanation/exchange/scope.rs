@@ -139,7 +139,16 @@ impl<'a> Scope<'a> {
                 );
             }
         }
-        let hits = records.faults_that_hit(&places);
+        let mut hits = records.faults_that_hit(&places);
+        // Beside a fault that is blamed, only a kill is worth a line. The others are counted.
+        if records.results.cause_name().is_some()
+            && records
+                .faults
+                .iter()
+                .any(|fault| self.cites_fault(fault.index))
+        {
+            hits.retain(|fault| fault.name == "kill");
+        }
         for (index, fault) in records.faults.iter().enumerate() {
             if hits.iter().any(|hit| hit.index == fault.index) && !self.cites_fault(fault.index) {
                 self.anchors.insert(Item::Fault(index));

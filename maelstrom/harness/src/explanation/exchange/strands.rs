@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 
 use super::activity::{Item, Moment, Step};
 use super::scope::{Scope, Topic};
+use crate::explanation::Record;
 use crate::explanation::records::{Row, hits, to_history_time};
 use crate::trace::EndpointRole;
 use crate::values::{ValueKind, element};
@@ -18,16 +19,28 @@ impl Scope<'_> {
     /// Returns the strands, with those that bear most directly on the wrong result first.
     pub fn strands(&self) -> Vec<Strand> {
         let activity = self.activity;
-        let mut strands = vec![self.on_blamed_link()];
-        strands.extend(self.requests.iter().rev().map(|&row| self.work_for(row)));
+        let work: Vec<Strand> = self
+            .requests_in_question()
+            .rev()
+            .map(|row| self.work_for(row))
+            .collect();
+        let failed_work = work
+            .iter()
+            .flatten()
+            .copied()
+            .filter(|&item| self.has_failed(item));
+        let mut strands = vec![self.on_blamed_link(), failed_work.collect()];
+        strands.extend(work);
         strands.push(self.requests_behind_cited_calls());
         match self.topic {
             Topic::Value => strands.extend([self.with_value(), self.with_keys()]),
             Topic::Keys => strands.push(self.with_keys()),
-            Topic::State => strands.push(self.about_state()),
-            Topic::Request(row) => {
-                strands.extend([self.calls_pending_at(row), self.leading_up_to(row)])
-            }
+            Topic::State => strands.extend([self.repetitions_of_cited_calls(), self.about_state()]),
+            Topic::Request(row) => strands.extend([
+                self.calls_pending_at(row),
+                self.replies_owed_during(row),
+                self.leading_up_to(row),
+            ]),
         }
         for strand in &mut strands {
             strand.retain(|item| !self.anchors.contains(item));
@@ -35,6 +48,40 @@ impl Scope<'_> {
             strand.dedup();
         }
         strands
+    }
+
+    /// Returns the cited requests, without the reads that the story only has for contrast with the checker's proof.
+    fn requests_in_question(&self) -> impl DoubleEndedIterator<Item = Row> {
+        let records = self.activity.records;
+        let anomaly = records
+            .results
+            .diagnosis()
+            .map(|story| story.anomaly.as_str());
+        let proof: Vec<Row> = records
+            .contradictions
+            .iter()
+            .filter(|contradiction| Some(contradiction.anomaly.as_str()) == anomaly)
+            .flat_map(|contradiction| &contradiction.operations)
+            .filter_map(|&index| records.message_row(Record::Operation(index)))
+            .collect();
+        let is_proven_read = |row: &Row| proof.contains(row) && self.activity.is_client_read(*row);
+        let has_proven_read = self.requests.iter().any(is_proven_read);
+        self.requests.iter().copied().filter(move |&row| {
+            !has_proven_read || proof.contains(&row) || !self.activity.is_client_read(row)
+        })
+    }
+
+    /// Returns whether an item is a message that was dropped or refused, or whose reply was dropped.
+    fn has_failed(&self, item: Item) -> bool {
+        let Item::Message(row) = item else {
+            return false;
+        };
+        let is_dropped = |row: Row| {
+            let message = self.activity.message(row);
+            message.received_us.is_none() && message.fate.is_some()
+        };
+        self.activity.records.is_refused(self.activity.message(row))
+            || self.with_reply(row).any(is_dropped)
     }
 
     /// Returns the faults that hit the nodes during the period, apart from those that are shown anyway.
@@ -95,9 +142,11 @@ impl Scope<'_> {
     }
 
     /// Returns the messages that can tell one of the nodes something about the subject: the clients' updates, the calls to
-    /// services, and whatever else the nodes get or ask for. A forwarded read is left out like the client's own.
+    /// services, and whatever else the nodes get or ask for. A forwarded update stands for the client's own, and a forwarded
+    /// read is left out.
     fn updates_in(&self, period: RangeInclusive<Moment>) -> impl Iterator<Item = Row> {
         let activity = self.activity;
+        let blamed_sender = self.blamed_sender();
         let is_forwarded_read = |row: Row| {
             self.subject.key.is_some()
                 && ["read", "poll"].contains(&activity.records.kind(activity.message(row)))
@@ -107,10 +156,13 @@ impl Scope<'_> {
             match activity.role(message.dest) {
                 EndpointRole::Client => false,
                 EndpointRole::Service => true,
-                EndpointRole::Node if activity.is_from_client(row) => activity.is_update(row),
+                EndpointRole::Node if activity.is_from_client(row) => {
+                    activity.is_update(row) && !activity.is_forwarded(row)
+                }
                 EndpointRole::Node if is_forwarded_read(row) => false,
                 EndpointRole::Node => {
                     self.nodes.contains(&message.dest)
+                        || Some(message.src) == blamed_sender
                         || activity
                             .reply(row)
                             .is_some_and(|reply| !activity.records.table.data(reply).is_empty())
@@ -132,7 +184,14 @@ impl Scope<'_> {
         }
     }
 
-    /// Returns what was sent on the link while it should have carried the value, whether in requests or in replies.
+    /// Returns the node that should have passed the value on.
+    fn blamed_sender(&self) -> Option<usize> {
+        let name = self.subject.link.as_ref()?.from.as_ref()?;
+        self.activity.records.endpoint_index(name)
+    }
+
+    /// Returns what was sent on the link while it should have carried the value, whether in requests or in replies. The
+    /// strand begins with a blamed sender's last message before that.
     fn on_blamed_link(&self) -> Strand {
         let Some(link) = &self.subject.link else {
             return Strand::new();
@@ -147,11 +206,20 @@ impl Scope<'_> {
             receiver == link.to
                 && link.from.as_ref().is_none_or(|from| from == sender)
                 && !activity.is_from_client(row)
-                && link.period.contains(&to_history_time(message.sent_us))
                 && !is_bare_reply()
         };
-        (0..table.rows.len())
-            .filter(|&row| is_on_link(row))
+        let [start, end] = [link.period.start(), link.period.end()].map(|time| {
+            table
+                .rows
+                .partition_point(|row| to_history_time(row.sent_us) < *time)
+        });
+        let previous = link
+            .from
+            .as_ref()
+            .and_then(|_| (0..start).rfind(|&row| is_on_link(row)));
+        previous
+            .into_iter()
+            .chain((start..end).filter(|&row| is_on_link(row)))
             .map(|row| Item::Message(activity.request_of(row).unwrap_or(row)))
             .collect()
     }
@@ -181,7 +249,7 @@ impl Scope<'_> {
     }
 
     /// Returns the messages with the value, up to its first arrival at each node. All of those count that went to the wrong
-    /// node or to a service.
+    /// node or to a service, or that a blamed sender sent elsewhere.
     fn with_value(&self) -> Strand {
         let activity = self.activity;
         let Some(value) = &self.subject.member else {
@@ -203,7 +271,11 @@ impl Scope<'_> {
             let carrier = self.with_reply(update).find(|&row| {
                 let receiver = activity.message(row).dest;
                 let is_news = self.nodes.contains(&receiver) && !holders.contains(&receiver);
-                (is_news || Some(receiver) == wrong_node || activity.is_to_service(row))
+                let is_from_blamed_sender = Some(activity.message(row).src) == self.blamed_sender();
+                (is_news
+                    || is_from_blamed_sender
+                    || Some(receiver) == wrong_node
+                    || activity.is_to_service(row))
                     && has_value(row)
             });
             if let Some(carrier) = carrier.map(|row| activity.message(row)) {
@@ -249,8 +321,18 @@ impl Scope<'_> {
             .collect()
     }
 
+    fn repetitions_of_cited_calls(&self) -> Strand {
+        let activity = self.activity;
+        let mut calls = self.cited_calls();
+        calls.retain(|&call| !activity.is_to_service(call));
+        self.messages_in(self.period.clone())
+            .filter(|&row| calls.iter().any(|&call| activity.is_repetition(row, call)))
+            .map(Item::Message)
+            .collect()
+    }
+
     /// Returns every update, unless the headline narrows the subject to some calls. Then it returns the other calls to the
-    /// services in between those, and the repetitions of those to nodes.
+    /// services in between those, and the later ones of the same type on the same link.
     fn about_state(&self) -> Strand {
         let activity = self.activity;
         let calls = self.cited_calls();
@@ -269,7 +351,13 @@ impl Scope<'_> {
             if activity.is_to_service(row) {
                 (first..=last).contains(&activity.start(Item::Message(row)))
             } else {
-                calls.iter().any(|&call| activity.is_repetition(row, call))
+                let route = |row: Row| {
+                    let message = activity.message(row);
+                    [message.src, message.dest, message.kind]
+                };
+                calls
+                    .iter()
+                    .any(|&call| call < row && route(call) == route(row))
             }
         };
         self.messages_in(self.period.clone())
@@ -295,6 +383,28 @@ impl Scope<'_> {
         (0..activity.records.table.rows.len())
             .filter(|&row| is_pending(row))
             .map(Item::Message)
+            .collect()
+    }
+
+    /// Returns the peers' calls that a node received after it was last right, and had not answered when `request` ended.
+    fn replies_owed_during(&self, request: Row) -> Strand {
+        let activity = self.activity;
+        let closing = activity.closing(request);
+        let is_owed = |row: Row| {
+            let call = activity.message(row);
+            call.msg_id.is_some()
+                && !activity.is_from_client(row)
+                && activity.request_of(row).is_none()
+                && call.answer.is_none_or(|_| activity.closing(row) > closing)
+        };
+        activity
+            .steps_from(activity.message(request).dest, *self.period.start())
+            .iter()
+            .take_while(|(moment, _)| *moment < closing)
+            .filter_map(|&(_, step)| match step {
+                Step::Received(row) if is_owed(row) => Some(Item::Message(row)),
+                _ => None,
+            })
             .collect()
     }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::access::key_text;
-use super::layout::entries;
+use super::layout::{entries, pairs};
 use super::phrases::Subject;
 use crate::edn::Value;
 use crate::trace::{MessageRow, MessageTable, scalars};
@@ -141,9 +141,15 @@ impl Subject {
     /// Returns whether an item concerns the subject's key, and whether it holds the subject's member.
     fn relevance(&self, name: Option<&str>, item: &Json) -> [bool; 2] {
         let has_key = self.keys().iter().any(|key| {
-            let key = key_text(&key.to_plain_json());
+            let json = key.to_plain_json();
+            let key = key_text(&json);
             let is_its_step = item[0].is_string() && key_text(&item[1]) == key;
-            name == Some(&key) || *item == *key || is_its_step || !entries(item, &key).is_empty()
+            let has_its_pair = pairs(item).iter().any(|[first, _]| **first == json);
+            has_its_pair
+                || name == Some(&key)
+                || *item == *key
+                || is_its_step
+                || !entries(item, &key).is_empty()
         });
         // Another key's entry may hold an equal value.
         let is_entry = self.key.is_some() && name.is_some_and(|name| name.parse::<i64>().is_ok());

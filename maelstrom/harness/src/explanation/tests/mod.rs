@@ -105,7 +105,7 @@ fn lost_value_is_blamed_on_the_dropped_message() {
     );
     assert_eq!(
         explanation.headline(),
-        "n2 never got the value 8: n1 sent it once, a partition dropped the message, and no node sent it again."
+        "n2 never got the value 8: n1 sent it there once, a partition dropped the message, and no node sent it there again."
     );
     let lines = [&REQUESTS[..], &log].concat().join("\n") + "\n";
     let table = MessageTable::read(lines.as_bytes()).unwrap();
@@ -118,8 +118,8 @@ fn lost_value_is_blamed_on_the_dropped_message() {
             &[8.into()]
         ),
         [
-            "The path of value 8: a client to n1 at 0.040 s, n1 to n0 at 0.041 s. n2 never got it: n1 sent it once, a \
-             partition dropped the message, and no node sent it again."
+            "The path of value 8: a client to n1 at 0.040 s, n1 to n0 at 0.041 s. n2 never got it: n1 sent it there once, a \
+             partition dropped the message, and no node sent it there again."
         ]
     );
     let records: Vec<Record> = explanation
