@@ -30,12 +30,12 @@ impl RunResult {
         if let Some((position, cause)) = explained_warning {
             warnings[position].first += &format!(": {cause}");
         }
-        let has_known_cause = diagnosis.is_some_and(|it| it.cause_name.is_some());
+        let cause_name = diagnosis.and_then(|diagnosis| diagnosis.cause_name);
         // A request that hung in a valid run is not a reason for the outcome, so no other line states its cause.
         let is_aside = results.verdict() == Verdict::Valid
             && stall.is_none()
             && explained_warning.is_none()
-            && has_known_cause;
+            && cause_name.is_some();
         let mut evidence = evidence_lines(results, stacks);
         evidence.extend(stacks.note());
         // A warning that proves a bug may say the same as a checker's remark, and matters more.
@@ -45,7 +45,8 @@ impl RunResult {
         }
         RunResult {
             stall_headline: stall.map(Explanation::headline),
-            has_known_cause,
+            cause_name,
+            has_lock_wait: stacks.has_lock_wait(),
             covered_warnings: results.covered_warnings(stacks),
             aside: diagnosis.filter(|_| is_aside).map(Explanation::headline),
             evidence,

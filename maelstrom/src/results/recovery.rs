@@ -33,7 +33,8 @@ impl RunResult {
             ),
             Ending::Stuck | Ending::ProvenBug => is_proof,
             Ending::Anomaly => {
-                is_symptom && self.has_known_cause || is_proof && self.describe_stall().is_some()
+                is_symptom && self.cause_name.is_some()
+                    || is_proof && self.describe_stall().is_some()
             }
             _ => false,
         }
@@ -164,7 +165,9 @@ impl RunResult {
                     "{status_label}: {finding}. The run is also invalid: {anomaly}"
                 ))
             }
-            Some(anomaly) if has_only_missing_values(&self.anomalies) && !self.has_known_cause => {
+            Some(anomaly)
+                if has_only_missing_values(&self.anomalies) && self.cause_name.is_none() =>
+            {
                 let anomaly = anomaly.trim_end_matches('.');
                 Some(format!("Invalid: {anomaly}. {status_label}: {finding}"))
             }
@@ -219,7 +222,7 @@ mod tests {
     #[test]
     fn known_cause_is_the_only_finding() {
         let run = RunResult {
-            has_known_cause: true,
+            cause_name: Some("never-resent"),
             ..run_with_warning(&["lost"], WarningKind::Stuck, true)
         };
         assert_eq!(run.bug_reason().unwrap(), "Invalid: cause.");
@@ -228,7 +231,7 @@ mod tests {
     #[test]
     fn stuck_node_comes_before_the_value_that_it_did_not_resend() {
         let mut run = RunResult {
-            has_known_cause: true,
+            cause_name: Some("never-resent"),
             ..run_with_warning(&["lost"], WarningKind::Stuck, false)
         };
         run.warnings

@@ -51,8 +51,10 @@ pub struct RunResult {
     pub timeouts: Option<String>,
     /// The kinds of warning that only repeat the evidence and the stacks.
     pub covered_warnings: Vec<WarningKind>,
-    /// Whether the explanation names a cause.
-    pub has_known_cause: bool,
+    /// The cause that the explanation names, such as `never-resent`.
+    pub cause_name: Option<&'static str>,
+    /// Whether the stacks show a thread that waits for a lock.
+    pub has_lock_wait: bool,
     /// What the user should know although it does not decide the outcome, such as a node that stopped answering in a
     /// valid run on Maelstrom, or a different verdict of Eddy's.
     pub aside: Option<String>,

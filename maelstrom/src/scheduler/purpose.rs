@@ -141,7 +141,8 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
             result.main_reason = stored_run.main_reason;
         }
         result.stall_headline = stored_run.stall_headline;
-        result.has_known_cause = stored_run.has_known_cause;
+        result.cause_name = stored_run.cause_name;
+        result.has_lock_wait = stored_run.has_lock_wait;
         result.covered_warnings = stored_run.covered_warnings;
         result.evidence = stored_run.evidence;
         result.exchange_filter = stored_run.exchange_filter;

@@ -8,6 +8,7 @@ use eddy_harness::terminal::{print, print_in};
 use eddy_harness::text::counted;
 
 use super::challenge_metrics::format_metrics;
+use super::lessons::section_for;
 use super::recovery::Recoveries;
 use super::scorecard::{Scorecard, ScorecardLine};
 use super::swarm::SwarmReport;
@@ -139,6 +140,12 @@ impl ChallengeReport<'_> {
         }
         if let Some(report) = featured_run.and_then(RunResult::report_path) {
             footer_rows.push(vec!["report:".to_owned(), report.display().to_string()]);
+        }
+        if matches!(assessment, Assessment::NotSolved(_))
+            && let Some(section) = featured_run.and_then(|run| section_for(result, run))
+        {
+            let text = format!("{} ({})", section.link, section.idea);
+            footer_rows.push(vec!["lesson:".to_owned(), text]);
         }
         footer_rows.extend(
             self.next_steps(spec, result, featured_run)

@@ -6,6 +6,7 @@ mod challenge_metrics;
 mod crashes;
 pub mod json;
 pub mod junit;
+mod lessons;
 pub mod list;
 pub mod messages;
 pub mod ranking;

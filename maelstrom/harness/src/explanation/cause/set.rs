@@ -259,8 +259,8 @@ impl<'a> Absence<'a, '_> {
             .filter(|it| it.has_element && seen_nodes.insert(&it.node))
             .filter_map(|holder| {
                 let peer = records.endpoint_index(&holder.node)?;
-                let is_in_touch =
-                    links.contains(&[node, &holder.node]) || links.contains(&[&holder.node, node]);
+                let ends = [node.as_str(), holder.node.as_str()];
+                let is_in_touch = links.contains(&ends) || links.contains(&[ends[1], ends[0]]);
                 let is_adjacent = follows_topology && are_adjacent(node, &holder.node);
                 let path = spread
                     .path_to(peer)

@@ -1,0 +1,213 @@
+//! Names the section of a lesson that teaches how a challenge has failed.
+
+use eddy_harness::warning::WarningKind;
+
+use crate::results::{Metric, RunResult, SuiteResult};
+
+/// A way in which a challenge can fail.
+#[derive(Clone, Copy)]
+enum Symptom {
+    /// The explanation has the cause of this name.
+    Cause(&'static str),
+    /// The checker found the anomaly of this name.
+    Anomaly(&'static str),
+    Warning(WarningKind),
+    /// The program is correct, but misses Fly.io's limit on messages.
+    TooManyMessages,
+    /// The program is correct, but misses one of Fly.io's limits on latency.
+    TooSlow,
+    /// Requests go unanswered, and their handlers wait for a lock.
+    LockWait,
+}
+
+/// A section of a lesson.
+pub(super) struct Section {
+    /// The start of the numbers of the challenges to which it applies, such as `3` or `3d`.
+    challenge: &'static str,
+    symptoms: &'static [Symptom],
+    /// The path in the repository, with the anchor of the heading.
+    pub link: &'static str,
+    /// What the section teaches.
+    pub idea: &'static str,
+}
+
+/// The first section that matches is shown.
+const SECTIONS: &[Section] = &[
+    Section {
+        challenge: "",
+        symptoms: &[Symptom::LockWait],
+        link: "challenges/broadcast/README.md#waiting-inside-a-lock",
+        idea: "don't wait for a peer inside a lock",
+    },
+    Section {
+        challenge: "2",
+        symptoms: &[
+            Symptom::Cause("same-id-sequence"),
+            Symptom::Cause("clock-ids"),
+        ],
+        link: "challenges/unique-ids/README.md#2-node-name-and-counter",
+        idea: "join node name and counter",
+    },
+    Section {
+        challenge: "3",
+        symptoms: &[Symptom::Cause("never-resent")],
+        link: "challenges/broadcast/README.md#2-retry",
+        idea: "retry until the receiver acknowledges",
+    },
+    Section {
+        challenge: "3",
+        symptoms: &[
+            Symptom::Cause("not-forwarded"),
+            Symptom::Cause("never-sent"),
+        ],
+        link: "challenges/broadcast/README.md#1-flood",
+        idea: "pass every new value on",
+    },
+    Section {
+        challenge: "3e",
+        symptoms: &[Symptom::TooManyMessages],
+        link: "challenges/broadcast/README.md#5-batches",
+        idea: "send many values in one message",
+    },
+    Section {
+        challenge: "3",
+        symptoms: &[Symptom::TooSlow, Symptom::TooManyMessages],
+        link: "challenges/broadcast/README.md#4-star",
+        idea: "a star has two hops, and the grid eight",
+    },
+    Section {
+        challenge: "4",
+        symptoms: &[Symptom::Cause("stale-service-read")],
+        link: "challenges/g-counter/README.md#3-a-write-before-the-read",
+        idea: "seq-kv may serve old values",
+    },
+    Section {
+        challenge: "4",
+        symptoms: &[
+            Symptom::Cause("lost-update"),
+            Symptom::Cause("ignored-refusal"),
+        ],
+        link: "challenges/g-counter/README.md#2-compare-and-set",
+        idea: "retry a compare-and-set",
+    },
+    Section {
+        challenge: "5",
+        symptoms: &[Symptom::Cause("lost-update"), Symptom::Cause("no-messages")],
+        link: "challenges/kafka/README.md#3-compare-and-set",
+        idea: "append by compare-and-set on lin-kv",
+    },
+    Section {
+        challenge: "5",
+        symptoms: &[Symptom::Warning(WarningKind::UnreplicatedOffset)],
+        link: "challenges/kafka/README.md#the-lost-committed-offset",
+        idea: "share the committed offsets",
+    },
+    Section {
+        challenge: "6",
+        symptoms: &[
+            Symptom::Cause("no-messages"),
+            Symptom::Cause("never-resent"),
+        ],
+        link: "challenges/txn-rw-register/README.md#2-asynchronous-replication",
+        idea: "replicate and retry",
+    },
+    Section {
+        challenge: "6",
+        symptoms: &[Symptom::Anomaly("G1b")],
+        link: "challenges/txn-rw-register/README.md#3-write-sets",
+        idea: "send only each key's last write",
+    },
+    Section {
+        challenge: "6",
+        symptoms: &[Symptom::Cause("crossed-updates")],
+        link: "challenges/txn-rw-register/README.md#4-lamport-clocks",
+        idea: "order writes by timestamp",
+    },
+];
+
+/// Returns the section that teaches the failure of one of Fly.io's challenges, which `run` shows.
+pub(super) fn section_for(result: &SuiteResult, run: &RunResult) -> Option<&'static Section> {
+    let challenge = result.suite.challenge.as_ref()?;
+    SECTIONS.iter().find(|section| {
+        challenge.starts_with(section.challenge)
+            && section
+                .symptoms
+                .iter()
+                .any(|symptom| symptom.is_shown(result, run))
+    })
+}
+
+impl Symptom {
+    fn is_shown(self, result: &SuiteResult, run: &RunResult) -> bool {
+        let misses = |metric: Metric| {
+            let limit = result.suite.limits.get(&metric);
+            result.is_correct()
+                && run.timeouts.is_none()
+                && limit
+                    .zip(result.worst(&metric))
+                    .is_some_and(|(&limit, value)| !metric.is_within(value, limit))
+        };
+        match self {
+            Symptom::Cause(name) => run.cause_name == Some(name),
+            Symptom::Anomaly(name) => run.anomalies.contains(name),
+            Symptom::Warning(kind) => run.warning(kind).is_some(),
+            Symptom::TooManyMessages => misses(Metric::MsgsPerOp),
+            Symptom::TooSlow => misses(Metric::Median) || misses(Metric::Max),
+            Symptom::LockWait => {
+                run.has_lock_wait && (run.timeouts.is_some() || run.stall_headline.is_some())
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn link(result: &SuiteResult) -> Option<&'static str> {
+        section_for(result, &result.runs[0]).map(|section| section.link)
+    }
+
+    #[test]
+    fn missed_limit_leads_to_the_step_that_meets_it() {
+        let example = |suite, msgs_per_op, max_ms| {
+            SuiteResult::example(
+                suite,
+                &[&[("msgs-per-op", msgs_per_op), ("max-ms", max_ms)]],
+            )
+        };
+        assert!(
+            link(&example("3d", 10.0, 800.0))
+                .unwrap()
+                .ends_with("#4-star")
+        );
+        assert!(
+            link(&example("3e", 23.0, 200.0))
+                .unwrap()
+                .ends_with("#5-batches")
+        );
+        assert_eq!(link(&example("3d", 23.0, 200.0)), None);
+    }
+
+    #[test]
+    fn cause_leads_to_the_lesson_of_its_own_challenge() {
+        let link_for = |suite| {
+            let mut result = SuiteResult::example(suite, &[&[]]);
+            result.runs[0].cause_name = Some("lost-update");
+            link(&result)
+        };
+        assert!(link_for("4").unwrap().contains("g-counter"));
+        assert!(link_for("5b").unwrap().contains("kafka"));
+        assert_eq!(link_for("3b"), None);
+    }
+
+    #[test]
+    fn every_cause_is_one_that_the_manual_lists() {
+        let manual = include_str!("../../../docs/explanations.md");
+        for symptom in SECTIONS.iter().flat_map(|section| section.symptoms) {
+            if let Symptom::Cause(name) = symptom {
+                assert!(manual.contains(&format!("`{name}`")), "{name}");
+            }
+        }
+    }
+}
