@@ -92,7 +92,7 @@ pub(super) fn find_cause<'a>(
     let claim = absence.claim("never got");
     let finding = absence
         .never_resent(&spread, node)
-        .or_else(|| absence.not_forwarded(&spread, node))
+        .or_else(|| absence.not_forwarded(&spread))
         .unwrap_or_else(|| {
             let (mut draft, _) = absence.with_path(&[]);
             let (add, _) = records.invocation_and_completion(missing.add);
@@ -234,7 +234,7 @@ impl<'a> Absence<'a, '_> {
 
     /// Detects that a read shows the element on a neighbor. A node counts as a neighbor if the two exchanged messages, or
     /// are adjacent in a topology that the program follows. The first kind is preferred.
-    fn not_forwarded(&self, spread: &Spread<'_>, endpoint: usize) -> Option<Finding<'a>> {
+    fn not_forwarded(&self, spread: &Spread<'_>) -> Option<Finding<'a>> {
         let (records, Absence { node, value, .. }) = (self.draft.records, self);
         let rows = &records.table.rows;
         let topology = rows

@@ -22,6 +22,7 @@ const TYPE_WIDTH_MAX: usize = 14;
 
 /// The fields keep this many columns even if the notes then continue on the next line.
 const FIELDS_WIDTH_MIN: usize = 24;
+const CITED_FIELDS_WIDTH_MIN: usize = 36;
 
 impl Scope<'_> {
     /// Returns the lines of `items` in the order of the record.
@@ -220,13 +221,19 @@ impl<'a> Page<'a> {
         let columns = self.columns(message);
         let ending = format!("{outcome}{}", parenthesized(notes));
         let room = TEXT_WIDTH.saturating_sub(width(&columns) + width(&ending));
-        let mut fields = self.fields(message).fitted(room);
-        // Only a message that the headline cites may continue on the next line.
-        let row = self.scope.activity.records.row_of(message);
-        let request = self.scope.activity.request_of(row).unwrap_or(row);
-        if !self.scope.anchors.contains(&Item::Message(request)) {
-            fields = shortened(&fields, room.max(FIELDS_WIDTH_MIN));
-        }
+        let activity = self.scope.activity;
+        let row = activity.records.row_of(message);
+        let item = Item::Message(activity.request_of(row).unwrap_or(row));
+        // A message that the headline cites continues on the next line rather than lose much.
+        let fields = if self.scope.anchors.contains(&item) {
+            self.fields(message)
+                .fitted(room.max(CITED_FIELDS_WIDTH_MIN))
+        } else {
+            shortened(
+                &self.fields(message).fitted(room),
+                room.max(FIELDS_WIDTH_MIN),
+            )
+        };
         format!("{columns}{fields}{ending}").trim_end().to_owned()
     }
 

@@ -120,8 +120,9 @@ impl Subject {
                 (None, item) => self.quote_within(item, len_max),
             };
             len += text.len() + 1;
-            // A transaction may have several steps on the keys in question.
-            let is_needed = relevance[index][0] && is_step(items[index].1);
+            // A transaction may have several steps or writes on the keys in question.
+            let is_needed =
+                relevance[index][0] && (is_step(items[index].1) || is_pair(items[index].1));
             if len > len_max && !shown.is_empty() && !is_needed {
                 break;
             }
@@ -144,7 +145,8 @@ impl Subject {
             let json = key.to_plain_json();
             let key = key_text(&json);
             let is_its_step = item[0].is_string() && key_text(&item[1]) == key;
-            let has_its_pair = pairs(item).iter().any(|[first, _]| **first == json);
+            let has_its_pair = is_pair(item) && item[0] == json
+                || pairs(item).iter().any(|[first, _]| **first == json);
             has_its_pair
                 || name == Some(&key)
                 || *item == *key
@@ -191,5 +193,13 @@ fn is_step(value: &Json) -> bool {
     matches!(
         value.as_array().map(Vec::as_slice),
         Some([Json::String(_), _, _])
+    )
+}
+
+/// Returns whether a value looks like a key with its value, such as `[7, 1]`.
+fn is_pair(value: &Json) -> bool {
+    matches!(
+        value.as_array().map(Vec::as_slice),
+        Some([Json::Number(_), _])
     )
 }
