@@ -143,7 +143,6 @@ compare-%: ## Ranks a lesson's steps by their messages and latency; BIN=./mine a
 reference: ## Regenerates the results of our steps that ship with eddy, and docs/broadcast.svg
 	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored reference::all_seeds
 	UPDATE_EXPECT=1 $(TESTS) workbench -- --include-ignored reference::chart
-	UPDATE_EXPECT=1 $(TESTS) workbench -- --ignored lesson_tables::
 
 .PHONY: test-list-append
 test-list-append: test-txn-list-append ## The same as test-txn-list-append

@@ -47,10 +47,9 @@ pub fn assert_layout(folder: &Path) {
 
     let lesson = read("README.md");
     let opening = lesson.split("\n## ").next().unwrap();
-    let first_row = opening.lines().filter(|line| line.starts_with('|')).nth(2);
     assert!(
-        first_row.is_some_and(|row| row.contains("(src/simple.rs)")),
-        "{folder:?}: the lesson's opening table must start with simple.rs"
+        opening.contains("(src/simple.rs)"),
+        "{folder:?}: the lesson's opening must link to simple.rs"
     );
     assert_only_live_code(&folder.join("src"));
 }

@@ -77,6 +77,46 @@ fn links_to_files_and_headings_resolve() {
 }
 
 #[test]
+fn sections_that_eddy_names_exist() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let source = fs::read_to_string(root.join("maelstrom/src/views/lessons.rs")).unwrap();
+    let links: Vec<&str> = source
+        .split("link: \"")
+        .skip(1)
+        .map(|rest| rest.split_once('"').unwrap().0)
+        .collect();
+    assert!(!links.is_empty());
+    for link in links {
+        assert!(
+            link.contains('#') && resolves(&root.join("README.md"), link),
+            "{link}"
+        );
+    }
+}
+
+#[test]
+fn opening_table_leads_from_each_challenge_to_a_section() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let suites = fs::read_to_string(root.join("maelstrom/suites.toml")).unwrap();
+    let suites: toml::Table = suites.parse().unwrap();
+    for suite in suites["suite"].as_array().unwrap() {
+        let Some(part) = suite.get("challenge").and_then(toml::Value::as_str) else {
+            continue;
+        };
+        let path = format!("challenges/{}/README.md", suite["bin"].as_str().unwrap());
+        let lesson = fs::read_to_string(root.join(&path)).unwrap();
+        let opening = lesson.split("\n## ").next().unwrap();
+        let has_row = opening
+            .lines()
+            .any(|line| match line.split('|').collect::<Vec<_>>()[..] {
+                ["", parts, idea, _failure, ""] => parts.contains(part) && idea.contains("](#"),
+                _ => false,
+            });
+        assert!(has_row, "{path} has no row for {part}");
+    }
+}
+
+#[test]
 fn link_to_a_missing_heading_is_broken() {
     let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("README.md");
     assert!(resolves(&readme, "#license"));

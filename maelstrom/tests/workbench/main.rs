@@ -13,7 +13,6 @@ mod documented_commands;
 mod executable;
 mod interruption;
 mod layers;
-mod lesson_tables;
 mod limited;
 mod limits;
 mod live;

@@ -362,3 +362,38 @@ for line in sys.stdin:
     }
     assert!(eddy("traffic").contains("Fix this first"));
 }
+
+#[test]
+#[ignore = "needs Go"]
+fn deadlock_in_the_broadcast_lesson_fails_as_quoted() {
+    let lesson = include_str!("../../../challenges/broadcast/README.md");
+    let (_, section) = lesson.split_once("### Waiting inside a lock").unwrap();
+    let block = |language: &str| {
+        let (_, rest) = section.split_once(&format!("```{language}\n")).unwrap();
+        rest.split_once("```").unwrap().0
+    };
+    let starter = include_str!("../../starters/go/node.go");
+    let (head, _) = starter.split_once("func handle(").unwrap();
+    let tail = &starter[starter.find("// background runs").unwrap()..];
+    let source = format!("{head}{}\n{tail}", block("go"));
+    let build = "go build -o program node.go";
+    let Some(project) = Project::build("go", ("node.go", &source), build, "./program") else {
+        return;
+    };
+    let test = "test 3b --bin ./program --node-count 2 --latency 100 --time-limit 3 --seeds 1";
+    let output = isolated_eddy()
+        .args(test.split(' '))
+        .current_dir(project.path())
+        .output()
+        .unwrap();
+    let output = String::from_utf8(output.stdout).unwrap();
+    // The number of goroutines depends on the version of Go.
+    for line in block("text").lines() {
+        let line = line.trim_start_matches(|c: char| c == ' ' || c.is_ascii_digit());
+        assert!(output.contains(line), "{line}\n{output}");
+    }
+    assert!(
+        output.contains("README.md#waiting-inside-a-lock"),
+        "{output}"
+    );
+}
