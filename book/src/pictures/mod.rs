@@ -114,8 +114,8 @@
 //! | `json` | Handwritten messages that must be valid JSON. |
 //!
 //! A lesson that is too long for one page lists its other pages at the top of `lesson.toml`, as in
-//! `pages = ["RAFT.md"]`. Their blocks and metrics are generated in the same way. In the book, their `make` commands
-//! link to the lesson, which replays the run.
+//! `pages = ["RAFT.md"]`. Their blocks and metrics are generated in the same way. A `[[step]]` on such a page names it,
+//! as in `page = "FAILOVER.md"`. In the book, a page without its own cluster links its `make` commands to the lesson.
 //!
 //! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if any
 //! generated content is out of date, or if a *claim* is false. A claim is an expected verdict or expected output in

@@ -171,10 +171,7 @@ mod tests {
     #[test]
     fn missed_limit_leads_to_the_step_that_meets_it() {
         let example = |suite, msgs_per_op, max_ms| {
-            SuiteResult::example(
-                suite,
-                &[&[("msgs-per-op", msgs_per_op), ("max-ms", max_ms)]],
-            )
+            SuiteResult::example(suite, &[&[("msgs_per_op", msgs_per_op), ("max", max_ms)]])
         };
         assert!(
             link(&example("3d", 10.0, 800.0))
