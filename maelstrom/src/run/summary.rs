@@ -22,8 +22,9 @@ use eddy_harness::terminal::{Color, print_in};
 use eddy_harness::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
-/// The checkers' reports are cut off where a summary would exceed this many lines of a terminal.
-const LINES_MAX: usize = 28;
+/// The checkers' reports are cut off where a summary would exceed this many lines. The description, the metrics and
+/// the commands count as one each, so that paths do not change the findings. They usually wrap to about five more.
+const LINES_MAX: usize = 25;
 
 /// Unless a headline has said what went wrong, those reports get this many lines even if the screen is full.
 const REPORT_LINES_MIN: usize = 3;
@@ -175,7 +176,7 @@ impl ConsoleSummary<'_> {
         let used: usize = lines
             .iter()
             .chain(&tail)
-            .map(|line| height(&line.text))
+            .map(|line| line.text.lines().count())
             .sum();
         let lines_left = LINES_MAX.saturating_sub(used);
         lines.extend(self.cause_lines(lines_left).into_iter().map(Line::plain));

@@ -165,7 +165,7 @@ fn failure_summary_fits_on_one_screen_and_has_a_replay_command() {
             && console_output.lines().count() <= 32,
         "{console_output}"
     );
-    for part in ["partition", "msgs/op", "report:", "next:"] {
+    for part in ["partition", "report:", "README.md#2-retry", "next:"] {
         assert!(
             console_output.contains(part),
             "{part} is missing in {console_output}"

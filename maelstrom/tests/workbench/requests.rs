@@ -141,7 +141,7 @@ fn first_line_of_a_solved_challenge_counts_the_unanswered_requests() {
         let (first_line, details) = output.split_once('\n').unwrap();
         assert!(first_line.contains("2 unanswered requests"), "{output}");
         assert!(
-            details.contains(r#""message":3"#) && details.contains("replay:"),
+            details.contains("message=3") && details.contains("replay:"),
             "{output}"
         );
     }

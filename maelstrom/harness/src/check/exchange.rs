@@ -54,6 +54,18 @@ impl ExchangeEvent {
             omitted: count,
         }
     }
+
+    /// Returns the event as the console shows it.
+    pub fn lines(&self) -> Vec<String> {
+        match self.omitted {
+            0 => wrap_event(&format!(
+                "{:>8.3} s  {}",
+                self.at_us as f64 / 1e6,
+                self.text
+            )),
+            _ => vec![format!("{INDENT}{}", self.text)],
+        }
+    }
 }
 
 /// Breaks a line that begins with a time, so that it fits a terminal.
@@ -80,15 +92,10 @@ impl Exchange {
         if self.is_empty() {
             return Vec::new();
         }
-        let mut lines = vec![self.heading.clone()];
-        for event in &self.events {
-            lines.push(match event.omitted {
-                0 => format!("{:>8.3} s  {}", event.at_us as f64 / 1e6, event.text),
-                _ => format!("{INDENT}{}", event.text),
-            });
-        }
-        lines.extend_from_slice(&self.untimed);
-        lines.iter().flat_map(|line| wrap_event(line)).collect()
+        let mut lines = wrap_event(&self.heading);
+        lines.extend(self.events.iter().flat_map(ExchangeEvent::lines));
+        lines.extend(self.untimed.iter().flat_map(|line| wrap_event(line)));
+        lines
     }
 
     /// Returns the options with which `eddy messages` prints the whole exchange, if it has messages.

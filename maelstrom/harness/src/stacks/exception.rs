@@ -18,6 +18,10 @@ pub(crate) struct Place {
     pub(super) line: usize,
 }
 
+#[cfg_attr(
+    not(unix),
+    allow(dead_code, reason = "only processes log stack traces")
+)]
 impl Place {
     /// Reads a line of a stack trace, and updates the trace's place.
     pub(crate) fn update(place: &mut Option<Place>, text: &str) {

@@ -28,6 +28,7 @@ use memchr::memmem;
 use serde::{Deserialize, Serialize};
 
 pub use exception::Exception;
+#[cfg(unix)]
 pub(crate) use exception::Place;
 pub use notes::Obstacle;
 use sources::Sources;

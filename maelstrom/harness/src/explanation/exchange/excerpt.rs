@@ -10,7 +10,7 @@ use crate::text::log_line_kind;
 
 /// The exchange has more lines than this only if the cited items need them. With the headline and the commands, a failure
 /// then fits in about 30 lines.
-const LINES_MAX: usize = 14;
+const LINES_MAX: usize = 13;
 
 /// With more gaps than this, one line at the end counts them all. The gaps would otherwise crowd out the messages.
 const GAPS_MAX: usize = 2;
@@ -21,6 +21,13 @@ const END_LEN_MAX: usize = 100;
 pub(super) struct Excerpt {
     pub items: BTreeSet<Item>,
     pub lines: Vec<ExchangeEvent>,
+}
+
+impl Excerpt {
+    /// Returns the number of lines after wrapping.
+    fn height(&self) -> usize {
+        self.lines.iter().map(|event| event.lines().len()).sum()
+    }
 }
 
 /// The items that are not shown.
@@ -62,7 +69,7 @@ impl Scope<'_> {
                 let mut items = excerpt.items.clone();
                 items.insert(item);
                 let longer = self.lay_out(items, &remainder);
-                let fits = longer.lines.len() <= LINES_MAX.max(excerpt.lines.len());
+                let fits = longer.height() <= LINES_MAX.max(excerpt.height());
                 if fits {
                     covered = self.covered_by(&longer.items);
                     excerpt = longer;

@@ -7,8 +7,10 @@ use std::ops::RangeInclusive;
 
 use super::activity::{Item, Moment, Step};
 use super::scope::{Scope, Topic};
+use crate::edn::Value;
 use crate::explanation::Record;
 use crate::explanation::records::{Row, hits, to_history_time};
+use crate::text::log_line_kind;
 use crate::trace::EndpointRole;
 use crate::values::{ValueKind, element};
 use crate::workload::{DataModel, Effect};
@@ -31,7 +33,7 @@ impl Scope<'_> {
             .filter(|&item| self.has_failed(item));
         let mut strands = vec![self.on_blamed_link(), failed_work.collect()];
         strands.extend(work);
-        strands.push(self.requests_behind_cited_calls());
+        strands.extend([self.log_lines(), self.requests_behind_cited_calls()]);
         match self.topic {
             Topic::Value => strands.extend([self.with_value(), self.with_keys()]),
             Topic::Keys => strands.push(self.with_keys()),
@@ -113,7 +115,13 @@ impl Scope<'_> {
             .iter()
             .any(|&item| matches!(item, Item::Message(row) if activity.has_any_key(row, &keys)));
         let is_about_other_key = |row: Row| {
-            activity.has_any_key(row, &request_keys)
+            let has_key_field = !activity.is_to_service(row)
+                && activity
+                    .records
+                    .table
+                    .data(activity.message(row))
+                    .contains_key("key");
+            (has_key_field || activity.has_any_key(row, &request_keys))
                 && !self
                     .with_reply(row)
                     .any(|row| activity.has_any_key(row, &keys))
@@ -221,6 +229,40 @@ impl Scope<'_> {
             .into_iter()
             .chain((start..end).filter(|&row| is_on_link(row)))
             .map(|row| Item::Message(activity.request_of(row).unwrap_or(row)))
+            .collect()
+    }
+
+    /// Returns the nodes' log lines that name the value, or the receiver of a cited call that failed. A node logs such a
+    /// failure only after its timeout.
+    fn log_lines(&self) -> Strand {
+        let activity = self.activity;
+        let table = activity.records.table;
+        let mut failed_calls = self.cited_calls();
+        failed_calls.retain(|&call| self.has_failed(Item::Message(call)));
+        let value = self.subject.member.as_ref().map(Value::to_prose);
+        let node_names = self.node_names();
+        let concerns_subject = |index: usize| {
+            let line = &activity.log.lines[index];
+            let moment = activity.start(Item::Log(index));
+            let names = |name: &str| {
+                line.text
+                    .split([' ', '=', ',', '[', ']'])
+                    .any(|word| word.trim_matches(|c: char| c.is_ascii_punctuation()) == name)
+            };
+            let is_about_call = |&call: &Row| {
+                let [sender, receiver] = table.ends(activity.message(call));
+                let wait = Moment::of_sending(activity.message(call))..=activity.closing(call);
+                line.node == sender && wait.contains(&moment) && names(receiver)
+            };
+            let is_about_value = node_names.contains(&line.node)
+                && self.period.contains(&moment)
+                && value.as_deref().is_some_and(names);
+            (is_about_value || failed_calls.iter().any(is_about_call))
+                && log_line_kind(&line.text).is_some()
+        };
+        (0..activity.log.lines.len())
+            .filter(|&index| concerns_subject(index))
+            .map(Item::Log)
             .collect()
     }
 
