@@ -251,7 +251,9 @@ impl Scope<'_> {
             };
             let is_about_call = |&call: &Row| {
                 let [sender, receiver] = table.ends(activity.message(call));
-                let wait = Moment::of_sending(activity.message(call))..=activity.closing(call);
+                // The record may have a log line before a message of the same instant.
+                let sent_at = to_history_time(activity.message(call).sent_us);
+                let wait = Moment::before(sent_at)..=activity.closing(call);
                 line.node == sender && wait.contains(&moment) && names(receiver)
             };
             let is_about_value = node_names.contains(&line.node)
