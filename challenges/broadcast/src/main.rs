@@ -1,7 +1,7 @@
 //! The `broadcast` binary. It runs the hardened solution, unless `--strategy` selects another program.
 //!
 //! Read `simple.rs` first. The hardened solution stores its values in `hardened/mod.rs`, and spreads them through the
-//! star in `challenges/dissemination/src/star.rs`.
+//! star in `challenges/dissemination/src/star/mod.rs`.
 
 use std::process::ExitCode;
 

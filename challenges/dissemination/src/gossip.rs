@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::delta::MAX_VALUES;
 use crate::logs::{Item, Logs, Origin, Run, Vector};
-use crate::message::{Header, Message};
+use crate::star::delta::MAX_VALUES;
+use crate::star::message::{Header, Message};
 
 /// A message from one node to another. To receive it, add the variant `Gossip(Gossip<T>)` to the node's request enum.
 /// Serde must tag that enum with a `type` field and write the variant names in snake case.
@@ -43,7 +43,7 @@ pub(crate) enum Step {
     Repair,
 }
 
-/// The kinds of message between groups. See [`crate::groups`].
+/// The kinds of message between groups. See [`crate::scale`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum BetweenGroups {
@@ -122,12 +122,12 @@ impl<T: Item> Gossip<T> {
         for (origin, mut after) in starts {
             while let Some(run) = logs.read_run(origin, after, MAX_VALUES) {
                 after = run.upto;
-                match messages.last_mut().filter(|_| run.values.len() <= capacity) {
-                    Some(message) => {
+                match messages.last_mut() {
+                    Some(message) if run.values.len() <= capacity => {
                         capacity -= run.values.len();
                         message.runs.push(run);
                     }
-                    None => {
+                    _ => {
                         capacity = MAX_VALUES - run.values.len();
                         messages.push(Self::of(vec![run]));
                     }

@@ -47,43 +47,35 @@
 //!
 //! # How it works
 //!
-//! One rule guarantees delivery: every few seconds, each node compares its logs with those of another node
-//! (`anti_entropy`). That alone would be slow, so the rest of the crate is a fast path.
+//! Read the source in three parts. You can stop after any of them.
 //!
-//! For that path, the nodes form a star. Each node sends its values to the *hub*, which forwards them to all nodes in
-//! batches called *rounds*. The code has five layers, and each adds one idea:
+//! 1. **The guarantee.** Each origin numbers its values (`logs`), and every few seconds each node
+//!    compares its logs with those of another node (`anti_entropy`). This one rule guarantees
+//!    delivery, but it is slow.
+//! 2. **The fast path** (`star`). Each node sends its values to the *hub*, which forwards them to
+//!    all nodes in batches called *rounds*.
+//! 3. **Variants of the fast path**, which you can skip. `scale` runs only in clusters of more than
+//!    64 nodes, and `direct` only if [`Windows::direct`] asks for delivery in one hop.
 //!
-//! 1. `logs` and `delta`: each origin numbers its values, so a receiver can tell what it has missed.
-//! 2. `link`: acknowledgements and probes repair every loss between two nodes.
-//! 3. `rounds` and `uplink`: the hub announces its next round, and the other nodes send just in time for it.
-//! 4. `failover` and `indirect`: a node that cannot reach the hub follows the next node in the list.
-//! 5. `restart`: every start of a node has a new identity, so its peers send it everything again.
+//! `replica` runs anti-entropy beside one fast path, and `gossip` is the wire format of both.
+//! `reassembly` matters only for values that supersede each other (see [`Item::keys`]).
 //!
-//! `star` joins the layers. `direct` (delivery in one hop) and `groups` (more than 64 nodes) are built on `star`. The
-//! crate's `README.md` explains the design. "The lesson" in these modules is `challenges/broadcast/FAILOVER.md`, which
-//! builds restarts and failover in one file. Read it first.
+//! The crate's `README.md` explains the design. "The lesson" in these modules is
+//! `challenges/broadcast/FAILOVER.md`, which builds restarts and failover in one file. Read it
+//! first.
 
 mod anti_entropy;
-mod delta;
 mod direct;
-mod failover;
 mod gossip;
-mod groups;
-mod indirect;
-mod link;
 mod logs;
-mod message;
 mod protocol;
 mod reassembly;
 mod replica;
-mod restart;
-mod rounds;
-mod rtt;
+mod scale;
 mod star;
 #[cfg(test)]
 mod tests;
 mod timing;
-mod uplink;
 mod windows;
 
 use std::cell::RefCell;

@@ -59,7 +59,11 @@ impl<T: Item> Reassembly<T> {
     fn discard_useless_pieces(&mut self, from: usize, gossip: &Gossip<T>, logs: &Logs<T>) {
         self.0.retain(|&(sender, origin), pieces| {
             let held = logs.highest_value_number(origin);
-            let log_end = gossip.log_end(origin).filter(|_| sender == from);
+            let log_end = if sender == from {
+                gossip.log_end(origin)
+            } else {
+                None
+            };
             pieces.0.retain(|_, run| {
                 run.upto > held && log_end.is_none_or(|end| run.valid_at() <= end)
             });

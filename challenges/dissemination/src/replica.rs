@@ -5,10 +5,10 @@ use tokio::time::Instant;
 use crate::anti_entropy::AntiEntropy;
 use crate::direct::Direct;
 use crate::gossip::Gossip;
-use crate::groups::{Grouped, MAX_STAR_SIZE};
 use crate::logs::{Item, Logs, Origin};
 use crate::protocol::Protocol;
 use crate::reassembly::Reassembly;
+use crate::scale::{Grouped, MAX_STAR_SIZE};
 use crate::star::Star;
 use crate::windows::Windows;
 

@@ -1,13 +1,13 @@
-//! The controls of a [`Star`] that only [`crate::direct`] and [`crate::groups`] use.
+//! The controls of a [`Star`] that only [`crate::direct`] and [`crate::scale`] use.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::Star;
+use super::message::Wants;
+use super::rtt::Rtt;
 use crate::logs::{Item, Logs, Origin};
-use crate::message::Wants;
-use crate::rtt::Rtt;
 use crate::timing::to_ms;
 
 impl<T: Item> Star<T> {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::*;
-use crate::delta::MAX_VALUES;
+use crate::star::delta::MAX_VALUES;
 
 /// A write, which supersedes its origin's earlier write to the same register.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -23,10 +23,8 @@ impl Item for Write {
 impl Cluster<Write> {
     fn write_random_registers(&mut self, node: usize, count: usize, register_count: usize) {
         for _ in 0..count {
-            let (register, value) = (
-                self.rng.random_range(0..register_count),
-                self.published_at.len(),
-            );
+            let register = self.rng.random_range(0..register_count);
+            let value = self.published_at.len();
             self.publish(node, Write { register, value });
         }
     }

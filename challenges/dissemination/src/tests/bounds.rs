@@ -8,7 +8,7 @@ use test_support::recovery::Bounds;
 use test_support::search::{self, Bound, Trial};
 
 use super::*;
-use crate::groups::MAX_STAR_SIZE;
+use crate::scale::MAX_STAR_SIZE;
 
 /// Broadcast's profiles, and the rounds of txn-rw-register. Those of g-set and pn-counter are close to `balanced`.
 const PROFILES: [Windows; 4] = [
@@ -120,7 +120,8 @@ impl Cluster<i64> {
 
     /// Returns a single node, a range of nodes, or a random share of them.
     fn random_nodes(&mut self) -> Vec<usize> {
-        let (node, share) = (self.random_node(), self.rng.random());
+        let node = self.random_node();
+        let share = self.rng.random();
         match self.rng.random_range(0..4) {
             0 => vec![node],
             1 => (0..=node).collect(),
@@ -186,7 +187,8 @@ impl Cluster<i64> {
                 .iter()
                 .all(|(log, values)| data.get(log).is_some_and(|held| held.starts_with(values)))
         };
-        let (step, mut elapsed) = (ms(50), Duration::ZERO);
+        let step = ms(50);
+        let mut elapsed = Duration::ZERO;
         while !live_nodes
             .iter()
             .all(|&node| has_caught_up(&self.data[node]))
@@ -290,7 +292,8 @@ fn recovery_from_restarts_with_a_broken_link() {
 #[test]
 fn latency_and_overhead_at_any_load() {
     search(6, &PROFILES, &[SMALL, LARGE, GROUPED], |cluster, trial| {
-        let (round, hop) = (cluster.windows.round, cluster.hop);
+        let round = cluster.windows.round;
+        let hop = cluster.hop;
         let bound = match cluster.windows.direct {
             Some(window) => window + hop,
             None if cluster.has_groups() => 3 * round + missed_round(round) + 3 * hop,
@@ -308,7 +311,8 @@ fn latency_and_overhead_at_any_load() {
 
         // A hello that crosses a round can cause a value to be sent twice, so the count begins after the hellos.
         cluster.run_for(secs(3));
-        let (start, earlier_value_count) = (cluster.now, cluster.published_at.len());
+        let start = cluster.now;
+        let earlier_value_count = cluster.published_at.len();
         cluster.sent_value_count = 0;
         for _ in 0..3 {
             let count = 1 << cluster.rng.random_range(0..5);
@@ -376,7 +380,8 @@ fn failover_past_many_dead_nodes() {
 #[test]
 fn latency_of_a_node_without_a_link_to_the_hub() {
     search(6, &PROFILES[..2], &[3..=7, 8..=25], |cluster, trial| {
-        let (node, round) = (cluster.random_node().max(1), cluster.windows.round);
+        let node = cluster.random_node().max(1);
+        let round = cluster.windows.round;
         cluster.break_link([0, node]);
         cluster.write(node);
         cluster.write_for(secs(60), 30, &[]);
@@ -390,7 +395,8 @@ fn latency_of_a_node_without_a_link_to_the_hub() {
 #[test]
 fn latency_when_the_network_slows_down() {
     search(12, &PROFILES[..2], &[3..=7], |cluster, trial| {
-        let (start, round) = (cluster.now, cluster.windows.round);
+        let start = cluster.now;
+        let round = cluster.windows.round;
         let duration = round * 6 + ms(cluster.rng.random_range(0..to_ms(round)));
         cluster.write_for(duration, 100, &[]);
         cluster.hop += ms(cluster.rng.random_range(10..50));
@@ -407,10 +413,8 @@ fn recovery_of_a_busy_star_does_not_wait_for_a_round() {
         &[Windows::frugal()],
         &[3..=7, 8..=25],
         |cluster, trial| {
-            let (node, duration) = (
-                cluster.random_node(),
-                ms(cluster.rng.random_range(8000..16_000)),
-            );
+            let node = cluster.random_node();
+            let duration = ms(cluster.rng.random_range(8000..16_000));
             cluster.write_for(secs(3), 10, &[]);
             cluster.partition(vec![node]);
             cluster.write(node);

@@ -92,7 +92,8 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
         let mut cluster = cluster(seed);
         // Take down the root (0), the next candidate for root (10), another hub (50), and that hub's successor (51).
         let is_down = |node| [0, 10, 50, 51].contains(&node);
-        let (killed_at, reconnected_at) = (secs(4), secs(16));
+        let killed_at = secs(4);
+        let reconnected_at = secs(16);
         cluster.is_lost = Box::new(move |elapsed, from, to, _| {
             (killed_at..reconnected_at).contains(&elapsed) && (is_down(from) || is_down(to))
         });
@@ -172,7 +173,8 @@ fn partitioned_sides_deliver_their_values_and_converge_after_healing() {
     ];
     for is_left in partitions {
         let mut cluster = cluster(0);
-        let (partition_at, heal_at) = (secs(4), secs(14));
+        let partition_at = secs(4);
+        let heal_at = secs(14);
         cluster.is_lost = Box::new(move |elapsed, from, to, _| {
             (partition_at..heal_at).contains(&elapsed) && is_left(from) != is_left(to)
         });

@@ -200,8 +200,10 @@ fn message_lists_only_changed_logs() {
     let mut sizes = Vec::new();
     for step in 0..100 {
         cluster.send_pending_messages();
-        let messages = cluster.in_flight.values();
-        let messages = messages.filter(|(_, _, gossip)| gossip.anti_entropy.is_none());
+        let messages = cluster
+            .in_flight
+            .values()
+            .filter(|(_, _, gossip)| gossip.anti_entropy.is_none());
         sizes.extend(messages.map(|(_, _, gossip)| serde_json::to_string(gossip).unwrap().len()));
         cluster.run_until(secs(10) + Duration::from_millis(50) * step);
     }
@@ -240,8 +242,9 @@ fn values_reach_every_node_over_any_connected_network() {
         let mut links = BTreeSet::new();
         for index in 1..node_count {
             for _ in 0..rng.random_range(1..3) {
-                let (a, b) = (order[index], order[rng.random_range(0..index)]);
-                links.extend([(a, b), (b, a)]);
+                let node = order[index];
+                let earlier_node = order[rng.random_range(0..index)];
+                links.extend([(node, earlier_node), (earlier_node, node)]);
             }
         }
         let case = format!("seed {seed}: {links:?}");

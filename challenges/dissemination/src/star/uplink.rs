@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::message::Schedule;
+use super::message::Schedule;
 use crate::timing::{MARGIN, SHORT_ROUND};
 
 /// The resolution of the times in a message, and of timers.

@@ -43,7 +43,8 @@ fn received_version_advances_once_listed_values_arrive() {
 
 #[test]
 fn values_beyond_the_limit_are_listed_and_carried_next_time() {
-    let (mut outgoing, logs) = (Outgoing::default(), logs_with_values(5));
+    let mut outgoing = Outgoing::default();
+    let logs = logs_with_values(5);
     let first = outgoing.next_delta(&logs, 3);
     assert_eq!(
         (carried_count(&first), first.head.have),
@@ -58,7 +59,8 @@ fn values_beyond_the_limit_are_listed_and_carried_next_time() {
 
 #[test]
 fn values_are_carried_again_only_after_a_rewind() {
-    let (mut outgoing, logs) = (Outgoing::default(), logs_with_values(5));
+    let mut outgoing = Outgoing::default();
+    let logs = logs_with_values(5);
     outgoing.next_delta(&logs, MAX_VALUES);
     outgoing.record_report(2, &Vector::default(), &logs);
     assert_eq!(carried_count(&outgoing.next_delta(&logs, MAX_VALUES)), 0);
@@ -68,7 +70,8 @@ fn values_are_carried_again_only_after_a_rewind() {
 
 #[test]
 fn reported_values_are_neither_carried_nor_listed() {
-    let (mut outgoing, logs) = (Outgoing::default(), logs_with_values(3));
+    let mut outgoing = Outgoing::default();
+    let logs = logs_with_values(3);
     outgoing.record_report(0, &values_upto(3), &logs);
     let delta = outgoing.next_delta(&logs, MAX_VALUES);
     assert!(delta.runs.is_empty() && delta.head.have.is_empty());

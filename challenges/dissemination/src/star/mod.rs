@@ -1,11 +1,21 @@
-//! Joins the five layers into one node of a star. This is a state machine with no clock, network or tasks of its own.
+//! The fast path: leaves send their values to a hub, which passes them on in rounds.
 //!
-//! Its owner reports events ([`Star::receive`], [`Star::forward`]), collects the outgoing messages ([`Star::poll`]), and
-//! polls again no later than [`Star::next_deadline`]. Deadlines are computed from the state, so no timer has to be
-//! canceled. Nodes are identified by their index in the list of nodes.
+//! It has five layers, and each adds one idea:
+//!
+//! 1. [`crate::logs`] and [`delta`]: values are numbered, so a receiver knows what it has missed.
+//! 2. [`mod@link`] and [`rtt`]: acknowledgements and probes repair every loss between two nodes.
+//! 3. [`rounds`] and [`uplink`]: the hub announces its next round, and leaves send just in time.
+//! 4. [`failover`] and [`indirect`]: a node that cannot reach the hub follows the next in the list.
+//! 5. [`restart`]: every start of a node has a new identity, so its peers send it everything again.
+//!
+//! [`Star`] joins the layers into one node, a state machine with no clock, network or tasks. Its
+//! owner reports events ([`Star::receive`], [`Star::forward`]), collects the outgoing messages
+//! ([`Star::poll`]), and polls again no later than [`Star::next_deadline`]. Deadlines are computed
+//! from the state, so no timer has to be canceled. Nodes are identified by their index in the list
+//! of nodes.
 //!
 //! A star decides *whom* to write to, its [`Link`]s decide *when* a reply or a probe is due, and their
-//! [deltas](crate::delta) decide *what* a message carries. A value takes this path:
+//! [deltas](delta) decide *what* a message carries. A value takes this path:
 //!
 //! 1. At its leaf, `forward` holds it until just before the hub's next round, and `send_to_hub` sends it.
 //! 2. At the hub, `receive` adds it to the logs, and `send_round` passes it on.
@@ -13,21 +23,32 @@
 //!
 //! For a restart, read `receive_on_link`. For a failover, read `run_links`, and then `update_hub`.
 
+mod controls;
+pub(crate) mod delta;
+mod failover;
+mod indirect;
+mod link;
+pub(crate) mod message;
+mod restart;
+mod rounds;
+pub(crate) mod rtt;
+mod uplink;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::failover::Failover;
-use crate::indirect::IndirectProbes;
-use crate::link::{AckDelay, Action, Link, Policy, Receipt};
-use crate::logs::{Item, Logs, Origin, Vector};
-use crate::message::{Header, Message, Wants};
-use crate::restart::{Incarnations, hello_at};
-use crate::rounds::Rounds;
-use crate::rtt::Rtt;
+use crate::logs::{Item, Logs, Origin, Run, Vector};
 use crate::timing::{MAX_ACK_DELAY, REPAIR_DELAY, SLACK, to_ms};
-use crate::uplink::{Timetable, Uplink};
+use failover::Failover;
+use indirect::IndirectProbes;
+use link::{AckDelay, Action, Link, Policy, Receipt};
+use message::{Header, Message, Wants};
+use restart::{Incarnations, hello_at};
+use rounds::Rounds;
+use rtt::Rtt;
+use uplink::{Timetable, Uplink};
 
 /// One node of a star.
 pub(crate) struct Star<T> {
@@ -93,22 +114,12 @@ impl<T: Item> Star<T> {
         now: Instant,
     ) -> Arrival<T> {
         let Message { runs, mut head } = message;
-        let mut held_by_sender = std::mem::take(&mut head.have);
-        for run in &runs {
-            held_by_sender.raise(run.origin, run.upto);
-        }
+        let held_by_sender = take_held_values(&mut head, &runs);
         let values = logs.merge_runs(runs);
 
         let receipt = self.receive_on_link(from, &mut head, held_by_sender, logs, now);
         self.record_rtt(from, &receipt);
-        let is_stranger = from != self.hub() && !self.failover.is_leaf(from);
-        if receipt.is_latest {
-            self.failover.record_report(from, head.hub);
-        }
-        self.update_hub(logs, now);
-        if is_stranger {
-            self.probe_quiet_hub(logs, now);
-        }
+        self.reconsider_hub(from, &head, &receipt, logs, now);
         if let Some(suspect) = head.check {
             self.probe_for(from, suspect, logs, now);
         }
@@ -116,9 +127,7 @@ impl<T: Item> Star<T> {
             self.update_timetable(&head, now);
         }
 
-        let requested = head.due_in.map(Duration::from_millis);
-        let repaired = receipt.answers_probe.then_some(REPAIR_DELAY);
-        let due_in = requested.into_iter().chain(repaired).min();
+        let due_in = forwarding_delay(&head, &receipt);
         Arrival { values, due_in }
     }
 
@@ -307,12 +316,8 @@ impl<T: Item> Star<T> {
         message.head.hub = self.hub();
         self.incarnations.stamp(peer, &mut message.head);
         self.outbox.push((peer, message));
-        &mut self
-            .outbox
-            .last_mut()
-            .expect("a message was just queued")
-            .1
-            .head
+        let (_, queued) = self.outbox.last_mut().expect("a message was just queued");
+        &mut queued.head
     }
 
     // Rounds
@@ -340,7 +345,10 @@ impl<T: Item> Star<T> {
     /// Returns when to send the held values. They stay here while the hub may be down, or each would cost a message.
     fn next_send_to_hub_at(&self) -> Option<Instant> {
         let is_hub_overdue = self.links.get(&self.hub()).is_some_and(Link::is_overdue);
-        self.uplink.send_at().filter(|_| !is_hub_overdue)
+        if is_hub_overdue {
+            return None;
+        }
+        self.uplink.send_at()
     }
 
     /// Sends the hub the values that it lacks, if there are any.
@@ -394,6 +402,26 @@ impl<T: Item> Star<T> {
             .keys()
             .copied()
             .filter(|&peer| self.is_live_leaf(peer))
+    }
+
+    /// Records whom the sender of a message follows, and checks this node's own choice of hub.
+    fn reconsider_hub(
+        &mut self,
+        from: usize,
+        head: &Header,
+        receipt: &Receipt,
+        logs: &Logs<T>,
+        now: Instant,
+    ) {
+        // This comes first, because the report can make the sender a leaf or the hub.
+        let is_stranger = from != self.hub() && !self.failover.is_leaf(from);
+        if receipt.is_latest {
+            self.failover.record_report(from, head.hub);
+        }
+        self.update_hub(logs, now);
+        if is_stranger {
+            self.probe_quiet_hub(logs, now);
+        }
     }
 
     /// Chooses the hub again. A new hub is asked for an answer. If it may lack many values, the message only lists them.
@@ -477,4 +505,19 @@ impl<T: Item> Star<T> {
     }
 }
 
-mod controls;
+/// Returns what the sender of a message holds: the values that the message lists or carries.
+fn take_held_values<T>(head: &mut Header, runs: &[Run<T>]) -> Vector {
+    let mut held = std::mem::take(&mut head.have);
+    for run in runs {
+        held.raise(run.origin, run.upto);
+    }
+    held
+}
+
+/// Returns how soon a message's values should be passed on, or `None` if they can wait for the next
+/// scheduled round. Values that answer a probe are late already.
+fn forwarding_delay(head: &Header, receipt: &Receipt) -> Option<Duration> {
+    let requested = head.due_in.map(Duration::from_millis);
+    let repaired = receipt.answers_probe.then_some(REPAIR_DELAY);
+    requested.into_iter().chain(repaired).min()
+}

@@ -2,7 +2,7 @@
 //!
 //! A *round* is one message from the hub to each leaf. Rounds are at least one interval apart, so an idle hub sends
 //! a value on at once, and a busy hub keeps a fixed schedule. The hub announces that schedule, and its leaves
-//! [time their messages](crate::uplink) to arrive just before a round.
+//! [time their messages](super::uplink) to arrive just before a round.
 //!
 //! A value that has waited at its origin and then misses its round would wait twice. The hub sends an *extra round* for
 //! it. That costs a message to every leaf, so the hub also announces how unpunctual messages have been.
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::message::Schedule;
+use super::message::Schedule;
 use crate::timing::{MARGIN, SHORT_ROUND, STARTUP, to_ms};
 
 /// The schedule of a hub.
@@ -71,7 +71,10 @@ impl Rounds {
 
     /// Records new values that must depart within `due_in`, in an extra round if necessary.
     pub(crate) fn hurry(&mut self, due_in: Option<Duration>, now: Instant) {
-        let Some(due_in) = due_in.filter(|_| self.interval > SHORT_ROUND) else {
+        if self.interval <= SHORT_ROUND {
+            return;
+        }
+        let Some(due_in) = due_in else {
             return;
         };
         // Late values tend to arrive together. The margin lets them share one round.

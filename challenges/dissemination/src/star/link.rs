@@ -5,16 +5,17 @@
 //! in a message that it sends anyway. If the acknowledgement is overdue, the sender *probes* the peer. A peer that
 //! ignores two probes is *suspected*, until it acknowledges a message again.
 //!
-//! A link decides *when* to send, and [`crate::delta`] decides *what*. The failure detector is `Link::next_timeout`.
+//! A link decides *when* to send, and [`super::delta`] decides *what*. The failure detector is
+//! `Link::next_timeout`.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::delta::{Incoming, MAX_VALUES, Outgoing};
+use super::delta::{Incoming, MAX_VALUES, Outgoing};
+use super::message::{Header, Message, Wants};
+use super::rtt::Rtt;
 use crate::logs::{Item, Logs, Origin, Vector};
-use crate::message::{Header, Message, Wants};
-use crate::rtt::Rtt;
 use crate::timing::{backoff, to_ms};
 
 /// A peer is suspected once it has left this many probes unanswered.
@@ -314,10 +315,10 @@ impl Link {
             .zip(policy.own_ack)
             .map(|(owed, delay)| owed.ack_due_at(delay));
         // The missing message may only have been overtaken, so give it time to arrive.
-        let request_at = self
-            .gap_noticed_at
-            .filter(|_| !self.is_probing())
-            .map(|noticed_at| noticed_at + policy.rtt.variation());
+        let request_at = match self.gap_noticed_at {
+            Some(noticed_at) if !self.is_probing() => Some(noticed_at + policy.rtt.variation()),
+            _ => None,
+        };
         let send_at = [self.owed_answer, ack_at, request_at]
             .into_iter()
             .flatten()

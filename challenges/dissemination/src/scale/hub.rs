@@ -14,8 +14,8 @@ use super::layout::Layout;
 use super::watched::Watched;
 use crate::gossip::{BetweenGroups, Gossip};
 use crate::logs::{Item, Logs, Origin, Run};
-use crate::message::{Message, Schedule};
-use crate::rtt::Rtt;
+use crate::star::message::{Message, Schedule};
+use crate::star::rtt::Rtt;
 use crate::star::{Arrival, Star};
 
 /// The state that a node has only while it is the hub of its group.
@@ -178,7 +178,10 @@ impl<T: Item> Hub<T> {
 
     /// Returns the time of this hub's next exchange. The root has none, because its rounds carry its group's values.
     fn next_exchange_at(&self) -> Option<Instant> {
-        let since = self.pending_since.filter(|_| !self.hubs.star.is_root())?;
+        if self.hubs.star.is_root() {
+            return None;
+        }
+        let since = self.pending_since?;
         let after_last = |gap| {
             self.last_exchange_at
                 .map_or(since, |last| since.max(last + gap))

@@ -1,4 +1,5 @@
-//! Two levels of stars, for clusters that are too large for one hub.
+//! Two levels of stars, for clusters that are too large for one hub. A cluster of up to
+//! [`MAX_STAR_SIZE`] nodes runs nothing in this directory.
 //!
 //! The cluster is divided into groups, and each group is a [`Star`]. The root of a group's star is the group's *hub*. The
 //! hubs form a second star, whose root is *the* root. Both stars replicate the same logs, so each of them repairs losses,
@@ -16,9 +17,9 @@ use tokio::time::Instant;
 
 use crate::gossip::{BetweenGroups, Gossip};
 use crate::logs::{Item, Logs, Origin, Run};
-use crate::message::{Message, Wants};
 use crate::protocol::Protocol;
 use crate::star::Star;
+use crate::star::message::{Message, Wants};
 use crate::timing::to_ms;
 use hub::Hub;
 use layout::Layout;

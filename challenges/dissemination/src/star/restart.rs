@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 use tokio::time::Instant;
 
-use crate::message::Header;
+use super::message::Header;
 use crate::timing::STARTUP;
 
 /// The incarnations of this node and its peers.

@@ -1,4 +1,4 @@
-//! Layer 1a: a node's replica of every log.
+//! A node's replica of every log. Both anti-entropy and the star (as its layer 1a) build on it.
 //!
 //! Each publishing node, or *origin*, numbers its values from 1, and these values form its *log*. Every node holds a
 //! prefix of every log, so it can pass any value on, and one number per origin says exactly what it has.

@@ -3,7 +3,7 @@
 use tokio::time::Instant;
 
 use crate::logs::{Item, Logs};
-use crate::message::{Message, Wants};
+use crate::star::message::{Message, Wants};
 use crate::star::{Arrival, Star};
 
 /// A star whose node probes its hub as soon as the rounds stop.

@@ -11,8 +11,8 @@
 //! The peer acknowledges that version, so the size of a delta depends on what has changed, not on the number of nodes. The
 //! design follows Almeida, Shoker and Baquero, "Delta state replicated data types" (2018), section 6.
 
+use super::message::{Header, Message};
 use crate::logs::{Item, Logs, Origin, Vector};
-use crate::message::{Header, Message};
 
 /// The maximum number of values per message. The rest are listed, so the receiver sees a gap and asks for them.
 pub(crate) const MAX_VALUES: usize = 1024;
