@@ -122,5 +122,8 @@ fn is_argument(process: &Path, file: Inode) -> bool {
     command_line
         .split(|byte| *byte == 0)
         .map(|argument| process.join("cwd").join(OsStr::from_bytes(argument)))
-        .any(|path| path.metadata().is_ok_and(|it| Inode::from(&it) == file))
+        .any(|path| {
+            path.metadata()
+                .is_ok_and(|metadata| Inode::from(&metadata) == file)
+        })
 }

@@ -167,7 +167,8 @@ impl Clock {
     /// Returns the virtual time at which a timeout actually expires, which is the first multiple of [`RESOLUTION`]
     /// after its deadline.
     pub fn expiry(&self, deadline: Deadline) -> Duration {
-        let (time, step) = (self.time_of(deadline), RESOLUTION.subsec_nanos());
+        let time = self.time_of(deadline);
+        let step = RESOLUTION.subsec_nanos();
         Duration::new(time.as_secs(), (time.subsec_nanos() / step + 1) * step)
     }
 

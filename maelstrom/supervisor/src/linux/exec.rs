@@ -18,7 +18,7 @@ use super::filter::Filter;
 use super::guest::Guest;
 use super::kernel::memory;
 use super::kernel::tracee::{Stop, Tracee};
-use super::thread::{Abort, HandlerResult, Id, Outcome};
+use super::thread::{Abort, HandlerResult, Id, Transition};
 use super::{denied_error, system_error, unsupported_error};
 
 /// The mangled name of `std::random_device::_M_getval` in libstdc++. This function must be replaced, because it uses
@@ -113,26 +113,29 @@ impl Guest {
     pub(super) fn handle_executable_mmap(&mut self, id: Id) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
         let [_, length, _, flags, fd, offset] = arguments;
-        let is_file = flags as i32 & libc::MAP_ANONYMOUS == 0;
-        let Some(replacement) = arch::RANDOM_DEVICE_REPLACEMENT.filter(|_| is_file) else {
-            return Ok(Outcome::PROCEED);
+        let Some(replacement) = arch::RANDOM_DEVICE_REPLACEMENT else {
+            return Ok(Transition::PROCEED);
         };
+        if flags as i32 & libc::MAP_ANONYMOUS != 0 {
+            return Ok(Transition::PROCEED);
+        }
         let fd_path = format!("/proc/{}/fd/{}", tracee.0, fd as i32);
-        let function_offset = std::fs::read_link(&fd_path)
-            .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"))
-            .then(|| file_offset(&fd_path, RANDOM_DEVICE_SYMBOL))
-            .flatten()
-            .filter(|function_offset| {
-                (offset..offset.saturating_add(length)).contains(function_offset)
-            });
+        let is_libstdcxx = std::fs::read_link(&fd_path)
+            .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"));
+        if !is_libstdcxx {
+            return Ok(Transition::PROCEED);
+        }
+        let mapped_offsets = offset..offset.saturating_add(length);
+        let function_offset = file_offset(&fd_path, RANDOM_DEVICE_SYMBOL)
+            .filter(|function_offset| mapped_offsets.contains(function_offset));
         let Some(function_offset) = function_offset else {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         };
         let address = self.execute_call(id, Sysno::mmap, &arguments)?;
         if address > 0 {
             tracee.patch(address as u64 + function_offset - offset, replacement)?;
         }
-        Ok(Outcome::returning(address))
+        Ok(Transition::returning(address))
     }
 }
 

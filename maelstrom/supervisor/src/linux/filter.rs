@@ -143,6 +143,7 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
     for (call, conditions) in conditional_rules {
         rules.insert(call.id().into(), vec![SeccompRule::new(conditions)?]);
     }
-    let (on_mismatch, on_match) = (SeccompAction::Trace(0), SeccompAction::Allow);
+    let on_mismatch = SeccompAction::Trace(0);
+    let on_match = SeccompAction::Allow;
     SeccompFilter::new(rules, on_mismatch, on_match, SECCOMP_ARCH)?.try_into()
 }

@@ -242,7 +242,9 @@ impl Guest {
     }
 
     pub fn signal(&mut self, process_id: i32, signal: i32) {
-        let receiver = (self.processes.iter())
+        let receiver = self
+            .processes
+            .iter()
             .find(|(_, process)| process.leader.0 == process_id && process.status.is_none());
         if let Some((&id, process)) = receiver
             && process.leader.signal_process(signal).is_ok()
@@ -277,7 +279,11 @@ impl Guest {
             .map(|deadline| self.clock.expiry(deadline));
         // Ignore all timeouts while the guest is suspended. An expired timeout would wake the guest before its
         // suspension ends.
-        self.next_timeout = timeouts.min().filter(|_| self.consecutive_suspensions == 0);
+        self.next_timeout = if self.consecutive_suspensions == 0 {
+            timeouts.min()
+        } else {
+            None
+        };
     }
 
     fn kill(&mut self) {

@@ -15,7 +15,7 @@ use syscalls::Sysno;
 use super::guest::{Guest, INIT_ID};
 use super::kernel::tracee::{Stop, Tracee};
 use super::preempt::breakpoints::Breakpoints;
-use super::thread::{Abort, Event, HandlerResult, Id, Outcome, Process, Resume, Thread, Wait};
+use super::thread::{Abort, Event, HandlerResult, Id, Process, Resume, Thread, Transition, Wait};
 use super::unsupported_error;
 
 /// How often the supervisor checks whether an `execve` in a multithreaded process has completed. This is real time, not
@@ -56,10 +56,11 @@ impl Guest {
         tracee.resume_until_syscall_stop(0)?;
         if self.next_stop(tracee)? != Stop::Clone {
             // Either the call failed, or a signal interrupted it and the kernel will restart it.
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         }
 
-        let (new_tracee, calling_process) = (tracee.created_thread()?, self.thread(id).process);
+        let new_tracee = tracee.created_thread()?;
+        let calling_process = self.thread(id).process;
         self.last_id += 1;
         let new_id = self.last_id;
         let process = if has_flag(libc::CLONE_THREAD) {
@@ -92,9 +93,9 @@ impl Guest {
         }
         let resume = Resume::FinishClone(new_id);
         Ok(if has_flag(libc::CLONE_VFORK) {
-            Outcome::Wait(Wait::new(Event::VforkDone(new_id), resume).on_signal(None))
+            Transition::Wait(Wait::new(Event::VforkDone(new_id), resume).on_signal(None))
         } else {
-            Outcome::Yield(resume)
+            Transition::Yield(resume)
         })
     }
 
@@ -116,7 +117,7 @@ impl Guest {
             self.wait_for_multithreaded_exec(process, tracee)?
         };
         if stop != Stop::Exec {
-            return Ok(Outcome::returning(tracee.registers()?.result()));
+            return Ok(Transition::returning(tracee.registers()?.result()));
         }
         // The caller is now the only thread of the process, and has taken over the process ID.
         self.threads.retain(|_, thread| thread.process != process);
@@ -129,7 +130,7 @@ impl Guest {
         self.finish_call(leader)?;
         self.prepare_program(leader)?;
         self.wake_where(|_, event| matches!(event, Event::VforkDone(child) if *child == process));
-        Ok(Outcome::Gone)
+        Ok(Transition::Gone)
     }
 
     /// Waits for an `execve` in a multithreaded process. The call kills the other threads, and cannot finish until the
@@ -173,7 +174,7 @@ impl Guest {
         } = *self.thread(id);
         let remaining_threads = self.threads_of(process).len() - 1;
         if remaining_threads == 0 {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         }
         if exit_futex != 0 {
             // Emulate `CLONE_CHILD_CLEARTID`: clear the futex and wake one waiter. Ignore a bad address, as the kernel
@@ -186,7 +187,7 @@ impl Guest {
             // process's file descriptors, which is possible only while the leader is alive.
             self.thread(id).exit_futex = 0;
             let wait = Wait::new(Event::OtherThreadsExited, Resume::Proceed).on_signal(None);
-            return Ok(Outcome::Wait(wait));
+            return Ok(Transition::Wait(wait));
         }
         tracee.reap()?;
         self.threads.remove(&id);
@@ -195,7 +196,7 @@ impl Guest {
                 waiting_process == process && matches!(event, Event::OtherThreadsExited)
             });
         }
-        Ok(Outcome::Gone)
+        Ok(Transition::Gone)
     }
 
     /// Kills a process, reaps its threads and notifies its parent. It is safe to call this on a process that is already

@@ -23,7 +23,7 @@ use super::preempt::PauseOpportunities;
 use super::preempt::spins::RegisterSamples;
 use super::system_error;
 use super::thread::{
-    Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, State, Thread, Wait,
+    Abort, Event, HandlerResult, Id, PendingSignals, Resume, State, Thread, Transition, Wait,
 };
 use super::watchdog::Alarm;
 use crate::Error;
@@ -239,19 +239,19 @@ impl Guest {
             self.arm_breakpoints(id);
         }
         loop {
-            let mut result = self.run_to_next_stop(id, resume, &mut time_slice);
-            if let Ok(Outcome::Yield(next)) = result {
+            let mut result = self.resume_thread(id, resume, &mut time_slice);
+            if let Ok(Transition::Yield(next)) = result {
                 let location = self.thread(id).registers.instruction_pointer();
                 result = self
                     .maybe_pause(id, location, &mut time_slice.opportunities, next)
                     .map_or(result, Ok);
             }
             match result {
-                Ok(Outcome::Continue(next)) => resume = next,
+                Ok(Transition::Continue(next)) => resume = next,
                 Err(Abort::Errno(errno)) => resume = Resume::error(errno),
-                Ok(Outcome::Yield(next)) => break self.thread(id).state = State::Ready(next),
-                Ok(Outcome::Wait(wait)) => break self.thread(id).state = State::Waiting(wait),
-                Ok(Outcome::Gone) => break,
+                Ok(Transition::Yield(next)) => break self.thread(id).state = State::Ready(next),
+                Ok(Transition::Wait(wait)) => break self.thread(id).state = State::Waiting(wait),
+                Ok(Transition::Gone) => break,
                 Err(Abort::Exiting) => break self.terminate_process(process),
                 Err(Abort::Fatal(error)) => return Err(error),
             }
@@ -260,15 +260,17 @@ impl Guest {
         Ok(())
     }
 
-    /// Resumes a thread, and handles its next ptrace stop.
-    fn run_to_next_stop(
+    /// Continues a thread in the way that `resume` describes. Some ways only finish the handling of
+    /// the current ptrace stop. The others run the thread to its next one.
+    fn resume_thread(
         &mut self,
         id: Id,
         resume: Resume,
         time_slice: &mut TimeSlice,
     ) -> HandlerResult {
         let thread = self.thread(id);
-        let (tracee, process, registers) = (thread.tracee, thread.process, thread.registers);
+        let tracee = thread.tracee;
+        let registers = thread.registers;
         match resume {
             Resume::Proceed | Resume::ContinueSpinning => {}
             Resume::Return(result) => tracee.set_registers(registers.with_return(result))?,
@@ -282,7 +284,7 @@ impl Guest {
                 // guest's own call is risky: the call could block, or its arguments could contain a simulated process
                 // ID. So execute the harmless `getuid` in its place.
                 self.execute_call(id, Sysno::getuid, &[])?;
-                return Ok(Outcome::Continue(Resume::InterruptAfterAttempt));
+                return Ok(Transition::Continue(Resume::InterruptAfterAttempt));
             }
             Resume::InterruptAfterAttempt => {
                 tracee.set_registers(registers.with_result(-ERESTARTSYS))?
@@ -291,78 +293,103 @@ impl Guest {
             Resume::InterruptSelect { end } => return self.interrupt_select(id, end),
             Resume::FinishClone(child) => {
                 self.finish_call(tracee)?;
-                return Ok(Outcome::returning(child));
+                return Ok(Transition::returning(child));
             }
             Resume::StepOverBreakpoint(address) => self.pass_breakpoint(id, address)?,
         }
+        self.run_to_next_stop(id, time_slice)
+    }
+
+    /// Runs a thread until it reaches a ptrace stop that concerns the scheduler.
+    fn run_to_next_stop(&mut self, id: Id, time_slice: &mut TimeSlice) -> HandlerResult {
+        let tracee = self.thread(id).tracee;
         let mut signal = 0;
         loop {
-            if time_slice.yields_at_write
-                || time_slice.has_filled_pipe
-                || time_slice.opportunities.any_remain()
-                || self
-                    .poller
-                    .as_ref()
-                    .is_some_and(Poller::must_trace_all_calls)
-            {
+            if self.must_trace_all_calls(time_slice) {
                 tracee.resume_until_syscall_stop(signal)?;
             } else {
                 tracee.resume(signal)?;
             }
             signal = 0;
-            match self.next_stop(tracee)? {
-                Stop::Seccomp => {
-                    time_slice.pending_write = None;
-                    self.apply_recorded_wakes(process);
-                    let registers = tracee.registers()?;
-                    if self.restore_blocking_stdin_if_needed(id, registers)? {
-                        return Ok(Outcome::Continue(Resume::Restart));
-                    }
-                    self.thread(id).registers = registers;
-                    return self.handle_call(id);
-                }
+            let transition = match self.next_stop(tracee)? {
+                Stop::Seccomp => return self.handle_seccomp_stop(id, time_slice),
                 Stop::Call if tracee.is_entering_call()? => {
-                    let registers = tracee.registers()?;
-                    if self.restore_blocking_stdin_if_needed(id, registers)? {
-                        return Ok(Outcome::Continue(Resume::Restart));
-                    }
-                    if registers.call() == Some(Sysno::write)
-                        && let stream @ (1 | 2) = registers.arguments()[0]
-                        && let Some(outcome) = self.check_yield_before_write(id, stream, time_slice)
-                    {
-                        return Ok(outcome);
-                    }
+                    self.handle_call_entry(id, time_slice)?
                 }
-                Stop::Call => {
-                    // The thread is leaving a system call. `maybe_pause` needs an arbitrary number that identifies the
-                    // thread's location. The location just before a write uses the file descriptor `stream` as its
-                    // number, so the location just after the write uses `!stream`.
-                    if let Some(stream) = time_slice.pending_write.take()
-                        && let Some(pause) = self.maybe_pause(
-                            id,
-                            !stream,
-                            &mut time_slice.opportunities,
-                            Resume::Proceed,
-                        )
-                    {
-                        return Ok(pause);
-                    }
-                }
-                Stop::Signal(libc::SIGTRAP) => {
-                    match self.handle_breakpoint(id, &mut time_slice.opportunities)? {
-                        Some(outcome) => return Ok(outcome),
-                        None => signal = self.signal_to_deliver(id, libc::SIGTRAP)?,
-                    }
-                }
+                Stop::Call => self.handle_call_exit(id, time_slice),
                 Stop::Signal(libc::SIGSTOP) => return self.handle_watchdog_alarm(id, time_slice),
-                Stop::Signal(number) => signal = self.signal_to_deliver(id, number)?,
-                _ => {}
+                Stop::Signal(libc::SIGTRAP) => {
+                    let transition = self.handle_breakpoint(id, &mut time_slice.opportunities)?;
+                    if transition.is_none() {
+                        signal = self.signal_to_deliver(id, libc::SIGTRAP)?;
+                    }
+                    transition
+                }
+                Stop::Signal(number) => {
+                    signal = self.signal_to_deliver(id, number)?;
+                    None
+                }
+                _ => None,
+            };
+            if let Some(transition) = transition {
+                return Ok(transition);
             }
         }
     }
 
-    /// Decides whether the time slice ends before a write to stdout or stderr. If so, returns an `Outcome` that makes
-    /// the thread yield or pause. Returns `None` if the write may proceed.
+    /// Returns whether the thread must also stop at the calls that the seccomp filter allows.
+    fn must_trace_all_calls(&self, time_slice: &TimeSlice) -> bool {
+        time_slice.yields_at_write
+            || time_slice.has_filled_pipe
+            || time_slice.opportunities.any_remain()
+            || self
+                .poller
+                .as_ref()
+                .is_some_and(Poller::must_trace_all_calls)
+    }
+
+    /// Handles a system call that the seccomp filter has intercepted.
+    fn handle_seccomp_stop(&mut self, id: Id, time_slice: &mut TimeSlice) -> HandlerResult {
+        time_slice.pending_write = None;
+        let process = self.thread(id).process;
+        self.apply_recorded_wakes(process);
+        let registers = self.thread(id).tracee.registers()?;
+        if self.restore_blocking_stdin_if_needed(id, registers)? {
+            return Ok(Transition::Continue(Resume::Restart));
+        }
+        self.thread(id).registers = registers;
+        self.handle_call(id)
+    }
+
+    /// Handles the entry into any system call. Returns `None` if the call may proceed.
+    fn handle_call_entry(
+        &mut self,
+        id: Id,
+        time_slice: &mut TimeSlice,
+    ) -> Result<Option<Transition>, Abort> {
+        let registers = self.thread(id).tracee.registers()?;
+        if self.restore_blocking_stdin_if_needed(id, registers)? {
+            return Ok(Some(Transition::Continue(Resume::Restart)));
+        }
+        if registers.call() == Some(Sysno::write)
+            && let stream @ (1 | 2) = registers.arguments()[0]
+        {
+            return Ok(self.check_yield_before_write(id, stream, time_slice));
+        }
+        Ok(None)
+    }
+
+    /// Handles the exit from any system call. The thread may be paused if the call was a write to
+    /// stdout or stderr. Returns `None` if the thread keeps running.
+    fn handle_call_exit(&mut self, id: Id, time_slice: &mut TimeSlice) -> Option<Transition> {
+        let stream = time_slice.pending_write.take()?;
+        // Any number can identify a location. The one just before the write is `stream`.
+        let location = !stream;
+        self.maybe_pause(id, location, &mut time_slice.opportunities, Resume::Proceed)
+    }
+
+    /// Decides whether the time slice ends before a write to stdout or stderr. If so, returns a
+    /// transition that makes the thread yield or pause. Returns `None` if the write may proceed.
     ///
     /// This method also enforces [`MAX_OUTPUT_BYTES`]. It misses most short writes until the thread has filled a pipe,
     /// but it sees every write after that. A pipe holds far less than `MAX_OUTPUT_BYTES`, so the method always sees the
@@ -372,7 +399,7 @@ impl Guest {
         id: Id,
         stream: u64,
         time_slice: &mut TimeSlice,
-    ) -> Option<Outcome> {
+    ) -> Option<Transition> {
         // Drain the pipes first. Otherwise, a write to a full pipe would be restarted, and the thread could be paused
         // twice at the same write.
         if time_slice.has_filled_pipe || time_slice.opportunities.any_remain() {
@@ -381,7 +408,7 @@ impl Guest {
         if time_slice.yields_at_write
             || self.streams.buffered_output_len() - time_slice.initial_output_len > MAX_OUTPUT_BYTES
         {
-            return Some(Outcome::Yield(Resume::Proceed));
+            return Some(Transition::Yield(Resume::Proceed));
         }
         time_slice.pending_write = time_slice.opportunities.any_remain().then_some(stream);
         self.maybe_pause(id, stream, &mut time_slice.opportunities, Resume::Proceed)
@@ -411,8 +438,10 @@ impl Guest {
                 Ok(self.wait_for_paused_threads())
             }
             Some(Alarm::Blocked) => {
-                let call = registers.call().map_or("unknown", |call| call.name());
-                let call = call.to_owned();
+                let call = registers
+                    .call()
+                    .map_or("unknown", |call| call.name())
+                    .to_owned();
                 Err(Error::Blocked { call }.into())
             }
             Some(Alarm::FullPipe) if registers.call() == Some(Sysno::write) => {
@@ -426,12 +455,12 @@ impl Guest {
                     let written =
                         self.streams.buffered_output_len() - time_slice.initial_output_len;
                     time_slice.has_filled_pipe = !self.was_signaled || written > MAX_OUTPUT_BYTES;
-                    return Ok(Outcome::PROCEED);
+                    return Ok(Transition::PROCEED);
                 }
                 let event = Event::Files([(pipe, PollFlags::OUT)].into());
-                Ok(Outcome::Wait(Wait::new(event, Resume::Proceed)))
+                Ok(Transition::Wait(Wait::new(event, Resume::Proceed)))
             }
-            _ => Ok(Outcome::PROCEED),
+            _ => Ok(Transition::PROCEED),
         }
     }
 
@@ -480,7 +509,7 @@ impl Guest {
     /// thread's count of polls and yields.
     pub(super) fn block_thread(&mut self, id: Id, wait: Wait) -> HandlerResult {
         self.thread(id).idle_polls = 0;
-        Ok(Outcome::Wait(wait))
+        Ok(Transition::Wait(wait))
     }
 
     /// Records a poll or yield. If the thread is in a busy loop, returns how long to delay it.
@@ -496,16 +525,16 @@ impl Guest {
     pub(super) fn yield_now(&mut self, id: Id, resume: Resume) -> HandlerResult {
         Ok(match self.record_idle_poll(id) {
             Some(duration) => self.delay_thread(duration, resume),
-            None => Outcome::Yield(resume),
+            None => Transition::Yield(resume),
         })
     }
 
     /// Makes the running thread wait for `duration` in a system call that would normally return at once. Signals do not
     /// interrupt the delay.
-    pub(super) fn delay_thread(&self, duration: Duration, resume: Resume) -> Outcome {
+    pub(super) fn delay_thread(&self, duration: Duration, resume: Resume) -> Transition {
         let wait = Wait::new(Event::Never, resume)
             .until(Some(self.clock.deadline_after(duration)), resume)
             .on_signal(None);
-        Outcome::Wait(wait)
+        Transition::Wait(wait)
     }
 }

@@ -239,8 +239,8 @@ pub struct Futex {
     pub ticket: u64,
 }
 
-/// The result of handling a ptrace stop.
-pub enum Outcome {
+/// What a thread does next, once its ptrace stop has been handled.
+pub enum Transition {
     /// The thread keeps running.
     Continue(Resume),
     /// The thread is ready to run, but the scheduler may run another thread first.
@@ -250,11 +250,11 @@ pub enum Outcome {
     Gone,
 }
 
-impl Outcome {
-    pub const PROCEED: Outcome = Outcome::Continue(Resume::Proceed);
+impl Transition {
+    pub const PROCEED: Transition = Transition::Continue(Resume::Proceed);
 
-    pub fn returning(result: impl Into<i64>) -> Outcome {
-        Outcome::Continue(Resume::Return(result.into()))
+    pub fn returning(result: impl Into<i64>) -> Transition {
+        Transition::Continue(Resume::Return(result.into()))
     }
 }
 
@@ -268,7 +268,7 @@ pub enum Abort {
     Fatal(Error),
 }
 
-pub type HandlerResult = Result<Outcome, Abort>;
+pub type HandlerResult = Result<Transition, Abort>;
 
 impl From<Error> for Abort {
     fn from(error: Error) -> Abort {

@@ -173,7 +173,8 @@ impl Sampler {
         interval: Duration,
         step_cpu_limit: Duration,
     ) -> Option<Alarm> {
-        let (step, instant) = (state.step, state.instant);
+        let step = state.step;
+        let instant = state.instant;
         if instant != self.instant {
             *self = Sampler {
                 step,
@@ -199,10 +200,14 @@ impl Sampler {
         if step == std::mem::replace(&mut self.step, step) {
             self.step_cpu += cpu_delta;
         } else {
-            (self.step_cpu, self.blocked_time) = (Duration::ZERO, Duration::ZERO);
+            self.step_cpu = Duration::ZERO;
+            self.blocked_time = Duration::ZERO;
         }
 
-        let should_stop = state.should_stop.as_ref().is_some_and(|it| it());
+        let should_stop = state
+            .should_stop
+            .as_ref()
+            .is_some_and(|should_stop| should_stop());
         if self.step_cpu >= step_cpu_limit || should_stop {
             Some(Alarm::CpuLimit(self.step_cpu))
         } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * step_cpu_limit {

@@ -44,7 +44,8 @@ fn measure_stops_per_line(command: Command) -> f64 {
     assert_eq!(run_until(&mut guest, REPLY_TIME_LIMIT), "tick\n", "{name}");
     let stops_at_start = guest.stops();
     for number in 1..=LINES {
-        let (now, line) = (LINE_INTERVAL * number, format!("line {number}\n"));
+        let now = LINE_INTERVAL * number;
+        let line = format!("line {number}\n");
         assert_eq!(run_until(&mut guest, now), "", "{name}");
         guest.write_stdin(line.as_bytes());
         guest.run(now).unwrap();

@@ -71,7 +71,8 @@ fn file_creation_is_reported_only_outside_mounts() {
     if !can_trace() {
         return;
     }
-    let (mounted_dir, other_dir) = (TempDir::new(), TempDir::new());
+    let mounted_dir = TempDir::new();
+    let other_dir = TempDir::new();
     let creates_real_files = |directory: &Path| {
         let supervisor = Supervisor::new().unwrap();
         supervisor

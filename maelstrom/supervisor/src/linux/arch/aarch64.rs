@@ -109,10 +109,8 @@ std::arch::global_asm!(
 /// Returns machine code that jumps to the replacement function in the shared memory. `index` is the function's position
 /// in [`VDSO_FUNCTIONS`].
 pub fn jump_to_shared(index: usize) -> Vec<u8> {
-    let (high, low) = (
-        (SHARED_ADDRESS >> 32) as u32,
-        (index * FUNCTION_SIZE) as u32,
-    );
+    let high = (SHARED_ADDRESS >> 32) as u32;
+    let low = (index * FUNCTION_SIZE) as u32;
     let instructions = [
         0xd503_245f,             // bti c (marks a valid target for an indirect call)
         0xd2c0_0010 | high << 5, // movz x16, high, lsl #32

@@ -26,7 +26,7 @@ use crate::platform::exec::path_for_guest;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::mounts::{Inode, Timestamps};
-use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Transition};
 
 const STAT_TIMES_OFFSET: u64 = offset_of!(libc::stat, st_atime) as u64;
 
@@ -51,7 +51,7 @@ impl Guest {
             call.arguments[2] &= !(libc::O_NOFOLLOW as u64);
             return self
                 .execute_call(id, Sysno::openat, &call.arguments)
-                .map(Outcome::returning);
+                .map(Transition::returning);
         }
 
         let Some(path) = call.resolve_path(1) else {
@@ -75,14 +75,15 @@ impl Guest {
             return self.forward_call(id, Sysno::openat, &call);
         }
         let result = self.execute_call(id, Sysno::openat, &call.arguments)?;
-        let (mut mounts, now) = (self.shared.mounts.borrow_mut(), self.clock.wall());
+        let mut mounts = self.shared.mounts.borrow_mut();
+        let now = self.clock.wall();
         match existing_file {
             _ if result < 0 => {}
             Some(file) => mounts.record_write(Inode::from(&file), now),
             // `record_creation` returns `false` if the new file is outside the mounted directories.
             None => self.has_created_real_files |= !mounts.record_creation(&path, now),
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Handles a call that modifies a file and cannot block, such as `ftruncate`. `fd` is the file's descriptor.
@@ -91,10 +92,10 @@ impl Guest {
     }
 
     /// Updates a file's virtual modification time, and lets the write proceed.
-    pub(super) fn record_write_and_proceed(&self, file: &Descriptor) -> Outcome {
+    pub(super) fn record_write_and_proceed(&self, file: &Descriptor) -> Transition {
         let mut mounts = self.shared.mounts.borrow_mut();
         mounts.record_write(Inode::from(&file.stat), self.clock.wall());
-        Outcome::PROCEED
+        Transition::PROCEED
     }
 
     /// Handles `sendfile`. The call proceeds if both files are regular files. Any other kind of file could make the
@@ -116,7 +117,7 @@ impl Guest {
         let arguments = translated_call.arguments;
         let result = self.execute_call(id, call, &arguments)?;
         if result != 0 {
-            return Ok(Outcome::returning(result));
+            return Ok(Transition::returning(result));
         }
         let tracee = self.thread(id).tracee;
         let buffer = match call {
@@ -127,7 +128,7 @@ impl Guest {
         let file = buffer.inode(tracee)?;
         if let Some(times) = self.shared.mounts.borrow_mut().times(file) {
             buffer.write_times(tracee, *times)?;
-            return Ok(Outcome::returning(0));
+            return Ok(Transition::returning(0));
         }
         let mut times = buffer.times(tracee)?;
         let mut calendar = self.shared.calendar.borrow_mut();
@@ -145,7 +146,7 @@ impl Guest {
             }
             buffer.write_times(tracee, times)?;
         }
-        Ok(Outcome::returning(0))
+        Ok(Transition::returning(0))
     }
 
     /// Handles `utimensat`. If the guest takes a timestamp from its clock or from another file, the file on disk gets the
@@ -192,7 +193,7 @@ impl Guest {
                 }
             }
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Handles `getdents64`. The entries of a mounted directory are returned in a fixed order that does not depend on
@@ -203,17 +204,18 @@ impl Guest {
         let inode = Inode::from(&directory.stat);
         // Only a mounted directory has virtual timestamps. Leave all other directories to the kernel.
         if self.shared.mounts.borrow_mut().times(inode).is_none() {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         }
         let path = format!("/proc/self/fd/{}", directory.as_fd().as_raw_fd());
         let (Ok(entries), Ok(position)) =
             (sorted_entries(path.as_ref()), rustix::fs::tell(&directory))
         else {
             // Let the call proceed, so that the kernel reports the error to the guest.
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         };
 
-        let (mut bytes, mut new_position) = (Vec::new(), position);
+        let mut bytes = Vec::new();
+        let mut new_position = position;
         let remaining_entries =
             &entries[entries.partition_point(|entry| entry.next_position <= position)..];
         // An entry's position in the directory is a hash of its name, so several entries can have the same position. A
@@ -231,7 +233,7 @@ impl Guest {
         }
         tracee.write(address, &bytes)?;
         rustix::fs::seek(&directory, SeekFrom::Start(new_position)).map_err(io::Error::from)?;
-        Ok(Outcome::returning(bytes.len() as i64))
+        Ok(Transition::returning(bytes.len() as i64))
     }
 }
 

@@ -10,7 +10,7 @@ use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::Thread;
 use crate::platform::thread::{
-    Abort, Event, Futex, HandlerResult, Id, Outcome, Resume, State, Wait,
+    Abort, Event, Futex, HandlerResult, Id, Resume, State, Transition, Wait,
 };
 
 const MATCH_ANY_BITSET: u32 = u32::MAX;
@@ -22,18 +22,17 @@ const WAITERS_BIT: i32 = i32::MIN;
 
 impl Guest {
     pub(super) fn handle_futex(&mut self, id: Id) -> HandlerResult {
-        let (
-            tracee,
-            [
-                address,
-                operation,
-                value,
-                timeout_or_value2,
-                second_address,
-                value3,
-            ],
-        ) = self.tracee_and_arguments(id);
-        let (operation, value) = (operation as i32, value as i32);
+        let (tracee, arguments) = self.tracee_and_arguments(id);
+        let [
+            address,
+            operation,
+            value,
+            timeout_or_value2,
+            second_address,
+            value3,
+        ] = arguments;
+        let operation = operation as i32;
+        let value = value as i32;
         let process = self.thread(id).process;
         let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
         let clock = if operation & libc::FUTEX_CLOCK_REALTIME == 0 {
@@ -73,9 +72,9 @@ impl Guest {
                 if is_shared {
                     woken_count += self.wake_other_processes(process);
                 }
-                Ok(Outcome::Yield(
-                    Resume::Return(woken_count.min(limit) as i64),
-                ))
+                Ok(Transition::Yield(Resume::Return(
+                    woken_count.min(limit) as i64
+                )))
             }
             command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
                 if command == libc::FUTEX_CMP_REQUEUE && tracee.read_i32(address)? != value3 as i32
@@ -92,7 +91,7 @@ impl Guest {
                         count += 1;
                     }
                 }
-                Ok(Outcome::Yield(Resume::Return(count as i64)))
+                Ok(Transition::Yield(Resume::Return(count as i64)))
             }
             libc::FUTEX_TRYLOCK_PI if tracee.read_i32(address)? & OWNER_MASK != 0 => {
                 Err(Abort::Errno(libc::EAGAIN))
@@ -183,7 +182,7 @@ impl Guest {
         let word = tracee.read_i32(futex.address)?;
         if word & OWNER_MASK == 0 {
             tracee.write_i32(futex.address, word | id)?;
-            return Ok(Outcome::returning(0));
+            return Ok(Transition::returning(0));
         }
         if word & OWNER_MASK == id {
             return Err(Abort::Errno(libc::EDEADLK));
@@ -216,7 +215,7 @@ impl Guest {
             next_owner.map_or(0, |next_owner| next_owner | WAITERS_BIT),
         )?;
         self.wake_futex(process, address, MATCH_ANY_BITSET, 1);
-        Ok(Outcome::Yield(Resume::Return(0)))
+        Ok(Transition::Yield(Resume::Return(0)))
     }
 }
 

@@ -16,7 +16,7 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::socket;
 use crate::platform::kernel::tracee::Tracee;
-use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Resume, Transition, Wait};
 
 /// The maximum number of bytes that the supervisor copies for one call. Linux has a similar limit of about 2 GiB.
 const MAX_TRANSFER_BYTES: usize = 1 << 30;
@@ -39,14 +39,14 @@ impl Guest {
             for buffer in guest_buffers(tracee, call, arguments)? {
                 total += self.fill_with_random_bytes(tracee, buffer.address, buffer.length)?;
             }
-            return Ok(Outcome::returning(total));
+            return Ok(Transition::returning(total));
         }
         let is_zero_length = call == Sysno::read && arguments[2] == 0;
         if is_zero_length
             || file.file_type() == FileType::RegularFile
             || !file.poll(PollFlags::IN)?.is_empty()
         {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         }
         self.handle_unready_descriptor(id, call, file, PollFlags::IN)
     }
@@ -56,7 +56,7 @@ impl Guest {
     pub(super) fn handle_fionread(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         if !file.poll(PollFlags::IN)?.is_empty() {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         }
         self.handle_nonblocking_call(id, file, PollFlags::IN)
     }
@@ -79,7 +79,7 @@ impl Guest {
             // output. Drain the pipe first to preserve the order.
             output.drain();
             output.bytes.extend(&bytes);
-            return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
+            return Ok(Transition::Yield(Resume::Return(bytes.len() as i64)));
         }
         match file.file_type() {
             // A guest must not reach the network. Its Internet sockets are never connected, so the kernel already
@@ -97,7 +97,7 @@ impl Guest {
         if file.poll(PollFlags::OUT)?.is_empty() {
             return self.handle_unready_descriptor(id, call, file, PollFlags::OUT);
         }
-        Ok(Outcome::PROCEED)
+        Ok(Transition::PROCEED)
     }
 
     /// Performs a blocking write on behalf of the guest. The data may not fit into the pipe or socket at once, so it is
@@ -139,11 +139,11 @@ impl Guest {
             };
             match result {
                 Some(count) if bytes_written + count < total => bytes_written += count,
-                Some(_) => return Ok(Outcome::Yield(Resume::Return(total as i64))),
+                Some(_) => return Ok(Transition::Yield(Resume::Return(total as i64))),
                 // The write failed. Let the kernel run the guest's original call, so that the guest gets the error and
                 // SIGPIPE.
-                None if bytes_written == 0 => return Ok(Outcome::PROCEED),
-                None => return Ok(Outcome::returning(bytes_written as i64)),
+                None if bytes_written == 0 => return Ok(Transition::PROCEED),
+                None => return Ok(Transition::returning(bytes_written as i64)),
             }
         }
     }
@@ -172,11 +172,11 @@ impl Guest {
         events: PollFlags,
     ) -> HandlerResult {
         let Some(delay) = self.record_idle_poll(id) else {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         };
         let wait = Wait::new(Event::Files([(file, events)].into()), Resume::Proceed)
             .until(Some(self.clock.deadline_after(delay)), Resume::Proceed);
-        Ok(Outcome::Wait(wait))
+        Ok(Transition::Wait(wait))
     }
 
     /// Handles `flock` and the blocking lock commands of `fcntl`. To emulate blocking, the supervisor retries the
@@ -196,9 +196,9 @@ impl Guest {
                     Resume::Restart,
                 )
                 .on_signal(Some(Resume::InterruptAfterAttempt));
-            return Ok(Outcome::Wait(wait));
+            return Ok(Transition::Wait(wait));
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 }
 

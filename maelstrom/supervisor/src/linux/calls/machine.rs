@@ -12,7 +12,7 @@ use syscalls::Sysno;
 use super::time::timeval;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
-use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Transition};
 
 /// The number of cores that a guest sees, even though only one of its threads runs at a time.
 ///
@@ -35,7 +35,7 @@ impl Guest {
     pub(super) fn get_random(&mut self, id: Id) -> HandlerResult {
         let (tracee, [address, length, ..]) = self.tracee_and_arguments(id);
         let count = self.fill_with_random_bytes(tracee, address, length as usize)?;
-        Ok(Outcome::returning(count))
+        Ok(Transition::returning(count))
     }
 
     /// Fills guest memory with seeded random bytes, and returns the number of bytes written.
@@ -74,7 +74,8 @@ impl Guest {
             }
             Sysno::sysinfo => {
                 let uptime = self.clock.read(libc::CLOCK_MONOTONIC).as_secs();
-                let (process_count, memory_unit_bytes) = (1, 1);
+                let process_count = 1;
+                let memory_unit_bytes = 1;
                 #[rustfmt::skip]
                 tracee.write_words(first, [
                     uptime, 0, 0, 0, TOTAL_MEMORY_BYTES, FREE_MEMORY_BYTES, 0, 0, 0, 0,
@@ -93,7 +94,7 @@ impl Guest {
                 result = ticks as i64;
             }
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Handles the `personality` system call. Whatever flags the guest requests, address space randomization stays
@@ -101,7 +102,7 @@ impl Guest {
     pub(super) fn set_personality(&mut self, id: Id) -> HandlerResult {
         let persona = self.tracee_and_arguments(id).1[0] | libc::ADDR_NO_RANDOMIZE as u64;
         self.execute_call(id, Sysno::personality, &[persona])
-            .map(Outcome::returning)
+            .map(Transition::returning)
     }
 
     /// Returns the simulated contents of `path`, if it is one of the `/proc` or `/sys` files that describe the machine.
@@ -122,7 +123,8 @@ impl Guest {
                 format!("{uptime:.2} 0.00\n")
             }
             "/proc/meminfo" => {
-                let (total, free) = (TOTAL_MEMORY_BYTES / 1024, FREE_MEMORY_BYTES / 1024);
+                let total = TOTAL_MEMORY_BYTES / 1024;
+                let free = FREE_MEMORY_BYTES / 1024;
                 format!(
                     "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n\
                      Buffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"

@@ -20,7 +20,7 @@ use syscalls::Sysno::{self, *};
 
 use super::arch::{self, FSTATAT, LegacyCall};
 use super::guest::Guest;
-use super::thread::{Abort, HandlerResult, Id, Outcome, Resume};
+use super::thread::{Abort, HandlerResult, Id, Resume, Transition};
 use super::unsupported_error;
 
 /// The lowest-numbered system call that was added in Linux 5.1. Starting with this call, system call numbers are the
@@ -57,7 +57,7 @@ impl Guest {
                 libc::F_SETLKW | libc::F_OFD_SETLKW => self.lock_file(id, call),
                 libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => self.handle_pipe_size(id),
                 libc::F_SETFL => self.set_status_flags(id),
-                _ => Ok(Outcome::PROCEED),
+                _ => Ok(Transition::PROCEED),
             },
             ioctl if second_arg as u32 == libc::FIONREAD as u32 => self.handle_fionread(id),
             // The only other `ioctl` request that the supervisor intercepts is FIONBIO.
@@ -68,7 +68,7 @@ impl Guest {
             getsockname => self.handle_getsockname(id),
             listen => {
                 self.has_listened = true;
-                Ok(Outcome::PROCEED)
+                Ok(Transition::PROCEED)
             }
 
             epoll_pwait | epoll_pwait2 => self.handle_epoll(id, call),
@@ -112,7 +112,7 @@ impl Guest {
             _ if !paths::path_indices(call).is_empty() => self.translate_and_forward(id, call),
             // Skip these calls to save time. Unsynced data stays in the page cache, so it survives even if the guest is
             // killed.
-            fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
+            fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Transition::returning(0)),
 
             mmap => self.handle_executable_mmap(id),
             getrandom => self.get_random(id),
@@ -122,7 +122,7 @@ impl Guest {
             // reaches this arm is `PR_SET_DUMPABLE`. Ignore it too, because it could block the supervisor's access to
             // the process.
             sched_setaffinity | sched_setscheduler | sched_getscheduler | sched_setparam
-            | setpriority | ioprio_set | prctl => Ok(Outcome::returning(0)),
+            | setpriority | ioprio_set | prctl => Ok(Transition::returning(0)),
 
             // Libraries try these calls first, and on `ENOSYS` they fall back to calls that the supervisor simulates.
             // The failure is therefore harmless, and there is no need to record it with `refuse_call`.

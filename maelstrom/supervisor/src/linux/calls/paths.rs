@@ -21,7 +21,7 @@ use crate::platform::clock::SCRATCH_OFFSET;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Transition};
 
 /// The maximum path length in bytes, including the null terminator.
 const PATH_MAX: usize = libc::PATH_MAX as usize;
@@ -110,9 +110,8 @@ impl Guest {
         };
         for (slot, index) in path_indices(call).iter().copied().enumerate() {
             let path = read_path(tracee, arguments[index]);
-            if let Some(path) = path
-                .as_ref()
-                .filter(|_| creates_temporary_file(call, arguments))
+            if let Some(path) = &path
+                && creates_temporary_file(call, arguments)
             {
                 self.shared
                     .mounts
@@ -173,10 +172,10 @@ impl Guest {
         translated_call: &PathCall,
     ) -> HandlerResult {
         if !translated_call.is_changed {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         }
         self.execute_call(id, call, &translated_call.arguments)
-            .map(Outcome::returning)
+            .map(Transition::returning)
     }
 
     /// Handles a call that only needs its paths translated.
@@ -195,7 +194,8 @@ impl Guest {
             Sysno::linkat | Sysno::symlinkat => &path_indices(call)[1..],
             _ => path_indices(call),
         };
-        let (mut mounts, now) = (self.shared.mounts.borrow_mut(), self.clock.wall());
+        let mut mounts = self.shared.mounts.borrow_mut();
+        let now = self.clock.wall();
         for path in indices
             .iter()
             .filter_map(|index| translated_call.resolve_path(*index))
@@ -210,7 +210,7 @@ impl Guest {
                 _ => drop(mounts.record_entry_change(&path, now)),
             }
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Handles `getcwd` and `readlinkat`.
@@ -221,12 +221,14 @@ impl Guest {
             ..
         } = self.translate_paths(id, call)?;
         let index = if call == Sysno::getcwd { 0 } else { 2 };
-        let (buffer, capacity) = (arguments[index], arguments[index + 1] as usize);
+        let buffer = arguments[index];
+        let capacity = arguments[index + 1] as usize;
         let scratch = self.copy_to_scratch(RESULT_SLOT, &[])?;
-        (arguments[index], arguments[index + 1]) = (scratch, PATH_MAX as u64);
+        arguments[index] = scratch;
+        arguments[index + 1] = PATH_MAX as u64;
         let result = self.execute_call(id, call, &arguments)?;
         let Ok(length) = usize::try_from(result) else {
-            return Ok(Outcome::returning(result));
+            return Ok(Transition::returning(result));
         };
 
         let mut bytes = vec![0; length];
@@ -245,7 +247,7 @@ impl Guest {
         }
         bytes.truncate(capacity);
         tracee.write(buffer, &bytes)?;
-        Ok(Outcome::returning(bytes.len() as i64))
+        Ok(Transition::returning(bytes.len() as i64))
     }
 }
 

@@ -14,7 +14,7 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::pipe;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, Event, FifoEnd, HandlerResult, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, FifoEnd, HandlerResult, Id, Resume, Transition, Wait};
 
 impl Guest {
     pub(super) fn create_pipe(&mut self, id: Id) -> HandlerResult {
@@ -24,7 +24,7 @@ impl Guest {
             let end = self.descriptor(id, tracee.read_i32(arguments[0])? as u64)?;
             pipe::shrink(end.as_fd());
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. An attempt to grow a pipe fails, as if the user had exceeded the
@@ -37,8 +37,8 @@ impl Guest {
         }
         let file = self.descriptor(id, fd)?;
         Ok(match self.streams.find_output_stream(&file) {
-            Some(_) => Outcome::returning(pipe::capacity() as i64),
-            None => Outcome::PROCEED,
+            Some(_) => Transition::returning(pipe::capacity() as i64),
+            None => Transition::PROCEED,
         })
     }
 
@@ -48,8 +48,8 @@ impl Guest {
     pub(super) fn set_status_flags(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         Ok(match self.streams.find_output_stream(&file) {
-            Some(_) => Outcome::returning(0),
-            None => Outcome::PROCEED,
+            Some(_) => Transition::returning(0),
+            None => Transition::PROCEED,
         })
     }
 
@@ -67,7 +67,7 @@ impl Guest {
         if let Some(_both_ends) = self.thread(id).fifo.take() {
             return self
                 .execute_call(id, Sysno::openat, &call.arguments)
-                .map(Outcome::returning);
+                .map(Transition::returning);
         }
         let flags = call.arguments[2] as i32;
         let access = flags & libc::O_ACCMODE;

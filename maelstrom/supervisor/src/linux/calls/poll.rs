@@ -12,7 +12,7 @@ use super::signals::read_mask;
 use super::time::{read_timespec, read_timeval, timespec, timeval};
 use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
-use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Resume, Transition, Wait};
 
 /// The maximum number of descriptors in one call. The value is Linux's default for `fs.nr_open`.
 const MAX_FILES: usize = 1 << 20;
@@ -166,14 +166,14 @@ impl Guest {
             count += 1;
         }
         if count == 0 && end.is_none_or(|end| end > self.clock.now()) {
-            return Ok(Outcome::Continue(Resume::RerunHandler));
+            return Ok(Transition::Continue(Resume::RerunHandler));
         }
         for (address, set) in [read, write, except].into_iter().zip(sets) {
             if address != 0 {
                 tracee.write(address, &set)?;
             }
         }
-        Ok(Outcome::returning(count))
+        Ok(Transition::returning(count))
     }
 
     /// Interrupts a `select` because a signal is pending. The kernel executes the call, sees the signal, and writes the
@@ -183,7 +183,7 @@ impl Guest {
         let tracee = self.thread(id).tracee;
         self.finish_call(tracee)?;
         self.write_remaining_timeout(id, end);
-        Ok(Outcome::PROCEED)
+        Ok(Transition::PROCEED)
     }
 
     /// Overwrites the timeout argument of a `select` with the time remaining until `end`.
@@ -236,7 +236,7 @@ impl Guest {
     ) -> HandlerResult {
         let timeout = if timeout == Some(Duration::ZERO) {
             let Some(duration) = self.record_idle_poll(id) else {
-                return Ok(Outcome::PROCEED);
+                return Ok(Transition::PROCEED);
             };
             Some(duration)
         } else {
@@ -247,7 +247,7 @@ impl Guest {
         wait.deadline = wait
             .deadline
             .or(timeout.map(|duration| self.clock.deadline_after(duration)));
-        Ok(Outcome::Wait(wait))
+        Ok(Transition::Wait(wait))
     }
 }
 

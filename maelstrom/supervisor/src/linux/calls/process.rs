@@ -7,7 +7,7 @@
 use syscalls::Sysno;
 
 use crate::platform::guest::Guest;
-use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Resume, Transition, Wait};
 
 impl Guest {
     /// Handles the calls that read or change the ID of a thread, process, process group or session. The supervisor
@@ -27,7 +27,7 @@ impl Guest {
             .processes
             .get_mut(&target_process)
             .ok_or(Abort::Errno(libc::ESRCH))?;
-        Ok(Outcome::returning(match call {
+        Ok(Transition::returning(match call {
             Sysno::getpid => caller_process,
             Sysno::getppid => process.parent,
             Sysno::getpgid => process.group,
@@ -64,7 +64,7 @@ impl Guest {
             Sysno::prlimit64,
             &[real_id, resource, new_limit, old_limit],
         )
-        .map(Outcome::returning)
+        .map(Transition::returning)
     }
 
     /// Returns the processes that match `selector`, which is interpreted like the `pid` argument of `kill` or `wait4`.
@@ -133,6 +133,6 @@ impl Guest {
             self.processes.remove(&child);
         }
         tracee.write_words(usage, [0; size_of::<libc::rusage>() / 8])?;
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 }

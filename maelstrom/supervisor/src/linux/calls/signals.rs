@@ -12,7 +12,7 @@ use super::time::read_timespec;
 use crate::platform::guest::{EXTERNAL_PARENT_ID, FIRST_ID_RANGE, Guest};
 use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo, Tracee};
 use crate::platform::thread::{
-    Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, Thread, Wait,
+    Abort, Event, HandlerResult, Id, PendingSignals, Resume, Thread, Transition, Wait,
 };
 use crate::platform::unsupported_error;
 
@@ -111,10 +111,8 @@ impl Guest {
         // The target is normally the first argument. In `tgkill` and `rt_tgsigqueueinfo`, it is the second argument,
         // after a process ID.
         let target_index = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
-        let (target, signal) = (
-            arguments[target_index] as Id,
-            arguments[target_index + 1] as i32,
-        );
+        let target = arguments[target_index] as Id;
+        let signal = arguments[target_index + 1] as i32;
         let is_for_process = matches!(call, Sysno::kill | Sysno::rt_sigqueueinfo);
         let mut payload = None;
         if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
@@ -122,14 +120,15 @@ impl Guest {
             info[0] = signal;
             // These calls attach a `siginfo_t` to the signal. Keep that payload only if the kernel lets a user process
             // send its `si_code`. The kernel reserves `SI_TKILL` and all nonnegative codes for itself.
-            payload = Some(info).filter(|_| {
-                info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL
-            });
+            let code = info[SIGNAL_CODE_INDEX];
+            if code < 0 && code != libc::SI_TKILL {
+                payload = Some(info);
+            }
         }
         // Signal 0 only tests whether a process exists. The guest's initial process sees the fake ID
         // `EXTERNAL_PARENT_ID` as its parent's ID. Pretend that this parent exists.
         if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
-            return Ok(Outcome::returning(0));
+            return Ok(Transition::returning(0));
         }
         match signal {
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
@@ -156,7 +155,7 @@ impl Guest {
             }));
         }
         if signal == 0 {
-            return Ok(Outcome::returning(0));
+            return Ok(Transition::returning(0));
         }
 
         for process in receivers {
@@ -183,9 +182,9 @@ impl Guest {
         }
         // If the caller has just killed its own process, the calling thread no longer exists.
         Ok(if self.threads.contains_key(&id) {
-            Outcome::Yield(Resume::Return(0))
+            Transition::Yield(Resume::Return(0))
         } else {
-            Outcome::Gone
+            Transition::Gone
         })
     }
 
@@ -211,7 +210,7 @@ impl Guest {
         if result > 0 && info != 0 {
             self.virtualize_stored_info(id, info)?;
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Handles a signal that the kernel is about to deliver. Returns the number of the signal to deliver, or 0 to

@@ -11,7 +11,7 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::socket;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Transition};
 use crate::platform::unsupported_error;
 
 /// The offset of the port or path in a socket address, directly after the address family.
@@ -63,7 +63,7 @@ impl Guest {
         if result == 0 {
             self.ports.insert(Inode::from(&file.stat), port);
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Handles `getsockname`. Reports the port that the guest requested, not the port that the socket is really bound
@@ -72,14 +72,14 @@ impl Guest {
         let (tracee, arguments @ [fd, address, length, ..]) = self.tracee_and_arguments(id);
         let socket = Inode::from(&self.descriptor(id, fd)?.stat);
         let Some(port) = self.ports.get(&socket).map(|port| port.to_be_bytes()) else {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         };
         let has_room = tracee.read_i32(length)? >= (ADDRESS_DATA_OFFSET + port.len()) as i32;
         let result = self.execute_call(id, Sysno::getsockname, &arguments)?;
         if result == 0 && has_room {
             tracee.write(address + ADDRESS_DATA_OFFSET as u64, &port)?;
         }
-        Ok(Outcome::returning(result))
+        Ok(Transition::returning(result))
     }
 
     /// Forwards a `bind` or `connect` on a Unix socket to the kernel. The supervisor maps some guest paths to different
@@ -89,13 +89,13 @@ impl Guest {
         let (family, path) = address.split_at(ADDRESS_DATA_OFFSET);
         let path = path.split(|byte| *byte == 0).next().unwrap_or_default();
         let Some(real_path) = self.real_path(OsStr::from_bytes(path).as_ref()) else {
-            return Ok(Outcome::PROCEED);
+            return Ok(Transition::PROCEED);
         };
         let address = [family, real_path.as_os_str().as_bytes()].concat();
         let fd = self.tracee_and_arguments(id).1[0];
         let arguments = [fd, self.copy_to_scratch(0, &address)?, address.len() as u64];
         self.execute_call(id, call, &arguments)
-            .map(Outcome::returning)
+            .map(Transition::returning)
     }
 
     /// Returns the address argument of a `bind` or `connect`.

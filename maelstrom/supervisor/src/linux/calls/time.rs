@@ -9,7 +9,7 @@ use syscalls::Sysno;
 use crate::platform::clock::{Deadline, RESOLUTION};
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
-use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Resume, Transition, Wait};
 
 /// The maximum number of seconds in a guest's `timespec` or `timeval`. Larger values are clamped, so that adding two
 /// times cannot overflow.
@@ -42,7 +42,7 @@ impl Guest {
             let delay = self.record_idle_poll(id).unwrap_or(RESOLUTION / 2);
             return Ok(self.delay_thread(delay, resume));
         }
-        Ok(Outcome::Continue(resume))
+        Ok(Transition::Continue(resume))
     }
 
     pub(super) fn handle_sleep(&mut self, id: Id, call: Sysno) -> HandlerResult {

@@ -18,7 +18,7 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo};
 use crate::platform::system_error;
-use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Transition};
 
 /// The index of `si_value` in a [`SignalInfo`].
 const SIGNAL_VALUE_INDEX: usize = 6;
@@ -189,7 +189,7 @@ impl Guest {
         let [_, remaining] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
         // Linux rounds the remaining time to the nearest second, but never reports zero for an armed timer.
         let seconds = remaining.as_secs_f64().round() as i64;
-        Ok(Outcome::returning(
+        Ok(Transition::returning(
             seconds.max((!remaining.is_zero()).into()),
         ))
     }
@@ -198,11 +198,13 @@ impl Guest {
     pub(super) fn handle_interval_timer(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, [first, second, third, ..]) = self.tracee_and_arguments(id);
         let key = self.ensure_alarm_timer(id);
-        let (mut setting, mut result_address) = (None, second);
+        let mut setting = None;
+        let mut result_address = second;
         if call == Sysno::setitimer {
             let interval = read_timeval(tracee, second)?.ok_or(Abort::Errno(libc::EFAULT))?;
             let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
-            (setting, result_address) = (Some(Setting::relative(interval, value)), third);
+            setting = Some(Setting::relative(interval, value));
+            result_address = third;
         }
         // Only `ITIMER_REAL` can fire. `ITIMER_VIRTUAL` and `ITIMER_PROF` count CPU time, which never advances here
         // because computation takes no virtual time.
@@ -212,12 +214,13 @@ impl Guest {
         }
         let [[a, b], [c, d]] = old.map(timeval);
         tracee.write_words(result_address, [a, b, c, d])?;
-        Ok(Outcome::returning(0))
+        Ok(Transition::returning(0))
     }
 
     pub(super) fn create_posix_timer(&mut self, id: Id) -> HandlerResult {
         let (tracee, [clock, sigevent_address, result_address, ..]) = self.tracee_and_arguments(id);
-        let (process, clock) = (self.thread(id).process, clock as i32);
+        let process = self.thread(id).process;
+        let clock = clock as i32;
         let mut timer_id = 0;
         while self
             .timers
@@ -246,7 +249,7 @@ impl Guest {
         tracee.write_i32(result_address, timer_id)?;
         let key = (process, TimerId::Posix(timer_id));
         self.timers.0.insert(key, Timer::new(clock, action));
-        Ok(Outcome::returning(0))
+        Ok(Transition::returning(0))
     }
 
     pub(super) fn handle_posix_timer(&mut self, id: Id, call: Sysno) -> HandlerResult {
@@ -255,9 +258,9 @@ impl Guest {
             TimerId::Posix(self.tracee_and_arguments(id).1[0] as i32),
         );
         match call {
-            Sysno::timer_getoverrun => Ok(Outcome::returning(0)),
+            Sysno::timer_getoverrun => Ok(Transition::returning(0)),
             Sysno::timer_delete => match self.timers.0.remove(&key) {
-                Some(_) => Ok(Outcome::returning(0)),
+                Some(_) => Ok(Transition::returning(0)),
                 None => Err(Abort::Errno(libc::EINVAL)),
             },
             _ => self.get_or_set_timer(id, key, call == Sysno::timer_settime),
@@ -280,7 +283,7 @@ impl Guest {
                 let key = (process, TimerId::Timerfd(fd as i32));
                 self.timers.0.insert(key, Timer::new(first as i32, action));
             }
-            return Ok(Outcome::returning(fd));
+            return Ok(Transition::returning(fd));
         }
 
         let file = self.descriptor(id, first)?;
@@ -305,7 +308,8 @@ impl Guest {
     /// Handles `timer_settime`, `timer_gettime`, `timerfd_settime` and `timerfd_gettime`.
     fn get_or_set_timer(&mut self, id: Id, key: (Id, TimerId), is_settime: bool) -> HandlerResult {
         let (tracee, [_, second, new, old, ..]) = self.tracee_and_arguments(id);
-        let (mut setting, mut result_address) = (None, second);
+        let mut setting = None;
+        let mut result_address = second;
         if is_settime {
             result_address = old;
             setting = Some(Setting {
@@ -316,7 +320,7 @@ impl Guest {
         }
         let [[a, b], [c, d]] = self.set_timer(key, setting)?.map(timespec);
         tracee.write_words(result_address, [a, b, c, d])?;
-        Ok(Outcome::returning(0))
+        Ok(Transition::returning(0))
     }
 
     /// Applies `setting` to a timer, or only reads the timer if `setting` is `None`. Returns the timer's previous

@@ -80,11 +80,10 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     // The header consists of 8-byte fields. Field 1 is the number of functions. Field 3 is the address at which the Go
     // code starts, or 0 if that address was not recorded. Field 4 is the offset of the function names. Field 8 is the
     // offset of an array with one entry per function.
-    let (count, recorded_start) = (header_field(1)?, header_field(3)? as u64);
-    let (names, function_entries) = (
-        table.get(header_field(4)?..)?,
-        table.get(header_field(8)?..)?,
-    );
+    let count = header_field(1)?;
+    let recorded_start = header_field(3)? as u64;
+    let names = table.get(header_field(4)?..)?;
+    let function_entries = table.get(header_field(8)?..)?;
     // Each entry holds two 4-byte words: the offset of the function's code and the offset of its metadata. The second
     // word of the metadata is the offset of the function's name.
     let word_at = |offset| usize::try_from(i32_at(function_entries, offset)?).ok();

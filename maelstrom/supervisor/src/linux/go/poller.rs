@@ -94,7 +94,8 @@ impl Guest {
             return Ok(false);
         };
         let thread = &self.threads[&id];
-        let (tracee, is_busy) = (thread.tracee, thread.is_in_busy_loop());
+        let tracee = thread.tracee;
+        let is_busy = thread.is_in_busy_loop();
         // In the comparisons below, 0 is the descriptor of standard input.
         let [arg0, arg1, arg2, ..] = registers.arguments();
         let accesses_flags = matches!(arg1 as i32, libc::F_GETFL | libc::F_SETFL);

@@ -38,7 +38,8 @@ static FILE_LIMIT: LazyLock<Rlimit> = LazyLock::new(|| {
 
 /// Starts `command` in a new session. The process stops with `SIGTRAP` after its `execve`.
 pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
-    let (parent, file_limit) = (getpid(), *FILE_LIMIT);
+    let parent = getpid();
+    let file_limit = *FILE_LIMIT;
     let tag_with_step = |step: i32| {
         move |error: io::Error| {
             io::Error::from_raw_os_error(step * STEP_FACTOR + error.raw_os_error().unwrap_or(0))

@@ -169,7 +169,8 @@ impl Tracee {
     /// Sends a signal with a payload to `thread`, or to the whole process if `thread` is `None`. `self` must be the
     /// process's main thread.
     pub fn queue_signal(self, thread: Option<Tracee>, info: SignalInfo) -> io::Result<()> {
-        let (signal, info) = (info[0], &raw const info);
+        let signal = info[0];
+        let info = &raw const info;
         // SAFETY: both calls read 128 bytes from `info`.
         check_errno(unsafe {
             match thread {

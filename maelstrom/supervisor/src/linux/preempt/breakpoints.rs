@@ -17,7 +17,7 @@ use super::points::SyncPoint;
 use crate::platform::arch::TRAP;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
-use crate::platform::thread::{Abort, Id, Outcome, Resume};
+use crate::platform::thread::{Abort, Id, Resume, Transition};
 
 /// The breakpoints in the memory of one process. A child process inherits a copy of its parent's breakpoints.
 #[derive(Clone, Default)]
@@ -85,13 +85,13 @@ impl Guest {
         self.breakpoints(id).arm(tracee);
     }
 
-    /// Handles a `SIGTRAP` in thread `id`. The returned `Outcome` either pauses the thread or lets it continue. Returns
-    /// `None` if the signal does not come from one of these breakpoints.
+    /// Handles a `SIGTRAP` in thread `id`. The returned transition either pauses the thread or lets
+    /// it continue. Returns `None` if the signal does not come from one of these breakpoints.
     pub(in crate::platform) fn handle_breakpoint(
         &mut self,
         id: Id,
         opportunities: &mut PauseOpportunities,
-    ) -> Result<Option<Outcome>, Abort> {
+    ) -> Result<Option<Transition>, Abort> {
         let tracee = self.thread(id).tracee;
         if self.breakpoints(id).by_address.is_empty() {
             return Ok(None);
@@ -119,7 +119,7 @@ impl Guest {
             }
             self.breakpoints(id).arm(tracee);
         }
-        Ok(Some(Outcome::Continue(resume)))
+        Ok(Some(Transition::Continue(resume)))
     }
 
     /// Disarms the breakpoint at `address`, where thread `id` has stopped. The thread will execute the original
@@ -137,7 +137,9 @@ impl Guest {
     /// memory, so the breakpoints would also affect the parent.
     fn has_other_threads(&self, id: Id) -> bool {
         let process = self.threads[&id].process;
-        (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)
+        self.threads
+            .iter()
+            .any(|(other, thread)| *other != id && thread.process == process)
     }
 
     pub(in crate::platform) fn breakpoints(&mut self, id: Id) -> &mut Breakpoints {

@@ -34,7 +34,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
 use super::guest::Guest;
-use super::thread::{Id, Outcome, Resume};
+use super::thread::{Id, Resume, Transition};
 
 /// Upper bounds for the length of a pause. For each pause, one bound is chosen at random, and the length is sampled
 /// below that bound. The two short bounds reorder threads at little cost.
@@ -150,20 +150,20 @@ impl Guest {
         })
     }
 
-    /// Randomly decides whether to pause the running thread `id`. Returns the `Outcome` that delays the thread, or
-    /// `None` if the thread should keep running. `location` is any number that identifies the thread's place in the
-    /// code, such as an address.
+    /// Randomly decides whether to pause the running thread `id`. Returns the transition that
+    /// delays the thread, or `None` if the thread should keep running. `location` is any number
+    /// that identifies the thread's place in the code, such as an address.
     pub(super) fn maybe_pause(
         &mut self,
         id: Id,
         location: u64,
         opportunities: &mut PauseOpportunities,
         resume: Resume,
-    ) -> Option<Outcome> {
-        let preemption = self
-            .preemption
-            .as_mut()
-            .filter(|_| opportunities.try_consume())?;
+    ) -> Option<Transition> {
+        let preemption = self.preemption.as_mut()?;
+        if !opportunities.try_consume() {
+            return None;
+        }
         // Derive the odds from the seed, the location and the current virtual second. `reverse_bits` moves the time
         // into the high bits of the key. Addresses do not use those bits, so the time and the location do not overlap.
         let key = preemption.seed ^ location ^ self.clock.now().as_secs().reverse_bits();

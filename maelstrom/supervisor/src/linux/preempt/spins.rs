@@ -14,7 +14,7 @@ use crate::Error;
 use crate::platform::arch::Registers;
 use crate::platform::clock::RESOLUTION;
 use crate::platform::guest::Guest;
-use crate::platform::thread::{Event, Id, Outcome, Resume, State, Thread, Wait};
+use crate::platform::thread::{Event, Id, Resume, State, Thread, Transition, Wait};
 use crate::platform::unsupported_error;
 
 /// A thread counts as spinning if at least this many of its last [`SAMPLE_WINDOW`] register samples are equal. A spin
@@ -84,7 +84,7 @@ impl Guest {
     ///
     /// Detecting a spin takes 0.1 s of real time. To avoid paying that cost again, this method records the code
     /// locations of the current pauses, and the supervisor pauses no more threads at those locations.
-    pub(in crate::platform) fn wait_for_paused_threads(&mut self) -> Outcome {
+    pub(in crate::platform) fn wait_for_paused_threads(&mut self) -> Transition {
         let pauses: Vec<Pause> = self.active_pauses().collect();
         if let Some(preemption) = &mut self.preemption {
             preemption
