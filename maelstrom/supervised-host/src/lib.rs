@@ -202,10 +202,12 @@ impl SupervisedHost {
 
     /// Runs a node until it blocks, and turns its output into events.
     fn run_node(&mut self, index: usize) -> Result<()> {
-        let (now, node) = (self.now, &mut self.nodes[index]);
+        let now = self.now;
+        let node = &mut self.nodes[index];
         let process = node.process.as_mut().expect("only a running node is due");
         let run_result = process.run(now);
-        let (guest, is_spinning) = (&mut process.guest, process.is_spinning);
+        let is_spinning = process.is_spinning;
+        let guest = &mut process.guest;
         self.outputs.push_stderr(index, &guest.take_stderr(), now)?;
         let mut lines = self.outputs.push_stdout(index, &guest.take_stdout())?;
         if run_result.is_err() {
@@ -384,8 +386,9 @@ impl Host for SupervisedHost {
                 self.outputs.flush_logs();
                 self.next_log_flush = self.now + LOG_FLUSH_INTERVAL;
             }
-            let due = self.earliest_wakeup();
-            let due = due.filter(|(at, _)| until.is_none_or(|until| *at <= until));
+            let due = self
+                .earliest_wakeup()
+                .filter(|(at, _)| until.is_none_or(|until| *at <= until));
             match (due, until) {
                 (Some((at, node)), _) => {
                     self.now = at;

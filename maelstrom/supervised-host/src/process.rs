@@ -107,7 +107,10 @@ impl Process {
     pub(super) fn dump_stacks(&mut self, target: &Target, program: &Path, now: Duration) -> Dump {
         let guest = &mut self.guest;
         let (request, mut dump) = target.prepare(program);
-        match request.filter(|_| !self.is_spinning || target.answers_while_spinning()) {
+        if self.is_spinning && !target.answers_while_spinning() {
+            return dump;
+        }
+        match request {
             Some(StackRequest::Signal(pid, signal)) => {
                 guest.signal(pid.as_raw_nonzero().get(), signal.as_raw());
             }
