@@ -111,7 +111,8 @@ impl<'a> CycleLayout<'a> {
     }
 
     fn draw_transaction(&self, pen: &mut Pen<'_>, index: usize) {
-        let (transaction, card) = (&self.transactions[index], &self.cards[index]);
+        let transaction = &self.transactions[index];
+        let card = &self.cards[index];
         pen.rect("card", card.top_left, card.bottom_right, 9.0);
         let header_y = card.top_left.y + 24.0;
         pen.text(
@@ -186,14 +187,15 @@ impl<'a> CycleLayout<'a> {
         let closing_label = format!("but {order}: {reason}");
         match (self.layout, next == 0) {
             (Layout::Wide, false) => {
-                let (start, end) = (source.bottom_right.x + 2.0, target.top_left.x - 2.0);
+                let start = source.bottom_right.x + 2.0;
+                let end = target.top_left.x - 2.0;
                 pen.arrow_path(&[(start, source_y), (end, target_y)]);
                 pen.text("strong halo", ((start + end) / 2.0, 14.0), &order);
                 pen.text("small halo", ((start + end) / 2.0, 34.0), reason);
             }
             (Layout::Wide, true) => {
-                let [start, end] =
-                    [source, target].map(|card| (card.top_left.x + card.bottom_right.x) / 2.0);
+                let start = (source.top_left.x + source.bottom_right.x) / 2.0;
+                let end = (target.top_left.x + target.bottom_right.x) / 2.0;
                 let y = self.bottom() + 34.0;
                 pen.arrow_path(&[
                     (start, source.bottom_right.y + 2.0),
@@ -208,18 +210,17 @@ impl<'a> CycleLayout<'a> {
                 );
             }
             (Layout::Narrow, false) => {
-                let (x, start, end) = (
-                    source.top_left.x + 30.0,
-                    source.bottom_right.y + 2.0,
-                    target.top_left.y - 2.0,
-                );
+                let x = source.top_left.x + 30.0;
+                let start = source.bottom_right.y + 2.0;
+                let end = target.top_left.y - 2.0;
                 pen.arrow_path(&[(x, start), (x, end)]);
                 let middle = (start + end) / 2.0;
                 pen.text("strong start", (x + 18.0, middle - 10.0), &order);
                 pen.text("small start", (x + 18.0, middle + 9.0), reason);
             }
             (Layout::Narrow, true) => {
-                let (card_right, x) = (source.bottom_right.x + 2.0, 346.0);
+                let card_right = source.bottom_right.x + 2.0;
+                let x = 346.0;
                 pen.arrow_path(&[
                     (card_right, source_y),
                     (x, source_y),

@@ -166,20 +166,23 @@ impl Frontier {
     }
 
     fn draw_panel(&self, svg: &mut Svg, panel: usize) {
-        let (top, bottom) = (panel_top(panel), panel_top(panel) + PANEL_HEIGHT);
-        let (left, right) = (MARGIN + AXIS_WIDTH, WIDTH - MARGIN);
+        let top = panel_top(panel);
+        let bottom = top + PANEL_HEIGHT;
+        let left = MARGIN + AXIS_WIDTH;
+        let right = WIDTH - MARGIN;
         let bounds = |span: Span| [span.low, span.high];
-        let (points, limits) = (&self.points, &self.limits);
-        let xs = points.iter().flat_map(|point| bounds(point.msgs_per_op));
-        let xs = xs.chain(limits.iter().map(|limit| limit.msgs_per_op));
+        let points = &self.points;
+        let limits = &self.limits;
+        let xs = points
+            .iter()
+            .flat_map(|point| bounds(point.msgs_per_op))
+            .chain(limits.iter().map(|limit| limit.msgs_per_op));
         let ys = points
             .iter()
-            .flat_map(|point| bounds(point.latencies[panel]));
-        let ys = ys.chain(limits.iter().map(|limit| limit.latencies[panel]));
-        let (x_axis, y_axis) = (
-            Axis::covering(xs, left, right),
-            Axis::covering(ys, bottom, top),
-        );
+            .flat_map(|point| bounds(point.latencies[panel]))
+            .chain(limits.iter().map(|limit| limit.latencies[panel]));
+        let x_axis = Axis::covering(xs, left, right);
+        let y_axis = Axis::covering(ys, bottom, top);
 
         svg.text("heading", (MARGIN, top - 14.0), &self.panels[panel]);
         let caption = "messages per operation";
@@ -228,7 +231,8 @@ impl Frontier {
             )
         };
         for point in points {
-            let (position, class) = (center(point), point.kind.class());
+            let position = center(point);
+            let class = point.kind.class();
             let [low_x, high_x] = bounds(point.msgs_per_op).map(|value| x_axis.position(value));
             let [low_y, high_y] =
                 bounds(point.latencies[panel]).map(|value| y_axis.position(value));
@@ -264,7 +268,8 @@ impl Frontier {
         if self.points.iter().any(|point| !point.is_correct) {
             entries.push((Kind::Published, false, "hollow: incorrect"));
         }
-        let (mut x, y) = (MARGIN + 6.0, self.height() - 18.0);
+        let mut x = MARGIN + 6.0;
+        let y = self.height() - 18.0;
         for (kind, is_correct, text) in entries {
             draw_marker(svg, kind, is_correct, (x, y));
             svg.text("legend", (x + 11.0, y + 4.0), text);
@@ -451,7 +456,8 @@ impl LabelPlacer {
         let other_points = || self.points.iter().filter(|&&other| other != point);
         let is_crowded = other_points().any(|&other| gap(other, point) < CROWDED_DISTANCE);
         let is_misleading = |&(distance, direction): &(f64, (f64, f64))| {
-            let (anchor, area) = (anchor(distance, direction), area(distance, direction));
+            let anchor = anchor(distance, direction);
+            let area = area(distance, direction);
             other_points().any(|&other| {
                 gap(other, anchor) < gap(point, anchor)
                     || gap(other, area.closest_to(other)) <= LABEL_DISTANCES[0]
@@ -463,7 +469,8 @@ impl LabelPlacer {
             .flat_map(|distance| LabelPlacer::DIRECTIONS.map(|direction| (distance, direction)))
             .min_by_key(|place| (obscured_pixel_count(place), is_misleading(place)))
             .expect("there are places to try");
-        let (anchor, area) = (anchor(distance, direction), area(distance, direction));
+        let anchor = anchor(distance, direction);
+        let area = area(distance, direction);
         if distance > LABEL_DISTANCES[0] {
             svg.line(&format!("leader {class}"), point, anchor);
         }

@@ -105,10 +105,12 @@ impl Pen<'_> {
         tone: Tone,
         draw_shapes: impl FnOnce(&mut Pen<'_>),
     ) {
-        let (font_size, class) = (self.font_size, format!("mark {}", css_class(tone)));
-        let group = self.svg.element("g").with("class", class);
-        let group = group.with("data-event", event);
-        group.close_with_children(|svg| draw_shapes(&mut Pen { svg, font_size }));
+        let font_size = self.font_size;
+        self.svg
+            .element("g")
+            .with("class", format!("mark {}", css_class(tone)))
+            .with("data-event", event)
+            .close_with_children(|svg| draw_shapes(&mut Pen { svg, font_size }));
     }
 
     /// Draws text centered on `position`. If `class` includes the CSS class `start` or `end`, the text instead starts
@@ -123,13 +125,15 @@ impl Pen<'_> {
     }
 
     pub fn line(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>) {
-        let (from, to) = (from.into(), to.into());
+        let from = from.into();
+        let to = to.into();
         self.svg.line(class, (from.x, from.y), (to.x, to.y));
     }
 
     /// Draws a rectangle between two opposite corners. `radius` is the corner radius, in pixels.
     pub fn rect(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>, radius: f64) {
-        let (from, to) = (from.into(), to.into());
+        let from = from.into();
+        let to = to.into();
         self.svg
             .rounded_rect(class, (from.x, from.y), (to.x, to.y), radius);
     }

@@ -130,11 +130,11 @@ impl<'a> Placement<'a> {
     fn place_columns(&mut self) {
         let log10_of_elapsed_ms =
             |pair: &[Duration]| (1.0 + (pair[1] - pair[0]).as_secs_f64() * 1000.0).log10();
-        let gap_weights = self
+        let gap_weights: Vec<f64> = self
             .column_times
             .windows(2)
-            .map(|pair| 1.0 + 0.5 * log10_of_elapsed_ms(pair));
-        let gap_weights: Vec<f64> = gap_weights.collect();
+            .map(|pair| 1.0 + 0.5 * log10_of_elapsed_ms(pair))
+            .collect();
         let name_extent = |name: &String| {
             self.layout
                 .wide_or_narrow(14.0 + text_width(name, 20.0), 30.0)

@@ -158,7 +158,8 @@ impl Lanes {
     /// Returns the point that lies `fraction` of the way between two points. A fraction of 0 gives `from`, and 1 gives
     /// `to`.
     pub fn between(&self, from: OnLane, to: OnLane, fraction: f64) -> (f64, f64) {
-        let (from, to) = (self.locate(from), self.locate(to));
+        let from = self.locate(from);
+        let to = self.locate(to);
         (
             from.0 + (to.0 - from.0) * fraction,
             from.1 + (to.1 - from.1) * fraction,

@@ -48,8 +48,10 @@ fn layer_of(shape: Shape) -> usize {
 impl Placement<'_> {
     /// Draws the lanes, their names and the time labels.
     fn draw_lanes(&self, pen: &mut Pen<'_>) {
-        let (height, lanes) = (self.size().1, &self.timeline.lanes);
-        let (mut last_label_position, mut last_label) = (f64::MIN, String::new());
+        let height = self.size().1;
+        let lanes = &self.timeline.lanes;
+        let mut last_label_position = f64::MIN;
+        let mut last_label = String::new();
         for (time, &position) in self.column_times.iter().zip(&self.column_positions) {
             // `pitch` is the distance between neighboring lanes.
             let start = self.lanes.across(0) - self.lanes.pitch * 0.36;
@@ -65,7 +67,8 @@ impl Placement<'_> {
                     .wide_or_narrow((position, height - 14.0), (52.0, position));
                 let class = self.layout.wide_or_narrow("small", "small end");
                 pen.text(class, label_point, &format!("{seconds}{unit}"));
-                (last_label_position, last_label) = (position, seconds);
+                last_label_position = position;
+                last_label = seconds;
             }
         }
         for (lane, name) in lanes.iter().enumerate() {
@@ -84,11 +87,10 @@ impl Placement<'_> {
     }
 
     fn draw_mark(&self, pen: &mut Pen<'_>, placed_mark: &PlacedMark<'_>) {
-        let (mark, [from_lane, to_lane]) = (placed_mark.mark, placed_mark.mark.lanes);
-        let (start, end) = (
-            self.column_positions[placed_mark.start_column],
-            self.position_or_end(placed_mark.end_column),
-        );
+        let mark = placed_mark.mark;
+        let [from_lane, to_lane] = mark.lanes;
+        let start = self.column_positions[placed_mark.start_column];
+        let end = self.position_or_end(placed_mark.end_column);
         let point_on_lane = |along: f64, across: f64| self.point(along, from_lane, across);
         let on_lane = |lane: usize, along: f64| OnLane { lane, along };
         match mark.shape {
@@ -154,7 +156,8 @@ impl Placement<'_> {
     fn draw_operation(&self, pen: &mut Pen<'_>, mark: &Mark, center: Point) {
         let lines = self.label_lines(&mark.label);
         pen.pill("pill", center, &lines);
-        let (single_line, separate_lines) = (vec![mark.beside.join(" · ")], mark.beside.clone());
+        let single_line = vec![mark.beside.join(" · ")];
+        let separate_lines = mark.beside.clone();
         let texts = self.layout.wide_or_narrow(single_line, separate_lines);
         let side = if mark.tone == Tone::Wrong { 1.0 } else { -1.0 };
         for (index, text) in texts.iter().enumerate() {
@@ -171,21 +174,16 @@ impl Placement<'_> {
     /// between the operations on the node's lane.
     fn draw_span_label(&self, pen: &mut Pen<'_>, mark: &Mark, start: f64, end: f64) {
         let lane = mark.lanes[0];
-        let marks = self
+        let operation_extents: Vec<[f64; 2]> = self
             .marks
             .iter()
-            .filter(|other| other.mark.lanes[0] == lane);
-        let operations = marks.filter(|other| other.mark.shape == Shape::Operation);
-        let operation_extents = operations.map(
-            |PlacedMark {
-                 mark, start_column, ..
-             }| {
-                let (center, half_length) =
-                    (self.column_positions[*start_column], self.half_length(mark));
+            .filter(|other| other.mark.lanes[0] == lane && other.mark.shape == Shape::Operation)
+            .map(|operation| {
+                let center = self.column_positions[operation.start_column];
+                let half_length = self.half_length(operation.mark);
                 [center - half_length, center + half_length]
-            },
-        );
-        let operation_extents: Vec<[f64; 2]> = operation_extents.collect();
+            })
+            .collect();
         let extents_at_start = operation_extents
             .iter()
             .filter(|[from, to]| *from <= start && start <= *to);

@@ -34,7 +34,8 @@ pub struct MessageColumns<'a> {
 
 impl Serialize for MessageColumns<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (rows, all_fate_names) = (|| self.rows.iter(), fate_names());
+        let rows = || self.rows.iter();
+        let all_fate_names = fate_names();
         let fate_index = |row: &MessageRow| {
             let name = row.fate.map_or("unknown", Fate::name);
             all_fate_names
@@ -46,8 +47,9 @@ impl Serialize for MessageColumns<'_> {
         let durations =
             rows().map(|row| row.ended_us.map_or(-1, |ended_us| ended_us - row.sent_us));
         // The operation that caused each message, as a row of `OperationColumns`, or -1 if it is unknown.
-        let operation_rows = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
-        let operation_rows = operation_rows.map(|row| row.map_or(-1, |row| row as i64));
+        let operation_rows = rows()
+            .map(|row| self.invocations.binary_search(&row.operation?).ok())
+            .map(|row| row.map_or(-1, |row| row as i64));
         let mut columns = serializer.serialize_map(None)?;
         columns.serialize_entry("id", &Column(delta_encode(rows().map(|row| row.id as i64))))?;
         columns.serialize_entry("t", &Column(delta_encode(rows().map(|row| row.sent_us))))?;
@@ -211,8 +213,8 @@ impl Display for OperationSummary<'_> {
         f.write_str(&shortened(&text, max_chars))?;
         let error = self
             .completion
-            .and_then(|completion| completion.error.as_deref());
-        let error = error.map(|error| shortened(&error.to_prose(), MAX_VALUE_CHARS));
+            .and_then(|completion| completion.error.as_deref())
+            .map(|error| shortened(&error.to_prose(), MAX_VALUE_CHARS));
         let separator = if text.is_empty() { "" } else { " · " };
         match error.filter(|error| !error.is_empty()) {
             Some(error) => write!(f, "{separator}{error}"),

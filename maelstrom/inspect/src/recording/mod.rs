@@ -132,40 +132,22 @@ impl<'a> Recording<'a> {
             )
         });
         let anomalies: Vec<&Finding> = explained_anomaly.iter().chain(findings).collect();
-        let mut findings: Vec<Json> = anomalies
-            .iter()
-            .map(|finding| finding_json(finding))
-            .collect();
-        if let Some(explanation) = explanation {
-            findings[0]["events"] = explanation.events.iter().map(event_json).collect();
-        }
         let anomalous_operations = anomalies
             .iter()
             .flat_map(|finding| &finding.operations)
             .copied()
             .collect();
-        let time_us = |index: &usize| history.get(*index).map(|op| op.time.as_micros() as i64);
-        let focus_us = anomalies
-            .first()
-            .and_then(|finding| finding.operations.iter().filter_map(time_us).max());
-        let range = visible_rows(&table.rows, focus_us);
+        let range = visible_rows(&table.rows, focus_time_us(history, &anomalies));
         let rows = &table.rows[range];
+
         let display_order = table.order();
-        let mut positions = vec![0; display_order.len()];
-        for (position, &endpoint) in display_order.iter().enumerate() {
-            positions[endpoint] = position;
-        }
-        // An operation's client is the sender of its first message. Iterate in reverse, so that the first message
-        // overwrites the later ones in the map.
-        let operation_and_sender =
-            |row: &MessageRow| Some((row.operation?, positions[row.src] as i64));
-        let clients: foldhash::HashMap<usize, i64> =
-            rows.iter().rev().filter_map(operation_and_sender).collect();
+        let positions = endpoint_positions(&display_order);
+        let clients = client_positions(rows, &positions);
         let client_position =
             |invocation: &Operation| *clients.get(&invocation.index).unwrap_or(&-1);
         let (operations, functions) =
             operation_columns(workload, history, anomalous_operations, &client_position);
-        let end = history.end();
+
         let columns = Columns {
             workload: workload.name(),
             is_set: workload.data_model() == Some(DataModel::Set),
@@ -190,29 +172,18 @@ impl<'a> Recording<'a> {
                 .iter()
                 .map(fault_json_with_blocked_links)
                 .collect(),
-            findings,
+            findings: findings_json(&anomalies, explanation),
             logs: Vec::new(),
             value_fields: value_fields(workload, table),
             hidden: table.rows.len() - rows.len(),
-            end: end.as_micros() as i64,
+            end: history.end().as_micros() as i64,
             states: None,
             lines: Vec::new(),
             has_more_lines: false,
         };
-        let bytes_per_body = MAX_TOTAL_BODY_BYTES / rows.len().max(1);
-        let max_bytes = bytes_per_body.clamp(80, MAX_BODY_BYTES);
-        let shortened_body = |row| {
-            let body = table.body(row);
-            if body.len() <= max_bytes && !body.contains('\n') {
-                return Cow::Borrowed(body);
-            }
-            let prefix = &body[..floor_char_boundary(body, max_bytes)];
-            let ellipsis = if prefix.len() < body.len() { "…" } else { "" };
-            Cow::Owned(prefix.replace('\n', " ") + ellipsis)
-        };
         Recording {
             columns,
-            bodies: rows.iter().map(shortened_body).collect(),
+            bodies: shortened_bodies(table, rows),
         }
     }
 
@@ -234,7 +205,9 @@ impl<'a> Recording<'a> {
             bytes += line.text.len();
             bytes <= MAX_LOG_BYTES
         };
-        self.columns.lines = (log.lines.iter())
+        self.columns.lines = log
+            .lines
+            .iter()
             .filter(|line| line.next_message >= first_message_id)
             .take_while(is_within_limit)
             .take(MAX_LOG_LINES)
@@ -270,6 +243,53 @@ impl<'a> Recording<'a> {
     }
 }
 
+/// Returns the time of the last operation in the first anomaly, in microseconds.
+fn focus_time_us(history: &History, anomalies: &[&Finding]) -> Option<i64> {
+    anomalies
+        .first()?
+        .operations
+        .iter()
+        .filter_map(|&index| history.get(index))
+        .map(|operation| operation.time.as_micros() as i64)
+        .max()
+}
+
+/// Returns the position of each endpoint in `display_order`.
+fn endpoint_positions(display_order: &[usize]) -> Vec<usize> {
+    let mut positions = vec![0; display_order.len()];
+    for (position, &endpoint) in display_order.iter().enumerate() {
+        positions[endpoint] = position;
+    }
+    positions
+}
+
+/// Maps each operation to the position of its client, which is the sender of its first message.
+fn client_positions(rows: &[MessageRow], positions: &[usize]) -> foldhash::HashMap<usize, i64> {
+    // Iterate in reverse, so that the first message overwrites the later ones in the map.
+    rows.iter()
+        .rev()
+        .filter_map(|row| Some((row.operation?, positions[row.src] as i64)))
+        .collect()
+}
+
+/// Returns the bodies of `rows`, each on one line and cut to its share of the total size limit.
+fn shortened_bodies<'a>(table: &'a MessageTable, rows: &[MessageRow]) -> Vec<Cow<'a, str>> {
+    let bytes_per_body = MAX_TOTAL_BODY_BYTES / rows.len().max(1);
+    let max_bytes = bytes_per_body.clamp(80, MAX_BODY_BYTES);
+    rows.iter()
+        .map(|row| shortened_body(table.body(row), max_bytes))
+        .collect()
+}
+
+fn shortened_body(body: &str, max_bytes: usize) -> Cow<'_, str> {
+    if body.len() <= max_bytes && !body.contains('\n') {
+        return Cow::Borrowed(body);
+    }
+    let prefix = &body[..floor_char_boundary(body, max_bytes)];
+    let ellipsis = if prefix.len() < body.len() { "…" } else { "" };
+    Cow::Owned(prefix.replace('\n', " ") + ellipsis)
+}
+
 /// Returns the names of the message fields in which nodes send each other elements of the replicated set.
 fn value_fields(workload: Decoder<'_>, table: &MessageTable) -> BTreeSet<String> {
     if workload.data_model() != Some(DataModel::Set) {
@@ -301,8 +321,9 @@ fn visible_rows(rows: &[MessageRow], focus_us: Option<i64>) -> Range<usize> {
     let middle = focus_us.map_or(rows.len(), |at_us| {
         rows.partition_point(|row| row.sent_us < at_us)
     });
-    let start = middle.saturating_sub(MAX_MESSAGES / 2);
-    let start = start.min(rows.len() - MAX_MESSAGES);
+    let start = middle
+        .saturating_sub(MAX_MESSAGES / 2)
+        .min(rows.len() - MAX_MESSAGES);
     start..start + MAX_MESSAGES
 }
 
@@ -315,6 +336,15 @@ pub fn fault_to_json(fault: &FaultInterval) -> Json {
         "where": fault.place,
         "nodes": fault.nodes,
     })
+}
+
+/// Returns the anomalies as JSON for the player. `explanation` must describe the first of them.
+fn findings_json(anomalies: &[&Finding], explanation: Option<&Explanation>) -> Vec<Json> {
+    let mut findings: Vec<Json> = anomalies.iter().copied().map(finding_json).collect();
+    if let Some(explanation) = explanation {
+        findings[0]["events"] = explanation.events.iter().map(event_json).collect();
+    }
+    findings
 }
 
 /// Returns an anomaly as JSON for the player. The caller may fill in `events`, the events that led to the anomaly.

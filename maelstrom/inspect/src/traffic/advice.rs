@@ -57,7 +57,9 @@ impl Advice {
 /// The lesson is that of the Fly.io challenge with the same data model as `workload`, which is the name of a built-in
 /// workload. `max_latency_ms` is the highest latency that the test allows, or `None` if there is no limit.
 pub fn advise(traffic: &Traffic, workload: &str, max_latency_ms: Option<f64>) -> Option<Advice> {
-    let workload = built_in().into_iter().find(|it| it.name() == workload)?;
+    let workload = built_in()
+        .into_iter()
+        .find(|candidate| candidate.name() == workload)?;
     match workload.data_model()? {
         DataModel::Set => broadcast_advice(traffic, max_latency_ms),
         DataModel::Counter => counter_advice(traffic),

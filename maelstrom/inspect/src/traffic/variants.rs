@@ -58,7 +58,10 @@ pub(super) fn variants(table: &MessageTable, messages: &[Message<'_>]) -> Vec<Op
 fn splitting_field(messages: &[Candidates], is_only_type: bool) -> Option<&String> {
     let fields: BTreeSet<&String> = messages.iter().flat_map(Candidates::keys).collect();
     fields.into_iter().find(|&field| {
-        let names: Vec<&String> = messages.iter().filter_map(|it| it.get(field)).collect();
+        let names: Vec<&String> = messages
+            .iter()
+            .filter_map(|candidates| candidates.get(field))
+            .collect();
         names.len() as f64 >= MIN_SHARE_WITH_VARIANT * messages.len() as f64
             && names.iter().any(|&name| name != names[0])
             && (is_only_type || names.iter().any(|name| names_a_reply(name)))
