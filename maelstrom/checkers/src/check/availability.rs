@@ -138,7 +138,8 @@ impl Analysis for AvailabilityAnalysis {
         if self.verdict() == Verdict::Valid {
             return None;
         }
-        let (ok, invoke_count) = (self.ok_count, self.invoke_count);
+        let ok = self.ok_count;
+        let invoke_count = self.invoke_count;
         let required = match self.required? {
             Availability::Total => "all".to_owned(),
             Availability::Fraction(minimum) => {

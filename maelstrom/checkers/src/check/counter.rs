@@ -86,7 +86,8 @@ pub fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     deltas.sort_by_key(|delta| (delta.unsigned_abs(), *delta));
     let mut ranges = vec![(base, base)];
     for equal_deltas in deltas.chunk_by(|a, b| a == b) {
-        let (mut remaining, mut group_size) = (equal_deltas.len(), 1);
+        let mut remaining = equal_deltas.len();
+        let mut group_size = 1;
         while remaining > 0 {
             group_size = remaining.min(group_size);
             let delta = equal_deltas[0] * group_size as i128;
@@ -108,7 +109,8 @@ pub fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
 /// Returns the union of two ascending lists of ranges. Adjacent and overlapping ranges are merged.
 fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
     let mut merged: Vec<(i128, i128)> = Vec::with_capacity(a.len() + b.len());
-    let (mut a, mut b) = (a.iter().copied().peekable(), b.into_iter().peekable());
+    let mut a = a.iter().copied().peekable();
+    let mut b = b.into_iter().peekable();
     loop {
         let next_is_from_a = match (a.peek(), b.peek()) {
             (Some(a), Some(b)) => a <= b,
@@ -178,11 +180,14 @@ impl Analysis for CounterAnalysis {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let is_invalid = self.verdict() == Verdict::Invalid;
-        let text = self.explanation().filter(|_| is_invalid).into_iter();
+        if self.verdict() != Verdict::Invalid {
+            return Vec::new();
+        }
+        let Some(text) = self.explanation() else {
+            return Vec::new();
+        };
         let operations: Vec<usize> = self.errors.iter().map(|op| op.index).collect();
-        text.map(|text| Finding::new("wrong-sum", text, &*operations))
-            .collect()
+        vec![Finding::new("wrong-sum", text, &*operations)]
     }
 
     fn explanation(&self) -> Option<String> {

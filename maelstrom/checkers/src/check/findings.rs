@@ -50,12 +50,16 @@ impl Findings {
         }
         let texts = examples.iter().map(|example| &example.text);
         let text = format!("{anomaly}: {meaning}{}", indented(texts, EXAMPLES_MAX));
-        let contradictions = examples.iter().take(CONTRADICTIONS_MAX).cloned();
-        let contradictions = contradictions
+        let contradictions = examples
+            .iter()
+            .take(CONTRADICTIONS_MAX)
+            .cloned()
             .map(|Example { text, operations }| Contradiction::new(anomaly, text, operations));
         self.contradictions.extend(contradictions);
-        let operations = examples.into_iter().flat_map(|example| example.operations);
-        let operations: Vec<usize> = operations.collect();
+        let operations: Vec<usize> = examples
+            .into_iter()
+            .flat_map(|example| example.operations)
+            .collect();
         self.findings.push(Finding::new(anomaly, text, operations));
     }
 
@@ -65,12 +69,12 @@ impl Findings {
         // If a reply is malformed, the client stores an exception in the operation.
         let malformed = history.clients().filter(|op| op.exception.is_some());
         let examples = malformed.map(|op| {
-            let message = op
+            let error = op
                 .error
                 .as_deref()
                 .and_then(Value::as_str)
                 .unwrap_or_default();
-            let message = message.strip_prefix("indeterminate: ").unwrap_or(message);
+            let message = error.strip_prefix("indeterminate: ").unwrap_or(error);
             Example::new(
                 format!("{message} ({}, {})", op.f, cite_without_process(op)),
                 [op.index],

@@ -41,9 +41,10 @@ pub fn without_citations(sentence: &str) -> String {
         let is_reference = ["operation ", "op ", "process ", "client "]
             .iter()
             .any(|noun| piece.starts_with(noun));
-        match piece.split_once(')').filter(|_| is_reference) {
-            Some((_, rest)) => text.push_str(rest),
-            None => text.extend([" (", piece]),
+        if is_reference && let Some((_, rest)) = piece.split_once(')') {
+            text.push_str(rest);
+        } else {
+            text.extend([" (", piece]);
         }
     }
     text
@@ -82,7 +83,8 @@ impl<'t> Part<'t> {
 
 /// Splits a sentence into its parts.
 pub fn parts(text: &str) -> Vec<Part<'_>> {
-    let (mut parts, mut rest) = (Vec::new(), text);
+    let mut parts = Vec::new();
+    let mut rest = text;
     while let Some(first_char) = rest.chars().next() {
         let word = take_while(&mut rest, |c| c.is_alphanumeric() || "_-.".contains(c));
         match word {
@@ -139,7 +141,8 @@ fn take_while<'t>(rest: &mut &'t str, predicate: impl Fn(char) -> bool) -> &'t s
 
 /// Consumes a list of numbers such as ` 12, 14 and 15`, and wraps each number with `make_part`.
 fn take_numbers<'t>(rest: &mut &'t str, make_part: fn(&'t str) -> Part<'t>) -> Vec<Part<'t>> {
-    let (mut parts, mut separators) = (Vec::new(), &[" "][..]);
+    let mut parts = Vec::new();
+    let mut separators = &[" "][..];
     let is_followed_by_integer =
         |rest: &str, text: &str| rest.strip_prefix(text).is_some_and(begins_with_integer);
     while let Some(separator) = separators

@@ -108,7 +108,8 @@ impl Cells {
         if let Some(id) = self.text_ids.get(text) {
             return *id;
         }
-        let (id, text) = (self.texts.len() as u32, Arc::<str>::from(text));
+        let id = self.texts.len() as u32;
+        let text = Arc::<str>::from(text);
         self.texts.push(text.clone());
         self.text_ids.insert(text, id);
         id

@@ -22,7 +22,8 @@ impl Instant {
         let year = parts.next().filter(|year| year.len() == 4);
         let year: i16 = year?.parse().ok()?;
         let mut next_part = || parts.next().map_or(Some(1), parse_up_to_two_digits);
-        let (month, day) = (next_part()?, next_part()?);
+        let month = next_part()?;
+        let day = next_part()?;
         if parts.next().is_some() || !(1..=31).contains(&day) {
             return None;
         }
@@ -51,22 +52,26 @@ pub(crate) fn parse_nanos_since_midnight(time_of_day: &str) -> Option<i128> {
     let mut parts = hh_mm_ss.split(':');
     let hours = parse_up_to_two_digits(parts.next()?)?;
     let mut next_part = || parts.next().map_or(Some(0), parse_up_to_two_digits);
-    let (minutes, seconds) = (next_part()?, next_part()?);
+    let minutes = next_part()?;
+    let seconds = next_part()?;
     if parts.next().is_some() || hours > 24 || minutes > 59 || seconds > 60 {
         return None;
     }
     let is_valid_fraction =
         fraction.len() <= 18 && fraction.bytes().all(|byte| byte.is_ascii_digit());
+    if !is_valid_fraction {
+        return None;
+    }
     // Pad or truncate the fraction to exactly nine digits.
     let digits = format!("{fraction:0<9.9}");
-    let nanos: i128 = digits.parse().ok().filter(|_| is_valid_fraction)?;
+    let nanos: i128 = digits.parse().ok()?;
     let seconds = i128::from(hours * 3600 + minutes * 60 + seconds);
     Some(seconds * NANOS_PER_SECOND + nanos)
 }
 
 fn parse_up_to_two_digits(text: &str) -> Option<i64> {
     let is_number = matches!(text.len(), 1 | 2) && text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|_| is_number)
+    if is_number { text.parse().ok() } else { None }
 }
 
 /// Parses an offset from UTC, such as `+01:00` or `Z`, and returns it in seconds.
@@ -77,8 +82,11 @@ fn parse_offset_seconds(offset: &str) -> Option<i64> {
     };
     let sign = if digits.starts_with('-') { -1 } else { 1 };
     let digits = digits[1..].replace(':', "");
-    let (hours, minutes) = (digits.get(..2)?, digits.get(2..).filter(|m| !m.is_empty()));
-    let minutes = minutes.map_or(Some(0), parse_up_to_two_digits)?;
+    let hours = digits.get(..2)?;
+    let minutes = digits
+        .get(2..)
+        .filter(|minutes| !minutes.is_empty())
+        .map_or(Some(0), parse_up_to_two_digits)?;
     Some(sign * (parse_up_to_two_digits(hours)? * 3600 + minutes * 60))
 }
 

@@ -72,7 +72,8 @@ impl BigInt {
 impl Ord for BigInt {
     fn cmp(&self, other: &Self) -> Ordering {
         // If two integers have the same sign, the integer with more digits is farther from zero.
-        let (a, b) = (&self.text, &other.text);
+        let a = &self.text;
+        let b = &other.text;
         let by_magnitude = (a.len(), a).cmp(&(b.len(), b));
         match (self.is_negative(), other.is_negative()) {
             (false, false) => by_magnitude,

@@ -233,9 +233,11 @@ impl Value {
                 .split(' ')
                 .any(|wanted_name| wanted_name.eq_ignore_ascii_case(name))
         };
-        let fields = self.as_map().into_iter().flatten();
-        let fields = fields.filter(move |(name, _)| name.as_name().is_some_and(is_wanted));
-        fields.map(|(_, value)| value)
+        self.as_map()
+            .into_iter()
+            .flatten()
+            .filter(move |(name, _)| name.as_name().is_some_and(is_wanted))
+            .map(|(_, value)| value)
     }
 
     /// Calls `replace` on each item of a sequence, or on each key and value of a map. The purpose is to save memory:
@@ -330,10 +332,11 @@ impl Value {
             Value::List(items) | Value::Vector(items) => array(&mut items.iter()),
             Value::Set(items) => array(&mut items.iter()),
             Value::Map(entries) => {
-                let fields = json::sorted_fields(entries).into_iter();
-                let fields = fields.map(|(name, value)| {
-                    (name.into_owned(), value.to_json_with(convert_big_integer))
-                });
+                let fields = json::sorted_fields(entries)
+                    .into_iter()
+                    .map(|(name, value)| {
+                        (name.into_owned(), value.to_json_with(convert_big_integer))
+                    });
                 Json::Object(fields.collect())
             }
             Value::Tagged(tagged) => tagged.1.to_json_with(convert_big_integer),

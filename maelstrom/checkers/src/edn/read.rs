@@ -36,7 +36,8 @@ impl std::error::Error for ParseError {}
 
 /// Parses text that contains exactly one value.
 pub fn parse(text: &str) -> Result<Value, ParseError> {
-    let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
+    let mut reader = Reader::new_strict(text, Notation::Edn);
+    let mut cells = Cells::default();
     let cell = reader.read_value(&mut cells)?;
     match reader.skip_to_token()? {
         None => Ok(cells.value(cell)),
@@ -49,7 +50,8 @@ pub fn parse(text: &str) -> Result<Value, ParseError> {
 
 /// Parses text that contains any number of values.
 pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
-    let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
+    let mut reader = Reader::new_strict(text, Notation::Edn);
+    let mut cells = Cells::default();
     let mut values = Vec::new();
     while reader.skip_to_token()?.is_some() {
         let cell = reader.read_value(&mut cells)?;
@@ -131,9 +133,12 @@ impl<'t> Reader<'t> {
     /// Returns an error for a malformed value at the current position. For JSON input, the error uses `serde_json`'s
     /// explanation instead of `message`.
     fn malformed_value_error(&self, message: &str) -> ParseError {
+        if self.notation != Notation::Json {
+            return self.error(message);
+        }
         let mut json =
             serde_json::Deserializer::from_str(self.rest()).into_iter::<serde_json::Value>();
-        let Some(Err(error)) = json.next().filter(|_| self.notation == Notation::Json) else {
+        let Some(Err(error)) = json.next() else {
             return self.error(message);
         };
         let lines = self.rest().split_inclusive('\n').take(error.line() - 1);
@@ -313,8 +318,11 @@ impl<'t> Reader<'t> {
     fn read_braced_values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
         let initial_element_count = cells.element_count();
         let start = self.read_elements(b'}', cells)?;
-        let values = self.elements.drain(start..);
-        let values = values.map(|cell| cells.value(cell)).collect();
+        let values = self
+            .elements
+            .drain(start..)
+            .map(|cell| cells.value(cell))
+            .collect();
         cells.truncate_elements(initial_element_count);
         Ok(values)
     }
@@ -384,8 +392,9 @@ impl<'t> Reader<'t> {
 
     fn read_four_hex_digits(&mut self) -> Result<u32, ParseError> {
         let digits = self.rest().get(..4);
-        let code = digits.and_then(|digits| u32::from_str_radix(digits, 16).ok());
-        let code = code.ok_or_else(|| self.error("\\u needs four hexadecimal digits"))?;
+        let code = digits
+            .and_then(|digits| u32::from_str_radix(digits, 16).ok())
+            .ok_or_else(|| self.error("\\u needs four hexadecimal digits"))?;
         self.position.byte_offset += 4;
         Ok(code)
     }
@@ -397,8 +406,10 @@ impl<'t> Reader<'t> {
             return Err(self.error("unterminated character"));
         };
         let name = &start[..first.len_utf8() + self.read_token().len()];
-        let code = name.strip_prefix('u').filter(|digits| digits.len() == 4);
-        let code = code.and_then(|digits| u32::from_str_radix(digits, 16).ok());
+        let code = name
+            .strip_prefix('u')
+            .filter(|digits| digits.len() == 4)
+            .and_then(|digits| u32::from_str_radix(digits, 16).ok());
         if let Some(c) = code.and_then(char::from_u32) {
             return Ok(cells.store_str(c.encode_utf8(&mut [0; 4])));
         }
@@ -430,8 +441,11 @@ impl<'t> Reader<'t> {
                 let cell = self.read_value(cells)?;
                 let value = cells.value(cell);
                 // Normalize timestamps, because one instant can be written in many ways.
-                let instant = value.as_str().filter(|_| tag == "inst");
-                let instant = instant.and_then(Instant::parse);
+                let instant = if tag == "inst" {
+                    value.as_str().and_then(Instant::parse)
+                } else {
+                    None
+                };
                 let value = instant.map_or(value, |instant| Value::from(instant.to_string()));
                 Value::Tagged(Box::new((tag.to_owned(), value)))
             }

@@ -32,7 +32,8 @@ fn equivalent_literals_parse_to_equal_values() {
             r#"#inst "2026-12-23T01:00:00.000+01:00""#,
         ),
     ] {
-        let (left, right) = (parse(left).expect(left), parse(right).expect(right));
+        let left = parse(left).expect(left);
+        let right = parse(right).expect(right);
         assert_eq!(left, right);
         assert_eq!(left.cmp(&right), Ordering::Equal);
     }

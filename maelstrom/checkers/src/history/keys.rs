@@ -40,8 +40,9 @@ impl History {
             let mut operation = operation.clone();
             if operation.is_client() {
                 let invocation = self.invocation(&operation).unwrap_or(&operation);
-                let key = key_field(invocation).cloned();
-                let key = key.unwrap_or_else(|| Value::keyword(SOLE_REGISTER));
+                let key = key_field(invocation)
+                    .cloned()
+                    .unwrap_or_else(|| Value::keyword(SOLE_REGISTER));
                 operation.extra.retain(|(name, _)| *name != "key");
                 operation.value = Value::vector([key, operation.value]);
             }

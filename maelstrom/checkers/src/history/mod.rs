@@ -218,7 +218,11 @@ impl History {
                     self.first_violation =
                         NotWellFormed::check_entry(pending_invocation, &operation);
                 }
-                pending_invocation.filter(|_| operation.kind != Kind::Invoke)
+                if operation.kind == Kind::Invoke {
+                    None
+                } else {
+                    pending_invocation
+                }
             }
         };
         if let Some(invocation) = invocation {

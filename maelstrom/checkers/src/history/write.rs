@@ -54,8 +54,12 @@ impl Operation {
     /// Appends the operation to `out` as one line of `history.edn`, without the line break. This method avoids copying
     /// values, because a run can write tens of thousands of lines per second.
     pub fn write_edn(&self, out: &mut String) {
-        let (index, time, kind) = (self.index, self.time.as_nanos(), self.kind.name());
-        let (process, f, value) = (self.process, &self.f, &self.value);
+        let index = self.index;
+        let time = self.time.as_nanos();
+        let kind = self.kind.name();
+        let process = self.process;
+        let f = &self.f;
+        let value = &self.value;
         let mut write = || -> fmt::Result {
             write!(out, "{{:index {index}, :time {time}, :type :{kind}, ")?;
             write!(out, ":process {process}, :f :{f}, :value {value}")?;
@@ -77,7 +81,10 @@ impl Operation {
 
     /// Appends the operation to `out` as one line of `history.txt`, without the line break.
     pub fn write_text(&self, out: &mut String) {
-        let (process, kind, f, value) = (self.process, self.kind.name(), &self.f, &self.value);
+        let process = self.process;
+        let kind = self.kind.name();
+        let f = &self.f;
+        let value = &self.value;
         let mut write = || {
             write!(out, "{process}\t:{kind}\t:{f}\t{value}")?;
             let mut error = self.error.iter();
@@ -111,7 +118,9 @@ impl Operation {
     }
 
     fn write_json_object(&self, include_edn: bool, out: &mut String) {
-        let (index, time, kind) = (self.index, self.time.as_nanos(), self.kind.name());
+        let index = self.index;
+        let time = self.time.as_nanos();
+        let kind = self.kind.name();
         write!(
             out,
             "{{\"index\":{index},\"time\":{time},\"type\":\"{kind}\",\"f\":"

@@ -167,7 +167,9 @@ impl OutcomeSignal {
     /// Combines the signals of several fields into one outcome. Returns `None` if there are no
     /// signals.
     pub fn combine(signals: impl Iterator<Item = OutcomeSignal>) -> Option<AnswerKind> {
-        let (mut highest_priority_kind, mut is_rejected, mut has_error) = (None, false, false);
+        let mut highest_priority_kind = None;
+        let mut is_rejected = false;
+        let mut has_error = false;
         for signal in signals {
             is_rejected |= signal == OutcomeSignal::Status(AnswerKind::Failure);
             match signal {
@@ -355,10 +357,10 @@ fn classify_text(text: &str) -> Option<AnswerKind> {
     let is_ok_reply_type = text.strip_suffix("_ok").is_some_and(|request| {
         request != "not" && request.bytes().all(|byte| byte.is_ascii_lowercase())
     });
-    let known_kind = look_up(&KNOWN_RESPONSES, text).filter(|_| !is_negative);
-    known_kind
-        .or_else(|| look_up(&OUTCOME_WORDS, text))
-        .or(is_ok_reply_type.then_some(AnswerKind::Success))
+    if !is_negative && let Some(kind) = look_up(&KNOWN_RESPONSES, text) {
+        return Some(kind);
+    }
+    look_up(&OUTCOME_WORDS, text).or(is_ok_reply_type.then_some(AnswerKind::Success))
 }
 
 /// Searches `text` for one of the `OUTCOME_WORDS`, and returns the outcome that the word suggests.

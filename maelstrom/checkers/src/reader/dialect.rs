@@ -186,7 +186,8 @@ impl Dialect {
     pub fn set_answer(&mut self, meaning: &str, answer: &str) -> Result<()> {
         let (scope, name) = meaning.rsplit_once(':').unzip();
         let answer_kind = parse_meaning(&ANSWER_MEANINGS, name.unwrap_or(meaning))?;
-        let (scope, word) = (scope.map(str::to_owned), without_colon(answer).to_owned());
+        let scope = scope.map(str::to_owned);
+        let word = without_colon(answer).to_owned();
         let is_already_defined = self
             .answers
             .iter()
@@ -208,7 +209,8 @@ impl Dialect {
     ///
     /// Returns an error if the meaning does not exist, or the word already has a meaning.
     pub fn set_type(&mut self, meaning: &str, word: &str) -> Result<()> {
-        let (kind, word) = (parse_meaning(&TYPE_MEANINGS, meaning)?, without_colon(word));
+        let kind = parse_meaning(&TYPE_MEANINGS, meaning)?;
+        let word = without_colon(word);
         ensure!(
             self.types.insert(word.to_owned(), kind).is_none(),
             "{word:?} has two meanings"

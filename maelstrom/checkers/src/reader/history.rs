@@ -204,12 +204,13 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
 /// whose `value` is a list of steps. The name of each step becomes a lowercase keyword. If
 /// `has_numeric_keys` is true, the keys of maps become numbers.
 fn with_edn_types_restored(f: &str, value: Value, has_numeric_keys: bool) -> Value {
-    let step_list_functions = ["txn", "send", "poll"];
-    let Some(steps) = value.as_seq().filter(|_| {
-        step_list_functions
-            .iter()
-            .any(|name| name.eq_ignore_ascii_case(f))
-    }) else {
+    let has_steps = ["txn", "send", "poll"]
+        .iter()
+        .any(|name| name.eq_ignore_ascii_case(f));
+    if !has_steps {
+        return value;
+    }
+    let Some(steps) = value.as_seq() else {
         return value;
     };
     Value::vector(steps.iter().map(|step| match step.as_seq() {

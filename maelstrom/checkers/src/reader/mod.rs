@@ -172,8 +172,11 @@ impl Transcript {
     /// indices, or if all entries are in one line.
     #[doc(hidden)]
     pub fn line_of(&self, index: usize) -> Option<u32> {
-        let entry = self.entries.iter().find(|it| it.index as usize == index)?;
-        let has_other_lines = self.entries.iter().any(|it| it.line != entry.line);
+        let entry = self
+            .entries
+            .iter()
+            .find(|entry| entry.index as usize == index)?;
+        let has_other_lines = self.entries.iter().any(|other| other.line != entry.line);
         (self.has_assigned_indices && has_other_lines).then_some(entry.line)
     }
 

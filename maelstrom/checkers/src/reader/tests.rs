@@ -372,7 +372,8 @@ fn with_keys_uses_key_field_or_default_key() {
 /// Each operation takes two lines.
 fn long_history() -> String {
     let entry = |number: usize| {
-        let (process, key) = (number / 2 % 5, number / 2);
+        let process = number / 2 % 5;
+        let key = number / 2;
         let kind = ["invoke", "ok"][number % 2];
         format!(
             "{{\"type\": \"{kind}\", \"process\": {process}, \"f\": \"write\", \"key\": \"k{}\", \"value\": [{key}, \"v{key}\", \

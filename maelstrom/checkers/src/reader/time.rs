@@ -110,7 +110,13 @@ impl RawTime {
                     + integer_field("nanos nanos_since_epoch").unwrap_or(0),
             )
         };
-        let time_of_day = || parse_nanos_since_midnight(text).filter(|_| text.contains(':'));
+        let time_of_day = || {
+            if text.contains(':') {
+                parse_nanos_since_midnight(text)
+            } else {
+                None
+            }
+        };
         // Also accept dates from Go programs. Go's logger writes dates with slashes, and Go's `time.Time` appends the
         // name of the time zone.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
@@ -211,11 +217,14 @@ impl TimeNormalizer {
     pub fn finalize(self, entries: &mut [Entry]) {
         let mut earliest = i64::MAX;
         for timestamp in known_timestamps(entries) {
-            let (n, is_float) = (timestamp.0 >> 1, timestamp.0 & 1 == 1);
-            let unit = self
-                .unit_of_fractional_times
-                .filter(|_| !is_float && !self.has_unit);
-            timestamp.0 = n.saturating_mul(unit.unwrap_or(1));
+            let n = timestamp.0 >> 1;
+            let is_float = timestamp.0 & 1 == 1;
+            let unit = if is_float || self.has_unit {
+                1
+            } else {
+                self.unit_of_fractional_times.unwrap_or(1)
+            };
+            timestamp.0 = n.saturating_mul(unit);
             earliest = earliest.min(timestamp.0);
         }
         let is_unit_known = self.has_unit || self.unit_of_fractional_times.is_some();

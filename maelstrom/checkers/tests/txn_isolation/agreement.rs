@@ -101,10 +101,8 @@ fn verdicts_on_small_histories_match_adya() {
         // Check only every fourth model. The starting point varies with the seed.
         for model in MODELS.iter().skip(seed as usize / 10 % 4).step_by(4) {
             let analysis = check(data_type, &history, model);
-            let (eddy_verdict, expected_verdict) = (
-                analysis.verdict(),
-                adya_verdict(&adya_history, data_type, model),
-            );
+            let eddy_verdict = analysis.verdict();
+            let expected_verdict = adya_verdict(&adya_history, data_type, model);
             verdict_counts[eddy_verdict as usize] += 1;
             if eddy_verdict != expected_verdict {
                 let anomalies = analysis.anomalies();

@@ -142,7 +142,8 @@ impl Database {
             let count = self.write_counts.entry(key).or_default();
             *count += u64::from(!is_read);
             // After every 16 writes, replace the key with a fresh one: key k becomes k + 10, then k + 20, and so on.
-            let (generation, value) = (count.saturating_sub(1) / 16, *count);
+            let generation = count.saturating_sub(1) / 16;
+            let value = *count;
             (is_read, key + 10 * generation, value)
         });
         let txn: Vec<_> = txn.collect();
@@ -206,11 +207,10 @@ impl Database {
     /// records the outcome as unknown.
     fn finish_txn(&mut self, client: usize, outcome_selector: u8) {
         let client_state = &mut self.clients[client];
-        let (txn, reads) = (
-            std::mem::take(&mut client_state.txn),
-            std::mem::take(&mut client_state.reads),
-        );
-        let (process, snapshot) = (client_state.process, client_state.snapshot);
+        let txn = std::mem::take(&mut client_state.txn);
+        let reads = std::mem::take(&mut client_state.reads);
+        let process = client_state.process;
+        let snapshot = client_state.snapshot;
         client_state.next_op_index = 0;
         let writes = || txn.iter().filter(|(is_read, ..)| !*is_read);
         let has_conflict = self.isolation == Isolation::Snapshot

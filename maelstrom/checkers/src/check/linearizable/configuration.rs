@@ -188,8 +188,8 @@ impl Problem {
         max_effort: usize,
     ) -> Option<PathSearchResult> {
         let candidates = self.candidates(config);
-        let reads = self.pending(config.layer, false);
-        let reads: Vec<u32> = reads
+        let reads: Vec<u32> = self
+            .pending(config.layer, false)
             .filter(|read| config.reads.binary_search(read).is_err())
             .collect();
         let state_needed_by = |&call: &u32| self.op(call).expected_value();
@@ -258,7 +258,8 @@ impl Problem {
             ..UnansweredPath::default()
         };
         let mut found_paths = vec![start];
-        let (mut path_index, mut comparisons) = (0, 0);
+        let mut path_index = 0;
+        let mut comparisons = 0;
         while path_index < found_paths.len() {
             if comparisons / COMPARISONS_PER_CONFIGURATION > max_effort {
                 return None;

@@ -23,8 +23,11 @@ pub(super) fn draw_timeline(
     let column = |time: usize| 2 * times.partition_point(|&other| other < time);
     let width = 2 * times.len();
     let labels: Vec<String> = calls().map(|call| history.describe_op(call.op)).collect();
-    let label_width = labels.iter().map(|label| label.chars().count()).max();
-    let label_width = label_width.unwrap_or(0);
+    let label_width = labels
+        .iter()
+        .map(|label| label.chars().count())
+        .max()
+        .unwrap_or(0);
     let mut text = String::new();
     for (&index, label) in window.calls.iter().zip(&labels) {
         let call = &history.calls[index];

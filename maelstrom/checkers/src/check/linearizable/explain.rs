@@ -129,8 +129,11 @@ fn required_value<'k>(key: &'k KeyHistory<'_>, call: usize) -> &'k Value {
 
 fn describe_last_setter(key: &KeyHistory<'_>, setter: usize) -> String {
     let setter = &key.calls[setter];
-    let value = setter.op.written_value().map(|value| key.value(value));
-    let value = value.unwrap_or(&Value::Nil);
+    let value = setter
+        .op
+        .written_value()
+        .map(|value| key.value(value))
+        .unwrap_or(&Value::Nil);
     format!(
         "Of the operations that ended before it began, the last to set {value} was {}.",
         key.describe_call(setter)
@@ -166,12 +169,10 @@ fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
     let describe = |call: usize| key.describe_op(key.calls[call].op);
     match *reason {
         Reason::NeverSet(call) => {
-            let (value, returned) = (
-                key.calls[call].op.expected_value(),
-                key.calls[call].returned,
-            );
-            let mut failed = key.failed_calls();
-            let failed = failed
+            let value = key.calls[call].op.expected_value();
+            let returned = key.calls[call].returned;
+            let failed = key
+                .failed_calls()
                 .find(|call| call.op.written_value() == value && Some(call.invoked) < returned);
             match failed {
                 Some(failed) => format!(

@@ -35,7 +35,7 @@ use std::collections::BTreeMap;
 use self::configuration::ReuseLimit;
 use self::problem::Problem;
 use self::register::KeyHistory;
-use self::search::{Frontier, Outcome, search};
+use self::search::{Frontier, SearchVerdict, search};
 use self::sweep::sweep;
 use self::unique_writes::UniqueWrites;
 use crate::check::{Analysis, Contradiction, Finding, OnKey, Verdict, cite};
@@ -120,14 +120,15 @@ pub fn check_keyed_history(history: &History, options: &Options<'_>) -> LinKvAna
 
 /// Like `check_keyed_history`, but uses `budget` instead of `BUDGET`.
 fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
-    let keys = register::by_key(history, options);
-    let keys = keys.into_iter().map(|key_history| {
-        let analysis = check_key(&key_history, budget);
-        if let Some(on_key) = options.on_key {
-            on_key(key_history.key, analysis.verdict);
-        }
-        (key_history.key.clone(), analysis)
-    });
+    let keys = register::by_key(history, options)
+        .into_iter()
+        .map(|key_history| {
+            let analysis = check_key(&key_history, budget);
+            if let Some(on_key) = options.on_key {
+                on_key(key_history.key, analysis.verdict);
+            }
+            (key_history.key.clone(), analysis)
+        });
     LinKvAnalysis {
         keys: keys.collect(),
         missing_key_error: register::operations_without_key(history)
@@ -146,7 +147,7 @@ pub fn is_provably_linearizable(calls: &[Call], value_count: usize) -> bool {
             let problem = Problem::new(calls);
             matches!(
                 search(&problem, [INITIAL_SYMBOL], BUDGET / 50),
-                Outcome::Linearizable(_)
+                SearchVerdict::Linearizable(_)
             )
         }
     }
@@ -172,22 +173,22 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         None => budget / 50,
     };
     let problem = Problem::new(&key.calls);
-    let mut outcome = search(&problem, [INITIAL_SYMBOL], initial_budget);
-    if outcome == Outcome::Undecided {
+    let mut search_verdict = search(&problem, [INITIAL_SYMBOL], initial_budget);
+    if search_verdict == SearchVerdict::Undecided {
         if let Some(unique_writes) = &unique_writes {
             return decide_without_search(unique_writes);
         }
         if let Some(overwritten) = overwritten::find(&key.calls) {
             return report::not_linearizable(key, explain::explain_stale_read(key, overwritten));
         }
-        outcome = decide_with_full_budget(&problem, budget);
+        search_verdict = decide_with_full_budget(&problem, budget);
     }
-    match outcome {
-        Outcome::Linearizable(steps) => {
+    match search_verdict {
+        SearchVerdict::Linearizable(steps) => {
             let order = steps.map(|steps| problem.call_indices(&steps));
             report::linearizable(key, order.as_deref())
         }
-        Outcome::NotLinearizable(Frontier { layer, states }) => {
+        SearchVerdict::NotLinearizable(Frontier { layer, states }) => {
             // `problem.required` lists the answered calls by return time. The calls before index
             // `layer` can be linearized, but the call at that index cannot.
             let stuck_call = problem.required[layer as usize].input_index;
@@ -196,7 +197,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
                 explain::explain_stuck(key, stuck_call, states, layer as usize),
             )
         }
-        Outcome::Undecided => report::undecided(key, budget),
+        SearchVerdict::Undecided => report::undecided(key, budget),
     }
 }
 
@@ -212,7 +213,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 ///    at most *n* times in total. All other unanswered operations may repeat freely. This sweep
 ///    detects a history that needs more writes of *v* than the clients invoked.
 /// 4. A depth-first search that memoizes its dead ends. This search gets the whole budget.
-fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
+fn decide_with_full_budget(problem: &Problem, budget: usize) -> SearchVerdict {
     let written_values = problem.values_of_unanswered_writes();
     let per_value_budget = budget / 4 / written_values.len().max(1);
     let reuse_limits = [
@@ -224,11 +225,11 @@ fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
         .chain(written_values.map(|value| (ReuseLimit::SharedFor(value), per_value_budget)))
     {
         match sweep(problem, reuse_limit, budget) {
-            Outcome::Undecided => {}
+            SearchVerdict::Undecided => {}
             // This result is inconclusive, because the sweep may have let a call take effect more
             // than once.
-            Outcome::Linearizable(_) if reuse_limit != ReuseLimit::Once => {}
-            outcome => return outcome,
+            SearchVerdict::Linearizable(_) if reuse_limit != ReuseLimit::Once => {}
+            search_verdict => return search_verdict,
         }
     }
     search(problem, [INITIAL_SYMBOL], budget)

@@ -171,7 +171,8 @@ impl<'a> KeyHistory<'a> {
     pub fn format_process_and_time(&self, call: &Call) -> String {
         let operation = |index| self.history.get(index);
         let invocation = operation(call.invoked).expect("a call's times are history indices");
-        let (process, invoked_at) = (invocation.process, invocation.time);
+        let process = invocation.process;
+        let invoked_at = invocation.time;
         match call.returned.and_then(operation) {
             // If the whole history lasts less than 10 µs, its timestamps are missing or are logical
             // counters. Print the operation's index instead.

@@ -82,8 +82,9 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
         .returned
         .expect("only a call that returned can be stuck");
     let completion = operation_edn(key, returned);
-    let previous_ok = key.previous_ok(returned);
-    let previous_ok = previous_ok.and_then(|op| operation_edn(key, op.index));
+    let previous_ok = key
+        .previous_ok(returned)
+        .and_then(|op| operation_edn(key, op.index));
     let pending = key.calls.iter().filter(|other| {
         other.invoked < returned && other.returned.is_none_or(|index| index >= returned)
     });
@@ -114,8 +115,9 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
         ("final-paths", Value::list(paths)),
     ]);
     let other_calls = calls.into_iter().filter(|call| *call != stuck);
-    let evidence = other_calls.chain([stuck]).map(|call| key.calls[call]);
-    let evidence: Vec<usize> = evidence
+    let evidence: Vec<usize> = other_calls
+        .chain([stuck])
+        .map(|call| key.calls[call])
         .map(|call| call.returned.unwrap_or(call.invoked))
         .collect();
     let failure = Contradiction::new("not-linearizable", text, evidence);

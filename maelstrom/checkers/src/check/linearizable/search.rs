@@ -28,7 +28,7 @@ use super::problem::{Problem, Step};
 
 /// How a search ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum SearchVerdict {
     /// The calls are linearizable. Contains the linearization, or `None` if the verdict came from
     /// an algorithm that does not construct one.
     Linearizable(Option<Vec<Step>>),
@@ -71,7 +71,7 @@ pub(super) fn search(
     problem: &Problem,
     initial_states: impl IntoIterator<Item = Symbol>,
     budget: usize,
-) -> Outcome {
+) -> SearchVerdict {
     let mut search = Search {
         problem,
         path: Vec::new(),
@@ -89,20 +89,20 @@ pub(super) fn search(
             // There is no next move, either because the budget ran out or because every move has
             // failed.
             return match search.remaining_budget() {
-                0 => Outcome::Undecided,
-                _ => Outcome::NotLinearizable(search.frontier),
+                0 => SearchVerdict::Undecided,
+                _ => SearchVerdict::NotLinearizable(search.frontier),
             };
         };
         // A configuration's `layer` is the index of the first answered call that has not been
         // placed. Once that index is past the last call, the linearization is complete.
         if next.to.layer == problem.layer_count() {
             let path = search.path.iter().flat_map(|frame| &frame.last_move.steps);
-            return Outcome::Linearizable(Some(path.chain(&next.steps).copied().collect()));
+            return SearchVerdict::Linearizable(Some(path.chain(&next.steps).copied().collect()));
         }
         search.push_frame(next);
         search.effort += 1;
     }
-    Outcome::Undecided
+    SearchVerdict::Undecided
 }
 
 /// The state of a search.

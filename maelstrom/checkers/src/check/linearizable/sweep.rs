@@ -20,13 +20,13 @@ use super::configuration::{Configuration, Move, ReuseLimit};
 use super::dominance::DominanceCache;
 use super::problem::Problem;
 use super::register::INITIAL_SYMBOL;
-use super::search::{Frontier, Outcome};
+use super::search::{Frontier, SearchVerdict};
 
 /// Decides linearizability like [`search`](super::search::search()), but does not return a
 /// linearization. `reuse_limit` can relax the check, by allowing an unanswered call to take effect
 /// more than once. The sweep gives up when its effort reaches `budget`. Effort is roughly the
 /// number of configurations generated plus the number of comparisons.
-pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -> Outcome {
+pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -> SearchVerdict {
     let mut layers: BTreeMap<u32, Layer> = BTreeMap::new();
     // The furthest point that the sweep has reached.
     let mut frontier = Frontier::default();
@@ -37,12 +37,12 @@ pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -
         effort += moves.len();
         for Move { to, .. } in moves.drain(..) {
             if to.layer == problem.layer_count() {
-                return Outcome::Linearizable(None);
+                return SearchVerdict::Linearizable(None);
             }
             layers.entry(to.layer).or_default().add(problem, to);
         }
         let Some(mut layer) = layers.first_entry() else {
-            return Outcome::NotLinearizable(frontier);
+            return SearchVerdict::NotLinearizable(frontier);
         };
         let Some(config) = layer.get_mut().unexpanded.pop() else {
             effort += layer.remove().seen.comparisons();
@@ -58,13 +58,13 @@ pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -
                 reuse_limit,
                 budget.saturating_sub(effort),
             ) else {
-                return Outcome::Undecided;
+                return SearchVerdict::Undecided;
             };
             effort += paths.effort;
             moves.extend(paths.moves);
         }
     }
-    Outcome::Undecided
+    SearchVerdict::Undecided
 }
 
 /// The configurations of one layer.

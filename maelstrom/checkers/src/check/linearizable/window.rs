@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use super::model::Symbol;
 use super::problem::{Call, Problem};
 use super::register::INITIAL_SYMBOL;
-use super::search::{Outcome, search};
+use super::search::{SearchVerdict, search};
 
 /// A value that appears in no call. The search tries every initial value that some call in the
 /// window expects. All other initial values behave alike, so this value stands in for them.
@@ -54,10 +54,11 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let invoked_calls: Vec<usize> = (0..calls.len())
         .filter(|&call| calls[call].invoked < end)
         .collect();
-    let return_times = invoked_calls
+    let mut return_times: Vec<usize> = invoked_calls
         .iter()
-        .filter_map(|&call| calls[call].returned);
-    let mut return_times: Vec<usize> = return_times.filter(|&time| time <= end).collect();
+        .filter_map(|&call| calls[call].returned)
+        .filter(|&time| time <= end)
+        .collect();
     return_times.sort();
     let mut window = (1..=return_times.len().min(MAX_LENGTH)).find_map(|length| {
         // The window covers the last `length` return times. It starts just after the previous
@@ -133,11 +134,15 @@ impl Window {
     /// `extra_call` may or may not take effect.
     fn to_problem(&self, calls: &[Call], extra_call: Option<Call>) -> Problem {
         let inside = self.calls.iter().map(|&call| calls[call]);
-        let indeterminate = self.indeterminate.iter().map(|&call| calls[call]);
-        let indeterminate = indeterminate.chain(extra_call).map(|call| Call {
-            returned: None,
-            ..call
-        });
+        let indeterminate = self
+            .indeterminate
+            .iter()
+            .map(|&call| calls[call])
+            .chain(extra_call)
+            .map(|call| Call {
+                returned: None,
+                ..call
+            });
         let window_calls: Vec<_> = inside.chain(indeterminate).collect();
         Problem::new(&window_calls)
     }
@@ -159,7 +164,7 @@ impl Window {
         }
         matches!(
             search(&problem, initial_states, BUDGET),
-            Outcome::NotLinearizable(_)
+            SearchVerdict::NotLinearizable(_)
         )
     }
 }

@@ -55,9 +55,11 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     }
     for scc in cyclic_components(&graph, &real_time) {
         let write_reads = scc.iter().enumerate().flat_map(|(reader, &op)| {
-            let writers = graph.links_to(op).iter();
-            let writers = writers.filter_map(|link| scc.binary_search(&link.source()).ok());
-            writers.map(move |writer| (writer, reader))
+            graph
+                .links_to(op)
+                .iter()
+                .filter_map(|link| scc.binary_search(&link.source()).ok())
+                .map(move |writer| (writer, reader))
         });
         let mut write_read_edges: Vec<(usize, usize)> = write_reads.collect();
         let mut search_edges = write_read_edges.clone();
@@ -100,9 +102,9 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
             Anomaly::StronglyConnectedComponent(members),
         );
         let mut path_finder = PathFinder::new(scc.len(), search_edges.into_iter());
-        let shortest_cycle = path_finder.shortest_cycle(write_read_edges.into_iter(), |_| true);
-        let shortest_cycle =
-            shortest_cycle.expect("real time is acyclic, so every cycle has a write-read edge");
+        let shortest_cycle = path_finder
+            .shortest_cycle(write_read_edges.into_iter(), |_| true)
+            .expect("real time is acyclic, so every cycle has a write-read edge");
         let walk: Vec<OpId> = shortest_cycle
             .into_iter()
             .map(|position| scc[position])
@@ -131,8 +133,9 @@ fn polled_messages(
 fn cycle_edges(parsed: &ParsedHistory, walk: &[OpId]) -> Vec<Edge> {
     let mut edges: Vec<Edge> = Vec::new();
     for (&from, &to) in walk.iter().cycle().skip(walk.len() - 1).zip(walk) {
-        let message = polled_messages(parsed, to).find(|(writer, _)| *writer == from);
-        let message = message.map(|(_, message)| message);
+        let message = polled_messages(parsed, to)
+            .find(|(writer, _)| *writer == from)
+            .map(|(_, message)| message);
         match edges.last_mut() {
             // Merge consecutive real-time edges, because real-time order is transitive.
             Some(previous) if previous.message.is_none() && message.is_none() => previous.to = to,

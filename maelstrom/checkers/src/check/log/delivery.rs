@@ -122,7 +122,8 @@ pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable>
         if info.messages.iter().any(|message| message.first_read.is_some()) {
             return None;
         }
-        let (op, key) = (parsed.ops[poll].completion.index, parsed.key(key));
+        let op = parsed.ops[poll].completion.index;
+        let key = parsed.key(key);
         let text = format!(
             "the poll in operation {op} lists key {key} without messages, and no poll ever returned any for that key. \
              The protocol allows this, but Maelstrom's checker crashes on it, so leave out keys without messages"
@@ -187,9 +188,10 @@ pub(super) fn find_lost_writes(
         let Some(max_read_index) = max_read_index else {
             continue;
         };
-        let mut messages_at_max_index = order.messages_at[max_read_index].iter();
-        let reader = messages_at_max_index.find_map(|&message| info.messages[message].first_read);
-        let reader = reader.expect("the message at this index was read");
+        let reader = order.messages_at[max_read_index]
+            .iter()
+            .find_map(|&message| info.messages[message].first_read)
+            .expect("the message at this index was read");
         for (index, messages) in order.messages_at[..=max_read_index].iter().enumerate() {
             for &message in messages {
                 let writer = parsed.writer(key, message);
@@ -198,13 +200,11 @@ pub(super) fn find_lost_writes(
                     && parsed.is_committed(writer)
                 {
                     let index = order.first_index[message].unwrap_or(index);
-                    let (ops, kind) = (
-                        vec![writer, reader],
-                        ViolationKind::Lost {
-                            index,
-                            max_read_index,
-                        },
-                    );
+                    let ops = vec![writer, reader];
+                    let kind = ViolationKind::Lost {
+                        index,
+                        max_read_index,
+                    };
                     anomalies.add_violation(ErrorType::LostWrite, key, vec![message], ops, kind);
                 }
             }

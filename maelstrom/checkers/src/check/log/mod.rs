@@ -205,7 +205,8 @@ pub fn check_with_rules(history: &History, rules: Rules) -> LogAnalysis {
 
 /// Returns the analysis of a history in which a poll returned a message that nobody sent.
 fn phantom_analysis(phantom: &Phantom<'_>) -> LogAnalysis {
-    let (anomaly, text) = ("no-writer-of-value", phantom.text());
+    let anomaly = "no-writer-of-value";
+    let text = phantom.text();
     let findings = vec![Finding::new(anomaly, &text, [phantom.poll])];
     LogAnalysis {
         verdict: Verdict::Invalid,
@@ -247,7 +248,8 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> 
     if let Some((key, message)) = parsed.first_repeated_send
         && (errors.contains_key(&ErrorType::Duplicate) || errors.contains_key(&ErrorType::G1a))
     {
-        let (message, key) = (parsed.message(key, message), parsed.key(key));
+        let message = parsed.message(key, message);
+        let key = parsed.key(key);
         let text = format!(
             "{message} was sent to key {key} more than once: only logs of unique messages can be checked"
         );
@@ -255,7 +257,11 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> 
         return Err(Uncheckable { error, text });
     }
     let is_invalid = errors.keys().any(|error| error.invalidates());
-    let jepsen_crash = delivery::find_never_read_key(parsed).filter(|_| rules == Rules::Jepsen);
+    let jepsen_crash = if rules == Rules::Jepsen {
+        delivery::find_never_read_key(parsed)
+    } else {
+        None
+    };
     let verdict = match jepsen_crash {
         Some(_) => Verdict::Unknown,
         None => Verdict::from_valid(!is_invalid),

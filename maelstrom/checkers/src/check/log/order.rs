@@ -33,10 +33,8 @@ impl VersionOrder {
     /// Returns the index of `to` minus the index of `from`. Returns `None` if either message is not
     /// a representative.
     pub(super) fn distance(&self, from: Message, to: Message) -> Option<i64> {
-        let (from, to) = (
-            self.representative_index[from]?,
-            self.representative_index[to]?,
-        );
+        let from = self.representative_index[from]?;
+        let to = self.representative_index[to]?;
         Some(to as i64 - from as i64)
     }
 
@@ -77,9 +75,11 @@ impl VersionOrder {
             }
             // Choose the same representative as Maelstrom does. Maelstrom takes the first element
             // of a Clojure hash set, and `sort_keys` reproduces the iteration order of such a set.
-            let representative = messages.iter().copied().min_by_key(|&m| sort_keys[m]);
-            let representative =
-                representative.expect("an offset is listed because a message was seen there");
+            let representative = messages
+                .iter()
+                .copied()
+                .min_by_key(|&m| sort_keys[m])
+                .expect("an offset is listed because a message was seen there");
             order.representative_index[representative] = Some(index);
             order.offsets.push(same_offset[0].0);
             order.representative.push(representative);
@@ -158,10 +158,8 @@ pub(super) fn find_conflicts(
         {
             if messages.len() > 1 {
                 let writers = messages.iter().map(writer).collect();
-                let (error, kind) = (
-                    ErrorType::InconsistentOffsets,
-                    ViolationKind::Conflict { index },
-                );
+                let error = ErrorType::InconsistentOffsets;
+                let kind = ViolationKind::Conflict { index };
                 anomalies.add_violation(error, key, messages.clone(), writers, kind);
             }
             let messages = messages.iter().copied();

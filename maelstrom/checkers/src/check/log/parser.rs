@@ -93,7 +93,8 @@ impl<'h> ParsedHistory<'h> {
 
     /// Parses a transaction into its sends and its polls. Returns `None` if the value is malformed.
     fn parse_transaction(&mut self, value: &'h Value) -> Option<(RecordsByKey, RecordsByKey)> {
-        let (mut sends, mut polls) = (RecordsByKey::new(), RecordsByKey::new());
+        let mut sends = RecordsByKey::new();
+        let mut polls = RecordsByKey::new();
         for micro_op in items(value)? {
             match micro_op.as_seq()? {
                 [f, key, argument] if f.as_keyword() == Some("send") => {
@@ -170,8 +171,8 @@ fn items(value: &Value) -> Option<&[Value]> {
 /// Returns the list of records for `key`, after adding an empty list if the key has none. A key
 /// therefore has a single list, even if it appears twice in a transaction.
 fn records_mut(logs: &mut RecordsByKey, key: Key) -> &mut Vec<Record> {
-    let index = logs.iter().position(|(k, _)| *k == key);
-    let index = index.unwrap_or_else(|| {
+    let existing = logs.iter().position(|(log_key, _)| *log_key == key);
+    let index = existing.unwrap_or_else(|| {
         // Save memory: most operations have a single record, and there may be a million operations.
         if logs.is_empty() {
             logs.reserve_exact(1);

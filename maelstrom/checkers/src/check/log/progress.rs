@@ -99,8 +99,12 @@ pub(super) fn find_jumps(
                 && (progress_rules.is_reset_by_assignment || is_jepsen)
             {
                 let keeps_positions = is_jepsen || !op.seeks_to_beginning();
-                let keys: BTreeSet<&Key> = keys.iter().filter(|_| keeps_positions).collect();
-                positions.retain(|key, _| keys.contains(key));
+                if keeps_positions {
+                    let keys: BTreeSet<&Key> = keys.iter().collect();
+                    positions.retain(|key, _| keys.contains(key));
+                } else {
+                    positions.clear();
+                }
             }
             for (key, records) in (progress_rules.messages)(op) {
                 let mut check_step = |from: Position, to: Position, errors: &JumpErrors| {
@@ -114,7 +118,8 @@ pub(super) fn find_jumps(
                         Some(_) => Some(errors.nonmonotonic),
                     };
                     if let (Some(error), Some(delta)) = (error, delta) {
-                        let (messages, ops) = (vec![previous, next], vec![from.0, to.0]);
+                        let messages = vec![previous, next];
+                        let ops = vec![from.0, to.0];
                         anomalies.add_violation(
                             error,
                             *key,

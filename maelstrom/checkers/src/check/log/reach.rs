@@ -84,7 +84,8 @@ impl Reader {
     ) {
         let assignment = &parsed.ops[self.assignment];
         for (&key, &position) in &self.positions {
-            let (message_details, order) = (&parsed.keys[key].messages, &orders[key]);
+            let message_details = &parsed.keys[key].messages;
+            let order = &orders[key];
             let writer = |message: Message| parsed.writer(key, message);
             let is_unreached = |&message: &Message| {
                 let was_acknowledged = parsed.ops[writer(message)].precedes(assignment);

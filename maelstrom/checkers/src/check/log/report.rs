@@ -178,8 +178,10 @@ impl Report<'_, '_> {
             ),
             Anomaly::Unseen(messages) => {
                 let (key, messages) = &messages[0];
-                let writers = messages.iter().take(LISTED_ITEMS_MAX);
-                let writers = writers.map(|&message| self.parsed.writer(*key, message));
+                let writers = messages
+                    .iter()
+                    .take(LISTED_ITEMS_MAX)
+                    .map(|&message| self.parsed.writer(*key, message));
                 (writers.collect(), Some((*key, messages)))
             }
             Anomaly::Cycle(edges) => (edges.iter().map(|edge| edge.from).collect(), None),
@@ -205,7 +207,9 @@ impl Report<'_, '_> {
     }
 
     fn describe_violation(&self, error: ErrorType, violation: &Violation) -> (Value, String) {
-        let (key, messages, ops) = (violation.key, &violation.messages, &violation.ops);
+        let key = violation.key;
+        let messages = &violation.messages;
+        let ops = &violation.ops;
         let order = &self.orders[key];
         let key_value = self.key_edn(key);
         let value = self.message_edn(key, messages[0]);
@@ -290,7 +294,9 @@ impl Report<'_, '_> {
         delta: i64,
         entries: &mut Vec<(&str, Value)>,
     ) -> String {
-        let (key, messages, ops) = (violation.key, &violation.messages, &violation.ops);
+        let key = violation.key;
+        let messages = &violation.messages;
+        let ops = &violation.ops;
         let order = &self.orders[key];
         let [first, second] = [0, 1].map(|i| self.parsed.ops[ops[i]].completion);
         let describe_position = |message: Message| {
@@ -329,8 +335,9 @@ impl Report<'_, '_> {
         }
         if delta > 1 {
             let skipped_indices = order.indices_between(messages[0], messages[1]);
-            let skipped = order.representative[skipped_indices.clone()].iter();
-            let skipped = skipped.map(|&message| self.message_edn(key, message));
+            let skipped = order.representative[skipped_indices.clone()]
+                .iter()
+                .map(|&message| self.message_edn(key, message));
             let names = format_list(skipped.clone());
             text += &match &order.offsets[skipped_indices] {
                 [only] => format!("; offset {only} (message {names}) was skipped"),
@@ -360,9 +367,9 @@ impl Report<'_, '_> {
     /// `{:time ns :unseen {key count} :messages {key (message …)}}`.
     fn describe_unseen(&self, unseen: &[(Key, Vec<Message>)]) -> (Value, String) {
         let by_key = |value_of: &dyn Fn(Key, &[Message]) -> Value| {
-            let entries = unseen.iter();
-            let entries =
-                entries.map(|(key, messages)| (self.key_edn(*key), value_of(*key, messages)));
+            let entries = unseen
+                .iter()
+                .map(|(key, messages)| (self.key_edn(*key), value_of(*key, messages)));
             Value::Map(entries.collect())
         };
         let messages = by_key(&|key, messages| {
@@ -397,7 +404,8 @@ impl Report<'_, '_> {
         let completion_edn = |op: OpId| self.parsed.ops[op].completion.to_edn();
         let nodes = edges.iter().chain(&edges[..1]).map(|edge| edge.from);
         let steps = edges.iter().map(|edge| {
-            let (from, to) = (self.cite_op(edge.from), self.cite_op(edge.to));
+            let from = self.cite_op(edge.from);
+            let to = self.cite_op(edge.to);
             let Some((key, message)) = edge.message else {
                 let invocation = self.parsed.ops[edge.to].invocation;
                 let edn = [
@@ -409,7 +417,8 @@ impl Report<'_, '_> {
                 let text = format!("{from} ended before {to} began (operation {invocation_index})");
                 return (Value::map(edn), text);
             };
-            let (key, message) = (self.key_edn(key), self.message_edn(key, message));
+            let message = self.message_edn(key, message);
+            let key = self.key_edn(key);
             let text = format!("{from} sent message {message} of key {key}, which {to} polled");
             let edn = [
                 ("type", Value::keyword("wr")),
@@ -492,8 +501,12 @@ impl Report<'_, '_> {
         if polled_count <= POLLED_MESSAGES_MAX {
             return op.completion.to_edn();
         }
-        let records = op.polls.iter().filter(|(polled_key, _)| *polled_key == key);
-        let records: Vec<_> = records.flat_map(|(_, records)| records).collect();
+        let records: Vec<_> = op
+            .polls
+            .iter()
+            .filter(|(polled_key, _)| *polled_key == key)
+            .flat_map(|(_, records)| records)
+            .collect();
         let kept_records = records.iter().enumerate().filter(|(position, _)| {
             let window = position.saturating_sub(CONTEXT_MESSAGES)
                 ..records.len().min(position + CONTEXT_MESSAGES + 1);
@@ -541,8 +554,10 @@ fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
 
 fn format_list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
     let omitted = items.len().saturating_sub(LISTED_ITEMS_MAX);
-    let items = items.take(LISTED_ITEMS_MAX).map(|item| item.to_string());
-    let mut items: Vec<String> = items.collect();
+    let mut items: Vec<String> = items
+        .take(LISTED_ITEMS_MAX)
+        .map(|item| item.to_string())
+        .collect();
     if omitted > 0 {
         items.push(format!("{omitted} more"));
     }

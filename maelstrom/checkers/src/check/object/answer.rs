@@ -118,7 +118,11 @@ fn minimized_counterexample<M: Model>(
         let relaxed_calls: Vec<_> = relevant_calls
             .iter()
             .map(|&call| Call {
-                returned: calls[call].returned.filter(|_| is_in_subset[call]),
+                returned: if is_in_subset[call] {
+                    calls[call].returned
+                } else {
+                    None
+                },
                 ..calls[call].clone()
             })
             .collect();
@@ -180,8 +184,11 @@ pub fn minimize<T: Clone>(
         let mut start = 0;
         while start < items.len() {
             let end = (start + chunk_size).min(items.len());
-            let needed_items = items[start..end].iter().filter(|item| is_needed(item));
-            let needed_items: Vec<T> = needed_items.cloned().collect();
+            let needed_items: Vec<T> = items[start..end]
+                .iter()
+                .filter(|item| is_needed(item))
+                .cloned()
+                .collect();
             let candidate = [&items[..start], &needed_items, &items[end..]].concat();
             let is_shorter = candidate.len() < items.len();
             match is_shorter.then(|| try_subset(candidate)).flatten() {

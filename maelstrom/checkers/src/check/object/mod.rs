@@ -42,7 +42,8 @@
 //! let history = Recorder::new();
 //! std::thread::scope(|threads| {
 //!     for process in 0..4 {
-//!         let (queue, history) = (&queue, &history);
+//!         let queue = &queue;
+//!         let history = &history;
 //!         threads.spawn(move || for item in 0..50 {
 //!             history.invoke(process, Request::Push(item));
 //!             queue.lock().unwrap().push_back(item);

@@ -63,7 +63,8 @@ pub(super) fn search<M: Model>(
     should_continue: &mut dyn FnMut(usize) -> bool,
 ) -> SearchResult<M::State> {
     let call_index = CallIndex::new(model, calls, are_equal);
-    let (mut visited, mut max_layer) = (0, 0);
+    let mut visited = 0;
+    let mut max_layer = 0;
     for (attempt, max_length) in LENGTH_LIMITS.into_iter().enumerate() {
         // The caller limits how many configurations the search may visit. Cap the early attempts,
         // so that most of that budget remains for the later attempts.

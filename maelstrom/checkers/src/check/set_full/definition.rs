@@ -39,7 +39,8 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
             .filter(|(_, completion)| contains_element(completion) == present);
         matching.map(|(op, _)| *op).max_by_key(|op| op.index)
     };
-    let (last_present, last_absent) = (last_read(true), last_read(false));
+    let last_present = last_read(true);
+    let last_absent = last_read(false);
     let acks = history
         .clients()
         .filter(|op| op.kind == Kind::Ok && op.f == "add" && op.value == element);
@@ -97,12 +98,14 @@ fn histories() -> impl Strategy<Value = History> {
     (steps, 0..80usize).prop_map(|(steps, first_final_step)| {
         let mut pending: [Option<String>; 5] = Default::default();
         let mut adds = 0..;
-        let entries = steps.into_iter().enumerate();
-        let entries = entries.map(|(i, (process, is_add, outcome_index, read_values))| {
+        let entries = steps.into_iter().enumerate().map(|(i, step)| {
+            let (process, is_add, outcome_index, read_values) = step;
             let pending = &mut pending[process];
             let entry = match pending.take() {
                 Some(request) => match ["ok", "ok", "fail", "info"][outcome_index] {
-                    "ok" => format!("ok {}", request.replace("nil", &format!("{read_values:?}"))),
+                    "ok" => {
+                        format!("ok {}", request.replace("nil", &format!("{read_values:?}")))
+                    }
                     outcome => format!("{outcome} {request}"),
                 },
                 None => {

@@ -120,8 +120,9 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
 /// onward, all of them contain the element. The bound is the time from when the element became
 /// known until that read completed.
 fn stable_latency_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
-    let reads = history.pairs().filter(|(op, _)| op.f == "read");
-    let reads: Vec<(usize, Duration)> = reads
+    let reads: Vec<(usize, Duration)> = history
+        .pairs()
+        .filter(|(op, _)| op.f == "read")
         .filter_map(|(invocation, completion)| {
             let response = completion.filter(|op| op.kind == Kind::Ok)?;
             Some((invocation.index, response.time))
@@ -212,13 +213,20 @@ impl Analysis for SetAnalysis {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let evidence = self.lost_elements.iter().flat_map(|element| {
-            let sightings = [Some(element.known), element.last_present];
-            sightings.into_iter().flatten().chain([element.last_absent])
-        });
-        let evidence: Vec<usize> = evidence.collect();
-        let lost = self.explanation.iter().filter(|_| !self.lost.is_empty());
-        lost.map(|text| Finding::new("lost", text, &*evidence))
+        if self.lost.is_empty() {
+            return Vec::new();
+        }
+        let evidence: Vec<usize> = self
+            .lost_elements
+            .iter()
+            .flat_map(|element| {
+                let sightings = [Some(element.known), element.last_present];
+                sightings.into_iter().flatten().chain([element.last_absent])
+            })
+            .collect();
+        self.explanation
+            .iter()
+            .map(|text| Finding::new("lost", text, &*evidence))
             .collect()
     }
 
@@ -290,8 +298,9 @@ impl Analysis for SetAnalysis {
             ("upper bound", &self.stable_latency_upper_bounds),
         ];
         let groups = groups.map(|(name, latencies)| {
-            let samples = latencies.iter();
-            let samples = samples.map(|latency| latency.as_secs_f64() * 1000.0);
+            let samples = latencies
+                .iter()
+                .map(|latency| latency.as_secs_f64() * 1000.0);
             Group {
                 name: name.to_owned(),
                 samples: samples.collect(),

@@ -47,13 +47,12 @@ impl Anomalies {
     /// Returns the *disputed* keys. A key is disputed if an anomaly makes the key's version order
     /// (the order of its writes) uncertain.
     fn disputed_keys(&self) -> BTreeSet<Value> {
-        let examples = self
-            .0
+        self.0
             .iter()
-            .filter(|(anomaly, _)| anomaly.makes_order_uncertain());
-        let examples = examples.flat_map(|(_, occurrences)| &occurrences.examples);
-        let keys = examples.filter_map(|example| Some(example.subject.as_ref()?.0.clone()));
-        keys.collect()
+            .filter(|(anomaly, _)| anomaly.makes_order_uncertain())
+            .flat_map(|(_, occurrences)| &occurrences.examples)
+            .filter_map(|example| Some(example.subject.as_ref()?.0.clone()))
+            .collect()
     }
 }
 
@@ -331,7 +330,8 @@ impl TxnAnalysis {
             1 => String::new(),
             count => format!(" (the smallest of {count})"),
         };
-        let (name, meaning) = (anomaly.name(), anomaly.meaning());
+        let name = anomaly.name();
+        let meaning = anomaly.meaning();
         let text = format!(
             "{name}: {meaning}{count_note}\n  {}",
             text.replace('\n', "\n  ")
@@ -422,8 +422,9 @@ impl Analysis for TxnAnalysis {
 
     fn contradictions(&self) -> Vec<Contradiction> {
         let contradictions = self.conclusive_anomalies().into_iter().flat_map(|anomaly| {
-            let examples = self.detected.0[&anomaly].examples.iter();
-            let mut examples: Vec<&Example> = examples
+            let mut examples: Vec<&Example> = self.detected.0[&anomaly]
+                .examples
+                .iter()
                 .filter(|example| self.is_undisputed(example))
                 .collect();
             examples.sort_by_key(|example| example.text.len());
@@ -448,8 +449,10 @@ impl Analysis for TxnAnalysis {
         let undisputed_count = anomalies_to_explain
             .partition_point(|anomaly| !self.has_only_disputed_examples(anomaly));
         let explained_count = undisputed_count.clamp(1, EXPLAINED_ANOMALIES_MAX);
-        let examples = anomalies_to_explain.iter().take(explained_count);
-        let examples = examples.map(|anomaly| self.describe(*anomaly).text);
+        let examples = anomalies_to_explain
+            .iter()
+            .take(explained_count)
+            .map(|anomaly| self.describe(*anomaly).text);
         let mut lines: Vec<String> = error_message.chain(examples).collect();
         if let Some(remaining @ [_, ..]) = anomalies_to_explain.get(explained_count..) {
             lines.push(format!(

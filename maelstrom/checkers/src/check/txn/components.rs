@@ -30,13 +30,13 @@ pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> 
         },
         None => {
             let edges = graph.links_to(node);
-            let moment = || {
-                real_time
-                    .moment_before(node)
-                    .filter(|_| edge_index == edges.len())
-            };
-            let source = edges.get(edge_index).map(|edge| edge.source());
-            source.or_else(|| Some(transaction_count + moment()?))
+            match edges.get(edge_index) {
+                Some(edge) => Some(edge.source()),
+                None if edge_index == edges.len() => {
+                    Some(transaction_count + real_time.moment_before(node)?)
+                }
+                None => None,
+            }
         }
     };
     let mut cyclic_components = Vec::new();
@@ -106,8 +106,10 @@ fn for_each_component(
                 lowlink[parent] = lowlink[parent].min(lowlink[node]);
             }
             if lowlink[node] == preorder[node] {
-                let start = stack.iter().rposition(|&other| other == node);
-                let start = start.expect("the node is on the stack");
+                let start = stack
+                    .iter()
+                    .rposition(|&other| other == node)
+                    .expect("the node is on the stack");
                 stack[start..]
                     .iter()
                     .for_each(|&node| preorder[node] = DONE);

@@ -75,7 +75,8 @@ impl Example {
         extra_fields: Vec<(&str, Value)>,
         contradicted_fact: String,
     ) -> Example {
-        let (operation, key) = (txn.operation, txns.keys[read.key as usize]);
+        let operation = txn.operation;
+        let key = txns.keys[read.key as usize];
         let text = format!(
             "operation {} did {}\nit read {} as {value}, but {contradicted_fact}",
             operation.index,
@@ -153,16 +154,20 @@ pub struct Explainer<'a, 'h> {
 impl<'h> Explainer<'_, 'h> {
     /// Describes a cycle with the reason for each of its edges.
     pub fn explain_cycle(&self, cycle: &Cycle) -> Example {
-        let operations = cycle.nodes.iter();
-        let operations = operations.map(|&node| self.txns.all[node].operation);
+        let operations = cycle
+            .nodes
+            .iter()
+            .map(|&node| self.txns.all[node].operation);
         let txn_lines = (1..).zip(operations.clone()).map(|(number, operation)| {
-            let (process, index) = (operation.process, operation.index);
+            let process = operation.process;
+            let index = operation.index;
             let micro_ops = format_transaction(&operation.value);
             format!("T{number}: {micro_ops} (operation {index}, process {process})")
         });
         let mut lines: Vec<String> = txn_lines.collect();
         let length = cycle.nodes.len();
-        let (mut dependencies, mut edges_edn) = (Vec::new(), Vec::new());
+        let mut dependencies = Vec::new();
+        let mut edges_edn = Vec::new();
         for first in 0..length {
             let second = (first + 1) % length;
             let (dependency, edge_edn) = self.explain_edge(cycle, first, second);
@@ -218,7 +223,8 @@ impl<'h> Explainer<'_, 'h> {
                 edn_entries.push(("process", process.to_edn()));
             }
             Relation::Realtime => {
-                let (end, start) = (first_txn.operation, second_txn.start_entry());
+                let end = first_txn.operation;
+                let start = second_txn.start_entry();
                 dependency.reason = match format_distinct_times(end.time, start.time) {
                     Some([end, start]) => {
                         format!("{a} had ended at {end} s, before {b} began at {start} s")

@@ -64,7 +64,8 @@ pub struct Relations(u8);
 impl Relations {
     /// Creates a set of the given relations.
     pub const fn of(relations: &[Relation]) -> Relations {
-        let (mut bits, mut i) = (0, 0);
+        let mut bits = 0;
+        let mut i = 0;
         while i < relations.len() {
             bits |= 1 << relations[i] as u8;
             i += 1;
@@ -192,7 +193,8 @@ impl Graph {
             node_count < 1 << (u32::BITS - PackedLink::RELATION_BITS),
             "a history has fewer than 2^27 transactions"
         );
-        let (mut starts, mut links) = (Vec::with_capacity(node_count + 1), Vec::new());
+        let mut starts = Vec::with_capacity(node_count + 1);
+        let mut links = Vec::new();
         for second in 0..node_count {
             starts.push(links.len() as u32);
             links_to(second, &mut |first, relation| {

@@ -90,12 +90,12 @@ impl<'h> Dependencies<'h> for ListDependencies<'_, 'h> {
         // An append depends on the previous append, and on every read that saw the list as it was
         // just before this append.
         for (micro_op_index, append) in txn.writes() {
-            let (second, list) = (
-                Access::new(node, micro_op_index),
-                self.versions.key(append.key),
-            );
-            let length_before = self.versions.observed_length(second);
-            let length_before = length_before.expect("every append has a position");
+            let second = Access::new(node, micro_op_index);
+            let list = self.versions.key(append.key);
+            let length_before = self
+                .versions
+                .observed_length(second)
+                .expect("every append has a position");
             let mut add_link = |relation, first| {
                 yield_link(Link {
                     relation,
@@ -114,8 +114,11 @@ impl<'h> Dependencies<'h> for ListDependencies<'_, 'h> {
             list.readers_at(length_before)
                 .for_each(|reader| add_link(Relation::Rw, reader));
         }
+        if !txn.is_ok() {
+            return;
+        }
         // A read depends on the append that added the last element of the returned list.
-        for (micro_op_index, read) in txn.reads().filter(|_| txn.is_ok()) {
+        for (micro_op_index, read) in txn.reads() {
             let second = Access::new(node, micro_op_index);
             if let Some(last) = as_list(read.value).and_then(<[_]>::last)
                 && let writer = self.versions.writer_of_last_element(second, read.key, last)

@@ -77,8 +77,7 @@ fn normalize(value: &Value) -> &Value {
 fn build_example(txns: &Transactions<'_>, updates: &[Update<'_>]) -> Example {
     let Update { key, version, .. } = updates[0];
     let key = txns.keys[key as usize];
-    let operations = updates.iter();
-    let operations = operations.map(|update| txns.all[update.node].operation);
+    let operations = updates.iter().map(|update| txns.all[update.node].operation);
     let version_text = format_list(version);
     let mut text = format!(
         "each of these read {} as {version_text} and then wrote it:",

@@ -24,9 +24,11 @@ impl RealTime {
     /// transaction that is known to have committed. The committed transactions must appear in order
     /// of their end times.
     pub fn new(spans: impl Iterator<Item = (usize, Option<usize>)> + Clone) -> RealTime {
-        let completed = spans.clone().zip(0..);
-        let completed = completed.filter_map(|((_, end), node)| Some((end?, node)));
-        let completed: Vec<(usize, u32)> = completed.collect();
+        let completed: Vec<(usize, u32)> = spans
+            .clone()
+            .zip(0..)
+            .filter_map(|((_, end), node)| Some((end?, node)))
+            .collect();
         let predecessor_counts =
             spans.map(|(start, _)| completed.partition_point(|(end, _)| *end < start) as u32);
         RealTime {

@@ -112,10 +112,8 @@ impl<'h> Dependencies<'h> for RegisterDependencies<'_, 'h> {
                 });
             };
             for version in self.versions.predecessors(key, write.value) {
-                let (writers, readers) = (
-                    self.versions.writers(key, version),
-                    self.versions.readers(key, version),
-                );
+                let writers = self.versions.writers(key, version);
+                let readers = self.versions.readers(key, version);
                 writers.for_each(|writer| add_link(Relation::Ww, writer, Some(version)));
                 readers.for_each(|reader| add_link(Relation::Rw, reader, Some(version)));
             }

@@ -155,8 +155,9 @@ impl<'a> Component<'a> {
             };
             // In rare cases, `find_cycle` returns a cycle of a different class, so compute the
             // actual class from the cycle's links.
-            let cycle = self.classify(&walk, class.order);
-            let cycle = cycle.expect("a cycle follows allowed links");
+            let cycle = self
+                .classify(&walk, class.order)
+                .expect("a cycle follows allowed links");
             if !cycles_found
                 .iter()
                 .any(|other| other.class.implies(cycle.class))
@@ -281,8 +282,8 @@ impl<'a> Component<'a> {
         // and any other link leads to node `2 * t`.
         let node_count = 2 * self.nodes.len();
         let product_node = |txn: usize, after_anti: bool| 2 * txn + usize::from(after_anti);
-        let anti_links = self.links_matching(is_anti);
-        let anti_links = anti_links
+        let anti_links = self
+            .links_matching(is_anti)
             .map(|(source, target)| (product_node(source, false), product_node(target, true)));
         let non_anti_links = self
             .links_matching(is_non_anti)

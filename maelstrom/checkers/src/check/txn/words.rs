@@ -60,8 +60,12 @@ pub fn step_object(step: &Value, elements_max: usize) -> Option<String> {
 
 /// Formats a whole transaction.
 pub fn format_transaction(transaction: &Value) -> String {
-    let steps = transaction.as_seq().unwrap_or_default().iter();
-    let steps: Vec<String> = steps.map(|step| step_in_words(step, usize::MAX)).collect();
+    let steps: Vec<String> = transaction
+        .as_seq()
+        .unwrap_or_default()
+        .iter()
+        .map(|step| step_in_words(step, usize::MAX))
+        .collect();
     steps.join(", ")
 }
 

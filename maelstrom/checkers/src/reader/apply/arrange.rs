@@ -188,8 +188,11 @@ impl Transcript {
     /// Converts function names to lowercase in two cases: the name is all uppercase (`READ`), or
     /// the file uses both the name and its lowercase form (`Read` and `read`).
     fn normalize_case(&mut self) {
-        let functions = self.function_cache.iter().map(|(_, function)| *function);
-        let functions: BTreeSet<u32> = functions.collect();
+        let functions: BTreeSet<u32> = self
+            .function_cache
+            .iter()
+            .map(|(_, function)| *function)
+            .collect();
         for &function in &functions {
             let name = self.cells.interned_text(function).clone();
             let lowercase_function = self.cells.intern_text(&name.to_lowercase());

@@ -85,10 +85,8 @@ impl DraftEntry {
 
     /// Gives `new_meaning` to the field that currently has `old_meaning`.
     fn change_meaning(&mut self, old_meaning: Field, new_meaning: Field) {
-        let (resolved_field, value) = (
-            self.resolved_field(old_meaning),
-            self.take_field(old_meaning),
-        );
+        let resolved_field = self.resolved_field(old_meaning);
+        let value = self.take_field(old_meaning);
         self.set(
             ResolvedField {
                 field: new_meaning,
@@ -142,10 +140,8 @@ impl DraftEntry {
             self.skip_non_operation(transcript);
             return Ok(());
         }
-        let (process, function) = (
-            self.take_field(Field::Process),
-            self.take_field(Field::Function),
-        );
+        let process = self.take_field(Field::Process);
+        let function = self.take_field(Field::Function);
         transcript.values_are_arguments |= self.resolved_field(Field::Value).is_argument;
         let value = self.take_value(function, &mut transcript.cells);
         let (start_time, end_time) = if is_single_entry {
@@ -202,26 +198,28 @@ impl DraftEntry {
     /// meaning if it can affect the operation's outcome. Examples are status fields and error
     /// fields.
     fn remaining_fields(&self) -> impl Iterator<Item = (ResolvedField, Cell)> {
-        let fields = self.fields.iter().enumerate();
-        let fields = fields.filter(|(_, (_, value))| !value.is_absent());
-        fields.map(|(position, (resolved_field, value))| {
-            use Field::*;
-            let field = match resolved_field.field {
-                Status | Success | Condition | Failure | Indeterminate | Error | Ignored => {
-                    resolved_field.field
-                }
-                field if self.positions[field as usize] == position => field,
-                Kind | Process | Function | Time => Ignored,
-                _ => Other,
-            };
-            (
-                ResolvedField {
-                    field,
-                    ..*resolved_field
-                },
-                *value,
-            )
-        })
+        self.fields
+            .iter()
+            .enumerate()
+            .filter(|(_, (_, value))| !value.is_absent())
+            .map(|(position, (resolved_field, value))| {
+                use Field::*;
+                let field = match resolved_field.field {
+                    Status | Success | Condition | Failure | Indeterminate | Error | Ignored => {
+                        resolved_field.field
+                    }
+                    field if self.positions[field as usize] == position => field,
+                    Kind | Process | Function | Time => Ignored,
+                    _ => Other,
+                };
+                (
+                    ResolvedField {
+                        field,
+                        ..*resolved_field
+                    },
+                    *value,
+                )
+            })
     }
 
     /// Moves the fields of a nested request to the top level. An example of a nested request is
@@ -266,10 +264,8 @@ impl DraftEntry {
         } else {
             Field::Value
         };
-        let (resolved_field, operation) = (
-            self.resolved_field(source_field),
-            transcript.cells.value(self.get(source_field)),
-        );
+        let resolved_field = self.resolved_field(source_field);
+        let operation = transcript.cells.value(self.get(source_field));
         let variant = operation.as_map().filter(|map| map.len() == 1);
         let (name, content) = variant
             .and_then(|map| map.iter().next())
@@ -364,7 +360,8 @@ impl DraftEntry {
     /// compare-and-set has separate fields for its expected value and its new value, returns the
     /// two values as a pair.
     fn take_value(&mut self, function: Cell, cells: &mut Cells) -> Cell {
-        let (value, from) = (self.take_field(Field::Value), self.get(Field::Expected));
+        let value = self.take_field(Field::Value);
+        let from = self.get(Field::Expected);
         let is_cas = || cells.as_name(function).is_some_and(is_cas);
         let to = match self.get(Field::Replacement) {
             _ if from.is_absent() => Cell::ABSENT,

@@ -36,7 +36,9 @@ pub(super) fn build_transcript(table: Table, dialect: Dialect) -> Result<Transcr
     // meanings of the names once per shape.
     let resolve_field =
         |name: &u32| ResolvedField::new(*name, &transcript.dialect, &transcript.cells);
-    let shapes: Vec<Vec<ResolvedField>> = (table.shapes.iter())
+    let shapes: Vec<Vec<ResolvedField>> = table
+        .shapes
+        .iter()
         .map(|names| names.iter().map(resolve_field).collect())
         .collect();
     let mut draft = DraftEntry::new(&transcript.dialect);

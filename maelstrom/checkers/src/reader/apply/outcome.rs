@@ -136,7 +136,8 @@ impl Transcript {
             if !entry.has_returned() {
                 continue;
             }
-            let (mut uses_found_flag, mut flag_name) = (false, None);
+            let mut uses_found_flag = false;
+            let mut flag_name = None;
             let entry_signals = self.extra_fields(&entry).filter_map(|field| {
                 let signal = signals.get(&entry, field)?;
                 uses_found_flag |= field.field == Field::Found;
@@ -147,9 +148,11 @@ impl Transcript {
             // A flag such as `found: false` means that the operation succeeded but found nothing. A
             // "not found" status, in contrast, counts as a failure.
             let found_nothing = answer_kind == Some(AnswerKind::Empty);
-            let kind = answer_kind
-                .filter(|_| !(found_nothing && uses_found_flag))
-                .map_or(Kind::Ok, AnswerKind::outcome);
+            let kind = if found_nothing && uses_found_flag {
+                Kind::Ok
+            } else {
+                answer_kind.map_or(Kind::Ok, AnswerKind::outcome)
+            };
             let stats = stats_by_function.entry(entry.function).or_default();
             stats.completion_count += 1;
             stats.has_ok |= kind == Kind::Ok;
@@ -162,12 +165,12 @@ impl Transcript {
             };
         }
         for (function, stats) in stats_by_function {
-            if let Some(flag_name) = stats
-                .flag_name
-                .filter(|_| !stats.has_ok && stats.completion_count > 2)
+            if let Some(flag_name) = stats.flag_name
+                && !stats.has_ok
+                && stats.completion_count > 2
             {
-                let [function, flag_name] =
-                    [function, flag_name].map(|name| self.cells.interned_text(name));
+                let function = self.cells.interned_text(function);
+                let flag_name = self.cells.interned_text(flag_name);
                 let ignore_option = format_option("field", "ignore", flag_name);
                 self.notes.push(format!(
                     "according to the field {flag_name:?}, no {function} succeeded; if it is not a success flag, use \

@@ -107,7 +107,8 @@ impl Transcript {
     /// Returns the named processes that behave like clients, as the bits of their cells. Such a
     /// process successfully calls a function that some numbered process also calls.
     fn named_clients(&self, recorded_by_cell: &BTreeMap<u64, RecordedProcess>) -> BTreeSet<u64> {
-        let (mut client_functions, mut named_process_calls) = (HashSet::default(), BTreeSet::new());
+        let mut client_functions = HashSet::default();
+        let mut named_process_calls = BTreeSet::new();
         if !recorded_by_cell
             .values()
             .any(|recorded_process| matches!(recorded_process, RecordedProcess::Name(_)))

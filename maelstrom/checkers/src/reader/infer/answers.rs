@@ -244,8 +244,11 @@ impl ResponseClassifier {
     /// among the responses.
     fn responses_to_explain(&self) -> impl Iterator<Item = Cell> {
         let (min, max) = self.numeric_range.map(|(min, max, _)| (min, max)).unzip();
-        let numbers = [min, max.filter(|_| max != min), self.has_zero.then_some(0)];
-        let numbers = numbers.into_iter().flatten().filter_map(Cell::int);
+        let distinct_max = if max == min { None } else { max };
+        let numbers = [min, distinct_max, self.has_zero.then_some(0)]
+            .into_iter()
+            .flatten()
+            .filter_map(Cell::int);
         self.distinct_responses
             .iter()
             .copied()
@@ -331,14 +334,15 @@ impl ResponseClassifier {
         answer: &'v Value,
         transcript: &Transcript,
     ) -> Option<&'v str> {
-        let map = answer
-            .as_map()
-            .filter(|_| matches!(self.payload, Payload::Token | Payload::CasValue))?;
-        let flags = map
+        if !matches!(self.payload, Payload::Token | Payload::CasValue) {
+            return None;
+        }
+        answer
+            .as_map()?
             .iter()
-            .filter(|(_, value)| **value == Value::Bool(false));
-        let mut names = flags.filter_map(|(name, _)| name.as_name());
-        names.find(|name| transcript.meaning_of_field(name) == Field::Other)
+            .filter(|(_, value)| **value == Value::Bool(false))
+            .filter_map(|(name, _)| name.as_name())
+            .find(|name| transcript.meaning_of_field(name) == Field::Other)
     }
 
     /// Returns a note about the first unrecognized error in a response. Such an error makes the

@@ -153,7 +153,8 @@ fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -
                 .collect()
         })
         .collect();
-    let (mut values, mut seen) = (Vec::new(), HashSet::default());
+    let mut values = Vec::new();
+    let mut seen = HashSet::default();
     if columns.iter().all(Vec::is_empty) {
         return values;
     }
@@ -189,7 +190,11 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
         };
         // A map with a single entry may be an enum variant, such as `{"Insert": {"key": 1}}`. The
         // fields are then in the inner map.
-        let variant = map.iter().next().filter(|_| map.len() == 1);
+        let variant = if map.len() == 1 {
+            map.iter().next()
+        } else {
+            None
+        };
         let fields = variant
             .and_then(|(_, content)| content.as_map())
             .unwrap_or(map);

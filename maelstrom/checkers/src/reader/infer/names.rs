@@ -170,7 +170,13 @@ fn classify_time(mut words: Vec<String>) -> Option<Field> {
         "" | "wall" | "relative" => Some(Field::Time),
         _ => look_up(&COMMON_NAMES, stem)
             .filter(|field| matches!(field, Field::Start | Field::End | Field::Duration))
-            // A qualifier on its own, such as `req`, does not denote a time.
-            .or_else(|| look_up(&TIME_QUALIFIERS, stem).filter(|_| stem != full_name)),
+            .or_else(|| {
+                // A qualifier on its own, such as `req`, does not denote a time.
+                if stem == full_name {
+                    None
+                } else {
+                    look_up(&TIME_QUALIFIERS, stem)
+                }
+            }),
     })
 }

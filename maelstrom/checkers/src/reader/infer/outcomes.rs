@@ -82,12 +82,12 @@ impl Transcript {
             }
         }
         for (function, summary) in summaries {
-            if let Some(name) = summary
-                .name
-                .filter(|_| summary.has_result_in_value && !summary.has_result_in_answer)
+            if let Some(name) = summary.name
+                && summary.has_result_in_value
+                && !summary.has_result_in_answer
             {
-                let [function, name] =
-                    [function, name].map(|interned_name| self.cells.interned_text(interned_name));
+                let function = self.cells.interned_text(function);
+                let name = self.cells.interned_text(name);
                 self.dialect.infer_status_in_answer(function, name);
             }
         }
@@ -99,9 +99,10 @@ impl Transcript {
     /// Also records two things for the user: command-line options that would specify the same
     /// signals explicitly, and a hint about the first unrecognized value.
     pub(in crate::reader) fn infer_signals(&mut self) -> OutcomeSignals {
-        let (statuses, conditional_function_ids) =
-            (self.collect_status_fields(), self.conditional_functions());
-        let (mut signals, mut cli_options) = (OutcomeSignals::default(), Vec::new());
+        let statuses = self.collect_status_fields();
+        let conditional_function_ids = self.conditional_functions();
+        let mut signals = OutcomeSignals::default();
+        let mut cli_options = Vec::new();
         // In Jepsen's histories, an `ok` operation may carry an error that is only informational.
         let are_errors_relevant = !self.is_jepsen_format();
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
@@ -119,13 +120,12 @@ impl Transcript {
                 if !is_relevant || signals.contains(entry, field) {
                     continue;
                 }
-                let (name, value) = (
-                    self.cells.interned_text(field.name),
-                    self.cells.value(field.value),
-                );
+                let name = self.cells.interned_text(field.name);
+                let value = self.cells.value(field.value);
                 let signal = if field.field == Field::Status {
-                    let status = statuses.get(&field.name);
-                    let status = status.filter(|status| status.functions.contains(&entry.function));
+                    let status = statuses
+                        .get(&field.name)
+                        .filter(|status| status.functions.contains(&entry.function));
                     status.map(|status| {
                         OutcomeSignal::Status(
                             status
@@ -147,12 +147,11 @@ impl Transcript {
         let unknown_error = self.find_unrecognized_value(&signals, |entry_signals| {
             OutcomeSignal::first_unrecognized_error(entry_signals.iter().cloned())
         });
-        self.notes.extend(
-            unknown_error
-                .filter(|_| unknown_word.is_none())
-                .as_ref()
-                .map(error_note),
-        );
+        if unknown_word.is_none()
+            && let Some(error) = &unknown_error
+        {
+            self.notes.push(error_note(error));
+        }
         let unknown_word_hint =
             unknown_word.map(|word| unknown_response_message("", &word, "in a flag or an error"));
         let mut first_hint = self.unknown_response_hint.take().or(unknown_word_hint);
@@ -188,7 +187,8 @@ impl Transcript {
 
     /// Returns the status fields, keyed by their interned names.
     fn collect_status_fields(&self) -> BTreeMap<u32, StatusField> {
-        let (mut statuses, mut nil_statuses) = (BTreeMap::new(), BTreeSet::new());
+        let mut statuses = BTreeMap::new();
+        let mut nil_statuses = BTreeSet::new();
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
             let fields = self.extra_fields(entry);
             for field in fields.filter(|field| field.field == Field::Status) {
@@ -228,7 +228,11 @@ impl Transcript {
     /// function is conditional if its name suggests a lock acquisition or a compare-and-set. It is
     /// also conditional if any of its operations sets the flag to `true`.
     fn conditional_functions(&self) -> BTreeSet<u32> {
-        let (mut seen, mut functions) = (BTreeSet::new(), BTreeSet::new());
+        if !self.has_any_field(&[Field::Condition]) {
+            return BTreeSet::new();
+        }
+        let mut seen = BTreeSet::new();
+        let mut functions = BTreeSet::new();
         let has_conditional_name = |function| {
             let name = normalize_name(self.cells.interned_text(function));
             let name_contains_any = |words: &[&str]| words.iter().any(|word| name.contains(word));
@@ -236,11 +240,7 @@ impl Transcript {
                 || name_contains_any(&["acquire", "lock"])
                     && !name_contains_any(&["unlock", "release"])
         };
-        for entry in self
-            .entries
-            .iter()
-            .filter(|_| self.has_any_field(&[Field::Condition]))
-        {
+        for entry in &self.entries {
             let is_true = self.field_value(entry, Field::Condition) == Cell::TRUE;
             if is_true || seen.insert(entry.function) && has_conditional_name(entry.function) {
                 functions.insert(entry.function);

@@ -48,23 +48,23 @@ impl Transcript {
         for field in copy.extra.iter_mut().filter(|field| field.name == name) {
             field.field = meaning;
         }
-        // If an entry already has a key, combine the old key and the new one into a composite key.
-        for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
-            if let Some(position) = self.field_position(entry, Field::Key) {
-                let parts = [
-                    self.field_value_by_name(entry, name),
-                    self.extra[position].value,
-                ];
-                let key = copy.cells.store_sequence(&parts, true);
-                let fields = copy.extra[entry.extra_start as usize..].iter_mut();
-                for field in fields.take_while(|field| field.entry_start == entry.extra_start) {
-                    if field.field == Field::Key {
-                        field.value = key;
+        if meaning == Field::Key {
+            // If an entry already has a key, combine the old and new keys into a composite key.
+            for entry in &self.entries {
+                if let Some(position) = self.field_position(entry, Field::Key) {
+                    let parts = [
+                        self.field_value_by_name(entry, name),
+                        self.extra[position].value,
+                    ];
+                    let key = copy.cells.store_sequence(&parts, true);
+                    let fields = copy.extra[entry.extra_start as usize..].iter_mut();
+                    for field in fields.take_while(|field| field.entry_start == entry.extra_start) {
+                        if field.field == Field::Key {
+                            field.value = key;
+                        }
                     }
                 }
             }
-        }
-        if meaning == Field::Key {
             copy.dialect.set_key(self.cells.interned_text(name));
         }
         for (entry, original) in copy.entries.iter_mut().zip(&self.entries) {
@@ -148,8 +148,11 @@ impl Transcript {
         {
             return None;
         }
-        let entries = self.entries.iter().filter(|entry| entry.client().is_some());
-        let entries: Vec<&Entry> = entries.collect();
+        let entries: Vec<&Entry> = self
+            .entries
+            .iter()
+            .filter(|entry| entry.client().is_some())
+            .collect();
         let is_same_client = |a: &&Entry, b: &&Entry| a.process == b.process;
         let client_count = (entries.iter().map(|entry| entry.process))
             .collect::<HashSet<Cell>>()

@@ -143,10 +143,15 @@ impl<R: Read> Read for Utf16Decoder<R> {
         // chunk.
         units.pop_if(|unit| !is_last_chunk && (0xd800..0xdc00).contains(unit));
         self.undecoded.drain(..2 * units.len());
-        let text = String::from_utf16(&units)
-            .ok()
-            .filter(|_| !is_last_chunk || self.undecoded.is_empty())
-            .ok_or_else(|| io::Error::other("the file is in UTF-16, but is damaged or cut off"))?;
+        let is_cut_off = is_last_chunk && !self.undecoded.is_empty();
+        let text = match String::from_utf16(&units) {
+            Ok(text) if !is_cut_off => text,
+            _ => {
+                return Err(io::Error::other(
+                    "the file is in UTF-16, but is damaged or cut off",
+                ));
+            }
+        };
         self.decoded = Cursor::new(text.into_bytes());
         self.decoded.read(buffer)
     }

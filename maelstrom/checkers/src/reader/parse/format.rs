@@ -67,8 +67,10 @@ pub(in crate::reader) fn path_to_entries(value: &Value) -> Option<String> {
     if let Some(items) = value.as_seq() {
         return Some(format!("[]{}", path_to_entries(items.first()?)?));
     }
-    let fields = value.as_map()?.iter();
-    let mut fields = fields.filter_map(|(name, value)| Some((name.as_name()?, value)));
+    let mut fields = value
+        .as_map()?
+        .iter()
+        .filter_map(|(name, value)| Some((name.as_name()?, value)));
     let is_function = |name| classify_field_name(name).0 == Field::Function;
     if fields.clone().any(|(name, _)| is_function(name)) {
         return Some(String::new());

@@ -120,7 +120,9 @@ impl Table {
     /// Appends the rows of `other`, and adds `line_offset` to their line numbers.
     fn append(&mut self, other: Table, line_offset: u32) {
         let remapping = self.cells.append(&other.cells);
-        let shapes: Vec<u32> = (other.shapes.iter())
+        let shapes: Vec<u32> = other
+            .shapes
+            .iter()
             .map(|names| {
                 self.intern_shape(&Vec::from_iter(
                     names.iter().map(|name| remapping.remap_text_id(*name)),

@@ -122,11 +122,13 @@ impl<'t> Scanner<'t> {
         let Some(byte) = self.skip_to_next_entry()? else {
             return Ok(false);
         };
-        let (start, notation) = (self.reader.position, self.reader.notation);
+        let start = self.reader.position;
+        let notation = self.reader.notation;
         fields.line = start.line;
         fields.names.clear();
         fields.values.clear();
-        let (mut has_process_or_function, mut edn) = (false, Cell::ABSENT);
+        let mut has_process_or_function = false;
+        let mut edn = Cell::ABSENT;
         if byte != b'{' {
             let value = self.reader.read_value(cells)?;
             let value = cells.value(value);
@@ -225,7 +227,8 @@ impl<'t> Scanner<'t> {
     /// field is weaker evidence. It suffices only if the enclosing field has an unrecognized name
     /// (`is_in_unknown_field`).
     fn is_next_map_an_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
-        let (saved_position, mut cells) = (self.reader.position, Cells::default());
+        let saved_position = self.reader.position;
+        let mut cells = Cells::default();
         let map = self.reader.read_value(&mut cells)?;
         self.reader.position = saved_position;
         let map = cells.value(map);
@@ -241,7 +244,8 @@ impl<'t> Scanner<'t> {
     /// Skips the remaining fields of a wrapper document after a list of entries has ended. If one
     /// of those fields holds another list of entries, stops inside that list.
     fn skip_rest_of_document(&mut self) -> Result<(), ParseError> {
-        let (mut cells, mut name_cache) = (Cells::default(), FieldNameCache::default());
+        let mut cells = Cells::default();
+        let mut name_cache = FieldNameCache::default();
         while self
             .read_field_name(&mut cells, &mut name_cache, 0)?
             .is_some()
@@ -262,7 +266,8 @@ impl<'t> Scanner<'t> {
         name_cache: &mut FieldNameCache,
         field_index: usize,
     ) -> Result<Option<FieldName>, ParseError> {
-        let (rest, line) = (self.reader.rest(), self.reader.position.line);
+        let rest = self.reader.rest();
+        let line = self.reader.position.line;
         if matches!(self.reader.skip_to_token()?, None | Some(b'}')) {
             return Ok(None);
         }
@@ -274,8 +279,8 @@ impl<'t> Scanner<'t> {
             }));
         }
         let field_name = *name_cache.by_cell.entry(value).or_insert_with(|| {
-            let name = cells.value(value).to_prose();
-            let name = name.trim().trim_start_matches(':');
+            let text = cells.value(value).to_prose();
+            let name = text.trim().trim_start_matches(':');
             FieldName {
                 interned: cells.intern_text(name),
                 default_meaning: classify_field_name(name),

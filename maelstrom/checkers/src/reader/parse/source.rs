@@ -65,8 +65,11 @@ impl ChunkBuffer {
     /// Appends another chunk to the buffer. If the buffer already holds more than a chunk (part of
     /// a very long entry), reads enough bytes to double the buffer's size.
     fn read_more(&mut self, source: &mut dyn Read) -> Result<()> {
-        let read_size = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
-        let read_size = read_size.max(CHUNK_BYTES);
+        let read_size = self
+            .bytes
+            .len()
+            .min(MAX_ENTRY_BYTES - self.bytes.len())
+            .max(CHUNK_BYTES);
         self.bytes.reserve_exact(read_size);
         let bytes_read = source.take(read_size as u64).read_to_end(&mut self.bytes)?;
         self.is_at_eof = bytes_read < read_size;
@@ -103,7 +106,8 @@ impl ChunkBuffer {
             is_json: notation == Notation::Json,
             ..Table::default()
         };
-        let (mut names, mut fields) = (FieldNameCache::default(), Fields::default());
+        let mut names = FieldNameCache::default();
+        let mut fields = Fields::default();
         // A `Position` is a pair: the location in the text, and whether the scanner is inside a
         // wrapper around the entries, such as `{"events": [...]}`.
         let mut position = START_POSITION;

@@ -198,8 +198,9 @@ fn long_single_key_history_stays_within_budget() {
 /// Returns a history that starts with one unanswered write for each value in `writes`, all
 /// concurrent. A single process then reads each value in `reads`, in order.
 fn unanswered_writes_then_reads(writes: &[u32], reads: &[u32]) -> History {
-    let invocations = (0..).zip(writes);
-    let invocations = invocations.map(|(process, value)| format!("{process} invoke write {value}"));
+    let invocations = (0..)
+        .zip(writes)
+        .map(|(process, value)| format!("{process} invoke write {value}"));
     let read = |value: &u32| format!("1000 invoke read\n1000 ok read {value}");
     let entries: Vec<String> = invocations.chain(reads.iter().map(read)).collect();
     history(&entries.join("\n"))
@@ -233,8 +234,9 @@ fn unanswered_writes_take_effect_at_most_once() {
 #[test]
 fn value_cannot_reappear_more_often_than_unanswered_cas_calls_set_it() {
     const VALUES: u32 = 20;
-    let pairs = (0..VALUES).flat_map(|from| (0..VALUES).map(move |to| (from, to)));
-    let pairs = pairs.filter(|(from, to)| from != to);
+    let pairs = (0..VALUES)
+        .flat_map(|from| (0..VALUES).map(move |to| (from, to)))
+        .filter(|(from, to)| from != to);
     let cas_invocations = pairs
         .zip(0..)
         .map(|((from, to), process)| format!("{process} invoke cas [{from} {to}]"));

@@ -10,7 +10,7 @@ use crate::check::linearizable::configuration::ReuseLimit;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
 use crate::check::linearizable::problem::{Call, Problem};
 use crate::check::linearizable::register::{self, INITIAL_SYMBOL};
-use crate::check::linearizable::search::{Outcome, search};
+use crate::check::linearizable::search::{SearchVerdict, search};
 use crate::check::linearizable::sweep::sweep;
 use crate::check::linearizable::window;
 use crate::check::linearizable::{check, check_with_budget};
@@ -105,7 +105,8 @@ fn histories() -> impl Iterator<Item = (u64, ClientConfig, History)> {
 
 #[test]
 fn verdict_matches_brute_force() {
-    let (mut valid, mut invalid) = (0, 0);
+    let mut valid = 0;
+    let mut invalid = 0;
     for (seed, _, history) in histories() {
         let calls = calls_of(&history);
         // Brute force is too slow if there are many unanswered calls.
@@ -148,7 +149,8 @@ fn linearization_is_legal_and_respects_real_time() {
     for (seed, _, history) in histories() {
         let calls = calls_of(&history);
         let problem = Problem::new(&calls);
-        let Outcome::Linearizable(Some(steps)) = search(&problem, [INITIAL_SYMBOL], 1_000_000)
+        let SearchVerdict::Linearizable(Some(steps)) =
+            search(&problem, [INITIAL_SYMBOL], 1_000_000)
         else {
             continue;
         };
@@ -189,12 +191,12 @@ fn linearization_is_legal_and_respects_real_time() {
 fn sweep_agrees_with_depth_first_search() {
     for (seed, _, history) in histories() {
         let problem = Problem::new(&calls_of(&history));
-        let search_outcome = match search(&problem, [INITIAL_SYMBOL], 1_000_000) {
-            Outcome::Linearizable(_) => Outcome::Linearizable(None),
+        let search_verdict = match search(&problem, [INITIAL_SYMBOL], 1_000_000) {
+            SearchVerdict::Linearizable(_) => SearchVerdict::Linearizable(None),
             other => other,
         };
-        let sweep_outcome = sweep(&problem, ReuseLimit::Once, 1_000_000);
-        assert_eq!(search_outcome, sweep_outcome, "seed {seed}");
+        let sweep_verdict = sweep(&problem, ReuseLimit::Once, 1_000_000);
+        assert_eq!(search_verdict, sweep_verdict, "seed {seed}");
     }
 }
 
@@ -206,8 +208,8 @@ fn relaxed_sweep_has_no_false_rejections() {
     for (seed, _, history) in histories() {
         let problem = Problem::new(&calls_of(&history));
         let is_rejected = |reuse_limit| {
-            let sweep_outcome = sweep(&problem, reuse_limit, 1_000_000);
-            matches!(sweep_outcome, Outcome::NotLinearizable(_))
+            let sweep_verdict = sweep(&problem, reuse_limit, 1_000_000);
+            matches!(sweep_verdict, SearchVerdict::NotLinearizable(_))
         };
         let reuse_limits = problem
             .values_of_unanswered_writes()
@@ -226,7 +228,8 @@ fn window_is_invalid_from_every_initial_state() {
     for (seed, config, history) in histories() {
         let calls = calls_of(&history);
         let problem = Problem::new(&calls);
-        let Outcome::NotLinearizable(frontier) = search(&problem, [INITIAL_SYMBOL], 1_000_000)
+        let SearchVerdict::NotLinearizable(frontier) =
+            search(&problem, [INITIAL_SYMBOL], 1_000_000)
         else {
             continue;
         };

@@ -25,7 +25,8 @@ use crate::check::linearizable::unique_writes::{UniqueWrites, Violation};
 /// invocation and its return. For half of the seeds, one read is then changed to return a random value.
 fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let (mut state, mut next_value) = (INITIAL_SYMBOL, 1);
+    let mut state = INITIAL_SYMBOL;
+    let mut next_value = 1;
     let mut calls: Vec<Call> = Vec::new();
     let max_delay = rng.random_range(1..6);
     for index in 0..rng.random_range(2..10) {
@@ -73,7 +74,8 @@ fn prefix_before(calls: &[Call], end: usize) -> Vec<Call> {
 /// Asserts that `order`, a list of indexes into `calls`, is a valid linearization. It must follow the register's
 /// semantics, respect real time, and include every answered call.
 fn assert_valid_linearization(calls: &[Call], order: &[usize], seed: u64) {
-    let (mut state, mut latest_invocation) = (INITIAL_SYMBOL, 0);
+    let mut state = INITIAL_SYMBOL;
+    let mut latest_invocation = 0;
     for &call in order {
         let Call {
             op,
@@ -156,7 +158,8 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
 
 #[test]
 fn verdict_and_order_match_brute_force() {
-    let (mut valid, mut invalid) = (0, 0);
+    let mut valid = 0;
+    let mut invalid = 0;
     for seed in seeds(6_000) {
         let (calls, value_count) = generate_calls(seed);
         let unique_writes =
@@ -207,8 +210,10 @@ fn assert_explanation(entries: &str, expected: Expect) {
     let options = linearizable::Options::default();
     let keys = register::by_key(&history, &options);
     let unique_writes = UniqueWrites::new(&keys[0].calls, keys[0].symbols.values.len());
-    let violation = unique_writes.expect("every value is set once").linearize();
-    let violation = violation.expect_err("there is no order");
+    let violation = unique_writes
+        .expect("every value is set once")
+        .linearize()
+        .expect_err("there is no order");
     expected.assert_eq(&explain::explain_unique_writes_violation(&keys[0], violation).text);
 }
 

@@ -335,9 +335,14 @@ impl<'a> Prefix<'a> {
         for &call in calls {
             let mut next = Some(call);
             while let Some(call) = next.filter(|&call| involved_calls.insert(call)) {
-                let is_unanswered = self.return_time(call).is_none();
-                let value = self.op(call).written_value().filter(|_| is_unanswered);
-                next = value.and_then(|value| self.witness(value));
+                let is_answered = self.return_time(call).is_some();
+                if is_answered {
+                    break;
+                }
+                next = self
+                    .op(call)
+                    .written_value()
+                    .and_then(|value| self.witness(value));
             }
         }
         let mut involved_calls: Vec<usize> = involved_calls.into_iter().collect();

@@ -325,8 +325,8 @@ fn acked_message_must_eventually_be_polled() {
 /// errors. A process that performs such an `assign` is a *final reader*: it reads its logs from the
 /// beginning.
 fn errors_with_seeking(text: &str) -> Vec<&'static str> {
-    let entries = super::history(text);
-    let entries = entries.iter().cloned().map(|mut operation| {
+    let history = super::history(text);
+    let entries = history.iter().cloned().map(|mut operation| {
         if operation.f == "assign" {
             operation.extra = vec![("seek-to-beginning?".into(), true.into())];
         }

@@ -61,7 +61,8 @@ fn append(history: &mut History, mut operation: Operation) {
 /// self-consistent: its EDN results and its explanation must agree with its verdict and its errors.
 pub(super) fn analysis(text: &str) -> LogAnalysis {
     let analysis = check(&history(text));
-    let (results, explanation) = (analysis.to_edn(), analysis.explanation());
+    let results = analysis.to_edn();
+    let explanation = analysis.explanation();
     assert_eq!(
         results.get("valid?"),
         Some(&analysis.verdict().to_edn()),

@@ -11,10 +11,12 @@
 //! of each path.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use super::{Configuration, Frame, Search, UsedCalls};
 use crate::check::object::Model;
+use crate::check::object::call_index::UnansweredCall;
 
 /// The search budget counts configurations, and this many steps count as one configuration. A *step*
 /// applies one unanswered call to a state. Most steps produce no new configuration, so they would
@@ -42,6 +44,21 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
             reached: BTreeMap::from([(config.state.clone(), vec![config.used.clone()])]),
         }
     }
+
+    /// Returns whether an earlier path reached `state` using only calls from `used`.
+    fn has_reached(&self, state: &S, used: &UsedCalls) -> bool {
+        self.reached
+            .get(state)
+            .is_some_and(|sets| sets.iter().any(|other| used.includes(other)))
+    }
+
+    /// Records that a path ends at `config`.
+    fn record_reached(&mut self, config: &Configuration<S>) {
+        self.reached
+            .entry(config.state.clone())
+            .or_default()
+            .push(config.used.clone());
+    }
 }
 
 impl<M: Model> Search<'_, M> {
@@ -59,89 +76,120 @@ impl<M: Model> Search<'_, M> {
             .get_or_insert_with(|| Box::new(UnansweredPaths::starting_at(&frame.config)));
         let previous_paths = std::mem::take(&mut paths.current_paths);
         for config in &previous_paths {
-            let candidate_calls = match paths.length {
-                0 => None,
-                _ => self
-                    .calls_with_unusual_result(config.layer, [&config.state, &frame.config.state]),
-            };
-            let candidate_calls = match candidate_calls {
-                Some(calls) => calls,
-                None => config.used.candidates(self.call_index, config.layer),
-            };
-            for unanswered_index in candidate_calls {
-                let Some(used) = config
-                    .used
-                    .with_call(&self.call_index.unanswered[unanswered_index as usize])
-                else {
-                    continue;
-                };
-                let index_in_calls = self.call_index.unanswered[unanswered_index as usize].call;
-                let op = self.calls[index_in_calls].op;
-                // If an answered call with the same operation is pending, it must be placed first.
+            for call in self.candidate_calls(config, &frame.config, paths.length) {
+                let call = &self.call_index.unanswered[call as usize];
                 if self
-                    .pending_calls(config)
-                    .any(|other| (self.are_equal)(self.op(other), op))
+                    .extend_path(config, call, paths, &mut frame.moves, should_continue)
+                    .is_break()
                 {
-                    continue;
-                }
-                for state in self.model.step(&config.state, op) {
-                    self.unanswered_steps += 1;
-                    if self
-                        .unanswered_steps
-                        .is_multiple_of(STEPS_PER_CONFIGURATION)
-                    {
-                        self.visited += 1;
-                        self.is_stopped = !should_continue(self.visited);
-                        if self.is_stopped {
-                            return false;
-                        }
-                    }
-                    // Skip this state if an earlier path reached it using only calls from `used`.
-                    let reached = paths.reached.get(&state);
-                    if reached
-                        .is_some_and(|reached| reached.iter().any(|other| used.includes(other)))
-                    {
-                        continue;
-                    }
-                    if paths.length == self.max_length {
-                        self.hit_length_limit = true;
-                        return false;
-                    }
-                    self.visited += 1;
-                    let mut extended_config = config.clone();
-                    extended_config.used = used.clone();
-                    extended_config.state = Rc::new(state);
-                    paths
-                        .reached
-                        .entry(extended_config.state.clone())
-                        .or_default()
-                        .push(extended_config.used.clone());
-                    extended_config.new_calls.push(index_in_calls);
-                    let (old_layer, old_placed_count) =
-                        (extended_config.layer, extended_config.placed.len());
-                    let config_after_reads = self.place_reads(extended_config);
-                    // If the unanswered call allowed a pending read to be placed, this path ends.
-                    // The main search continues from the resulting configuration.
-                    if (config_after_reads.layer, config_after_reads.placed.len())
-                        != (old_layer, old_placed_count)
-                    {
-                        frame.moves.push(config_after_reads);
-                        continue;
-                    }
-                    for mut successor in self.moves(&config_after_reads) {
-                        if !self.is_dead_end(&successor) {
-                            successor
-                                .new_calls
-                                .splice(..0, config_after_reads.new_calls.iter().copied());
-                            frame.moves.push(successor);
-                        }
-                    }
-                    paths.current_paths.push(config_after_reads);
+                    return false;
                 }
             }
         }
         paths.length += 1;
         !paths.current_paths.is_empty()
+    }
+
+    /// Returns the unanswered calls that are worth appending to the path from `start` to `end`.
+    fn candidate_calls(
+        &mut self,
+        end: &Configuration<M::State>,
+        start: &Configuration<M::State>,
+        path_length: usize,
+    ) -> Vec<u32> {
+        if path_length > 0
+            && let Some(calls) =
+                self.calls_with_unusual_result(end.layer, [&end.state, &start.state])
+        {
+            return calls;
+        }
+        end.used.candidates(self.call_index, end.layer)
+    }
+
+    /// Appends `call` to the path that ends at `config`, once for each new state that the call can
+    /// lead to. Breaks if the budget runs out, or if the path would exceed the length limit.
+    fn extend_path(
+        &mut self,
+        config: &Configuration<M::State>,
+        call: &UnansweredCall,
+        paths: &mut UnansweredPaths<M::State>,
+        moves: &mut Vec<Configuration<M::State>>,
+        should_continue: &mut dyn FnMut(usize) -> bool,
+    ) -> ControlFlow<()> {
+        let Some(used) = config.used.with_call(call) else {
+            return ControlFlow::Continue(());
+        };
+        let op = self.calls[call.call].op;
+        // If an answered call with the same operation is pending, it must be placed first.
+        if self
+            .pending_calls(config)
+            .any(|other| (self.are_equal)(self.op(other), op))
+        {
+            return ControlFlow::Continue(());
+        }
+        for state in self.model.step(&config.state, op) {
+            self.count_step(should_continue)?;
+            if paths.has_reached(&state, &used) {
+                continue;
+            }
+            if paths.length == self.max_length {
+                self.hit_length_limit = true;
+                return ControlFlow::Break(());
+            }
+            self.visited += 1;
+            let mut extended = config.clone();
+            extended.used = used.clone();
+            extended.state = Rc::new(state);
+            extended.new_calls.push(call.call);
+            paths.record_reached(&extended);
+            if let Some(open_path) = self.add_moves_after_path(extended, moves) {
+                paths.current_paths.push(open_path);
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Charges one step to the search budget. Breaks if the budget has run out.
+    fn count_step(&mut self, should_continue: &mut dyn FnMut(usize) -> bool) -> ControlFlow<()> {
+        self.unanswered_steps += 1;
+        if self
+            .unanswered_steps
+            .is_multiple_of(STEPS_PER_CONFIGURATION)
+        {
+            self.visited += 1;
+            self.is_stopped = !should_continue(self.visited);
+            if self.is_stopped {
+                return ControlFlow::Break(());
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Adds to `moves` the configurations that place an answered call right after `path`. Returns
+    /// the path if it can be extended further.
+    fn add_moves_after_path(
+        &self,
+        path: Configuration<M::State>,
+        moves: &mut Vec<Configuration<M::State>>,
+    ) -> Option<Configuration<M::State>> {
+        let old_layer = path.layer;
+        let old_placed_count = path.placed.len();
+        let after_reads = self.place_reads(path);
+        // If the unanswered call allowed a pending read to be placed, this path ends. The main
+        // search continues from the resulting configuration.
+        if after_reads.layer != old_layer || after_reads.placed.len() != old_placed_count {
+            moves.push(after_reads);
+            return None;
+        }
+        for mut successor in self.moves(&after_reads) {
+            if !self.is_dead_end(&successor) {
+                successor
+                    .new_calls
+                    .splice(..0, after_reads.new_calls.iter().copied());
+                moves.push(successor);
+            }
+        }
+        Some(after_reads)
     }
 
     /// Returns the unanswered calls that have an unusual result in either of the two `states`.
@@ -157,7 +205,9 @@ impl<M: Model> Search<'_, M> {
         layer: u32,
         states: [&Rc<M::State>; 2],
     ) -> Option<Vec<u32>> {
-        let (model, call_index, calls) = (self.model, self.call_index, self.calls);
+        let model = self.model;
+        let call_index = self.call_index;
+        let calls = self.calls;
         let count = call_index.available_count(layer);
         let mut unusual_calls = Vec::new();
         for state in states {

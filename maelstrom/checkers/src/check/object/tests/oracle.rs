@@ -211,9 +211,11 @@ fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Deb
             // all other calls are treated as unanswered.
             let relaxed_calls: Vec<_> = (0..calls.len())
                 .map(|call| Call {
-                    returned: calls[call]
-                        .returned
-                        .filter(|_| counterexample.contains(&call)),
+                    returned: if counterexample.contains(&call) {
+                        calls[call].returned
+                    } else {
+                        None
+                    },
                     ..calls[call].clone()
                 })
                 .collect();

@@ -116,7 +116,8 @@ impl Read<'_, '_> {
                 continue;
             };
             anomalies.add(Anomaly::G1a, || {
-                let (op, index) = (writer.operation.to_edn(), writer.operation.index);
+                let op = writer.operation.to_edn();
+                let index = writer.operation.index;
                 let reason = format!("{element} was appended by operation {index}, which failed");
                 let extra_fields = vec![("writer", op), ("element", element.clone())];
                 self.build_example(extra_fields, reason)
@@ -140,7 +141,8 @@ impl Read<'_, '_> {
         // An append is *external* if it is the transaction's last append to the key.
         if !writer.is_failed() && !writer.micro_ops[append.step()].is_external {
             anomalies.add(Anomaly::G1b, || {
-                let (op, index) = (writer.operation.to_edn(), writer.operation.index);
+                let op = writer.operation.to_edn();
+                let index = writer.operation.index;
                 let reason = format!(
                     "operation {index} appended {last}, and appended more to the key: {}",
                     format_transaction(&writer.operation.value),
@@ -279,7 +281,8 @@ fn find_dirty_updates(
         {
             anomalies.add(Anomaly::DirtyUpdate, || {
                 let key = txns.keys[key as usize];
-                let (failed, ok) = (failed.operation, txn.operation);
+                let failed = failed.operation;
+                let ok = txn.operation;
                 let text = format!(
                     "in key {key}, operation {} appended {} and failed: {}\n\
                      operation {} appended {element} after it: {}",

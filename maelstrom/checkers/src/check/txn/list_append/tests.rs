@@ -26,10 +26,8 @@ fn assert_anomalies(txns: &[&str], anomalies: &[&str]) {
 
 #[test]
 fn dirty_writes_are_g0() {
-    let (t1, t2) = (
-        "[[:append x 1] [:append y 1]]",
-        "[[:append x 2] [:append y 2]]",
-    );
+    let t1 = "[[:append x 1] [:append y 1]]";
+    let t2 = "[[:append x 2] [:append y 2]]";
     assert_anomalies(&[t1, t2, "[[:r x [1 2]]]", "[[:r y [2 1]]]"], &["G0"]);
     assert_anomalies(&[t1, t2, "[[:r x [1 2]]]", "[[:r y [1 2]]]"], &[]);
 }
@@ -206,8 +204,10 @@ fn internal_inconsistency_is_detected() {
 fn unread_appends_are_ordered_last() {
     // No read returns the value 2, so the transaction `second` must come after every read of x. But
     // `skewed_reads` reads x and also sees what `second` appended to y. This is read skew.
-    let (first, second) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
-    let (skewed_reads, consistent_reads) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
+    let first = "[[:append x 1]]";
+    let second = "[[:append x 2] [:append y 1]]";
+    let skewed_reads = "[[:r x [1]] [:r y [1]]]";
+    let consistent_reads = "[[:r x [1]] [:r y nil]]";
     assert_anomalies(&[first, second, skewed_reads], &["G-single-item"]);
     assert_anomalies(&[first, second, consistent_reads], &[]);
 }

@@ -105,7 +105,8 @@ impl<'h> ListVersions<'h> {
         txns: &Transactions<'h>,
         mut record_length: impl FnMut(Access, u32),
     ) {
-        let (elements, length) = (self.elements, self.elements.len() as u32);
+        let elements = self.elements;
+        let length = elements.len() as u32;
         self.sorted_indices = (0..length).collect();
         self.sorted_indices
             .sort_by_key(|&position| &elements[position as usize]);
@@ -120,8 +121,10 @@ impl<'h> ListVersions<'h> {
             let element = appends[0].0;
             // If several transactions appended the element, prefer a transaction that did not fail.
             let is_failed = |append: &&(&Value, Access)| txns.all[append.1.node()].is_failed();
-            let writer = appends.iter().find(|append| !is_failed(append));
-            let writer = writer.unwrap_or(&appends[appends.len() - 1]);
+            let writer = appends
+                .iter()
+                .find(|append| !is_failed(append))
+                .unwrap_or(&appends[appends.len() - 1]);
             self.has_failed_appends |= is_failed(&writer);
             let mut non_failed_appends = appends.iter().filter(|append| !is_failed(append));
             if let (Some(first), Some(second)) =
@@ -194,7 +197,8 @@ impl<'h> Versions<'h> {
             }
             for (_, micro_op) in txn.reads() {
                 let read = as_list(micro_op.value).ok_or_else(|| {
-                    let (index, key) = (txn.operation.index, txns.keys[micro_op.key as usize]);
+                    let index = txn.operation.index;
+                    let key = txns.keys[micro_op.key as usize];
                     format!(
                         "operation {index} read key {key} as {}, which is not a list",
                         micro_op.value

@@ -34,7 +34,8 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
             }
         }
     }
-    let (mut read_count, mut unwritten_reads) = (0, Vec::new());
+    let mut read_count = 0;
+    let mut unwritten_reads = Vec::new();
     for (node, txn) in txns.committed() {
         check_internal_consistency(txns, txn, anomalies);
         for (_, micro_op) in txn.reads().filter(|(_, micro_op)| !micro_op.value.is_nil()) {
@@ -78,10 +79,8 @@ fn check_aborted_or_intermediate_read(
         return;
     };
     anomalies.add(anomaly, || {
-        let (index, value) = (
-            writer.operation.index,
-            format_transaction(&writer.operation.value),
-        );
+        let index = writer.operation.index;
+        let value = format_transaction(&writer.operation.value);
         let reason = format!("operation {index} {reason}: {value}");
         let extra_fields = vec![("writer", writer.operation.to_edn())];
         let read = (micro_op, micro_op.value.to_prose());

@@ -28,12 +28,13 @@ pub fn for_each_ordered_version_pair<'h>(
         // external if it is the transaction's last write to the key.
         for (_, micro_op) in external_reads(txn).chain(external_writes(txn)) {
             let (spans, versions) = &mut registers[micro_op.key as usize];
-            match versions.last_mut().filter(|_| spans.last() == Some(&span)) {
-                Some([_, last_version]) => *last_version = micro_op.value,
-                None => {
-                    spans.push(span);
-                    versions.push([micro_op.value; 2]);
-                }
+            if spans.last() == Some(&span)
+                && let Some([_, last_version]) = versions.last_mut()
+            {
+                *last_version = micro_op.value;
+            } else {
+                spans.push(span);
+                versions.push([micro_op.value; 2]);
             }
         }
     }

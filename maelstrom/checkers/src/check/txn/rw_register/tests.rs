@@ -36,7 +36,8 @@ fn read_skew_is_g_single() {
 
 #[test]
 fn read_then_write_establishes_version_order() {
-    let (first, second) = ("[[:w x 1]]", "[[:r x 1] [:w x 2] [:w y 1]]");
+    let first = "[[:w x 1]]";
+    let second = "[[:r x 1] [:w x 2] [:w y 1]]";
     assert_anomalies(&[first, second, "[[:r x 1] [:r y 1]]"], &["G-single-item"]);
     // Without the read of x, the write of 2 may be ordered before or after the write of 1.
     assert_anomalies(&[first, "[[:w x 2] [:w y 1]]", "[[:r x 1] [:r y 1]]"], &[]);
@@ -81,7 +82,8 @@ fn g1a_is_reported_only_if_the_write_definitely_failed() {
 
 #[test]
 fn intermediate_read_is_g1b() {
-    let (write, write_to_y) = ("[[:w x 1] [:w x 2]]", "[[:w y 1]]");
+    let write = "[[:w x 1] [:w x 2]]";
+    let write_to_y = "[[:w y 1]]";
     assert_anomalies(&[write, write_to_y, "[[:r y 1] [:r x 1]]"], &["G1b"]);
     assert_anomalies(&[write, write_to_y, "[[:r y 1] [:r x 2]]"], &[]);
 }

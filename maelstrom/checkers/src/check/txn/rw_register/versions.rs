@@ -175,21 +175,27 @@ fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
         edges.extend(predecessors.map(|version| (versions.intern(version), versions.intern(next))));
     }
     let components = Components::from_edges(versions.values.len(), edges.into_iter());
-    let cycles = components.members.into_iter();
-    let cycles = cycles.filter(|cycle| cycle.len() > 1).map(|cycle| {
-        let cycle = cycle.into_iter().map(|version| versions.values[version]);
-        let mut cycle: Vec<&Value> = cycle.collect();
-        cycle.sort_unstable();
-        cycle
-    });
-    cycles.collect()
+    components
+        .members
+        .into_iter()
+        .filter(|cycle| cycle.len() > 1)
+        .map(|cycle| {
+            let mut cycle: Vec<&Value> = cycle
+                .into_iter()
+                .map(|version| versions.values[version])
+                .collect();
+            cycle.sort_unstable();
+            cycle
+        })
+        .collect()
 }
 
 /// Describes a cycle of versions for the anomaly report.
 fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Example {
     // Follow predecessors until a version repeats. Each edge is `(older, newer, operations)`, where
     // `operations` holds the history indices that prove the order.
-    let (mut edges, mut newer) = (Vec::new(), cycle[0]);
+    let mut edges = Vec::new();
+    let mut newer = cycle[0];
     while edges.iter().all(|(_, visited, _)| *visited != newer) {
         let mut predecessors = register.predecessors[newer].iter();
         let predecessor = predecessors.rfind(|(older, _)| cycle.contains(older));

@@ -48,10 +48,8 @@ pub fn pivots_on_cycles(
     let mut reached = vec![0_u128; node_count];
     for batch in candidates.chunks(u128::BITS as usize) {
         let source_components = batch.iter().map(|&pivot| component_of[pivots[pivot].0]);
-        let (start, end) = (
-            component_of[pivots[batch[0]].1],
-            source_components.max().unwrap_or(0),
-        );
+        let start = component_of[pivots[batch[0]].1];
+        let end = source_components.max().unwrap_or(0);
         reached[start..=end].fill(0);
         for (bit, &pivot) in batch.iter().enumerate() {
             reached[component_of[pivots[pivot].1]] |= 1 << bit;

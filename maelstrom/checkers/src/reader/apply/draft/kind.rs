@@ -13,10 +13,8 @@ impl DraftEntry {
         &mut self,
         transcript: &mut Transcript,
     ) -> Result<Option<Kind>, String> {
-        let (resolved_field, cell) = (
-            self.resolved_field(Field::Kind),
-            self.take_field(Field::Kind),
-        );
+        let resolved_field = self.resolved_field(Field::Kind);
+        let cell = self.take_field(Field::Kind);
         let entry_kind = match transcript.lookup_kind(cell) {
             // In some files, `ok` means merely that the operation returned. A second type field may
             // then say `fail` or `info`. That field must take precedence. `max` selects it, because
@@ -80,10 +78,11 @@ impl Transcript {
         {
             return *kind;
         }
-        let kind = self
-            .dialect
-            .entry_kind(&self.cells.value(cell))
-            .filter(|_| !cell.is_nil_or_absent());
+        let kind = if cell.is_nil_or_absent() {
+            None
+        } else {
+            self.dialect.entry_kind(&self.cells.value(cell))
+        };
         if self.kind_cache.len() < 16 {
             self.kind_cache.push((cell, kind));
         }

@@ -74,10 +74,8 @@ impl DraftEntry {
                 (true, false, false) => (Field::Start, Field::Time),
                 _ => (Field::Start, Field::End),
             };
-        let (mut start, mut end) = (
-            self.take_raw_time(start_field, transcript)?,
-            self.take_raw_time(end_field, transcript)?,
-        );
+        let mut start = self.take_raw_time(start_field, transcript)?;
+        let mut end = self.take_raw_time(end_field, transcript)?;
         // Compute a missing start or end time from the duration.
         if start.is_none() || end.is_none() {
             let name = self.resolved_field(Field::Duration).name;
@@ -101,10 +99,8 @@ impl DraftEntry {
             start.ok_or("an entry for a whole operation needs the time at which it began")?;
         // Some files mark an unfinished operation with a placeholder end time, such as 0 or -1.
         let end = end.filter(|end| !end.is_missing_end_placeholder(start));
-        let (start_time, end_time) = (
-            transcript.time_normalizer.make_timestamp(start),
-            end.map(|end| transcript.time_normalizer.make_timestamp(end)),
-        );
+        let start_time = transcript.time_normalizer.make_timestamp(start);
+        let end_time = end.map(|end| transcript.time_normalizer.make_timestamp(end));
         Ok((start_time, end_time))
     }
 

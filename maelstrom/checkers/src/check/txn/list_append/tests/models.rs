@@ -109,9 +109,11 @@ fn each_model_forbids_the_expected_anomalies() {
         "[[:append x 1] [:append y 1]]",
         "[[:append x 2] [:append y 2]]",
     ];
-    let (read_x, read_y) = ("[[:r x [1 2]]]", "[[:r y [2 1]]]");
+    let read_x = "[[:r x [1 2]]]";
+    let read_y = "[[:r y [2 1]]]";
     let updates = ["[[:r x nil] [:append x 1]]", "[[:r x nil] [:append x 2]]"];
-    let (append_x, append_y) = ("[[:append x 1]]", "[[:append y 1]]");
+    let append_x = "[[:append x 1]]";
+    let append_y = "[[:append y 1]]";
     let fork_reads = ["[[:r x [1]] [:r y nil]]", "[[:r x nil] [:r y [1]]]"];
     let failed = "fail [[:append x 1]]";
     let circular_flow = ["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"];
