@@ -34,7 +34,8 @@ pub(super) fn withhold_if_ambiguous(
         Verdict::Valid | Verdict::Unknown => question.impact == Impact::Any,
     });
     // Some questions only add a remark to the result. The rest are open.
-    let (remark_questions, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
+    let (remark_questions, open_questions): (Vec<_>, Vec<_>) = questions
+        .iter()
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
     let field_name = |question: &Question| transcript.cells.interned_text(question.name);
     let if_clause = |question: &Question| {

@@ -39,8 +39,8 @@ struct Balances<'h> {
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     let mut reads = Vec::new();
-    for read in &attempts {
-        let Some(result) = read.result.as_ref().filter(|_| read.f == "read") else {
+    for read in attempts.iter().filter(|attempt| attempt.f == "read") {
+        let Some(result) = &read.result else {
             continue;
         };
         let Some(balances) = parse_balances(read, result) else {
@@ -63,13 +63,12 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         let (anomaly, summary) = if (read.total - expected_total).abs()
             > read.max_rounding_error + first_read.max_rounding_error
         {
-            let [actual, expected] = [read.total, expected_total].map(format_amount);
+            let actual = format_amount(read.total);
+            let expected = format_amount(expected_total);
             let summary = format!("the balances add up to {actual} instead of {expected}");
             ("wrong-total", summary)
-        } else if let Some(account) = read
-            .overdrawn_account
-            .as_ref()
-            .filter(|_| !settings.overdrafts)
+        } else if !settings.overdrafts
+            && let Some(account) = &read.overdrawn_account
         {
             let summary =
                 format!("account {account} is overdrawn; to allow that, use --overdrafts");
@@ -176,7 +175,8 @@ fn to_billionths(amount: &Value) -> Option<i128> {
 
 /// Formats an amount in billionths as a decimal number.
 fn format_amount(billionths: i128) -> String {
-    let (integer_part, fraction) = (billionths.abs() / SCALE, billionths.abs() % SCALE);
+    let integer_part = billionths.abs() / SCALE;
+    let fraction = billionths.abs() % SCALE;
     let text = format!(
         "{}{integer_part}.{fraction:09}",
         if billionths < 0 { "-" } else { "" }

@@ -95,7 +95,8 @@ impl OperationSplitter<'_> {
 
     /// Returns the response without the key. Many clients repeat the key in the response.
     pub fn response(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
-        let (cells, response) = (&self.transcript.cells, pair.completion.value);
+        let cells = &self.transcript.cells;
+        let response = pair.completion.value;
         match cells.as_seq(response) {
             _ if pair.completion.found_nothing && pair.role == Role::Query => Cell::NIL,
             Some([first, ..])
@@ -124,7 +125,8 @@ impl OperationSplitter<'_> {
         key: Cell,
         meanings: &ResponseMeanings,
     ) -> Call {
-        let (argument, response) = (self.argument(pair), self.response(pair, key));
+        let argument = self.argument(pair);
+        let response = self.response(pair, key);
         let response_outcome = || {
             if self.is_echo(pair, response) {
                 Some(Kind::Ok)
@@ -150,7 +152,11 @@ impl OperationSplitter<'_> {
             (Some(Kind::Ok), Role::Cas) => {
                 let found_empty_register =
                     response.is_nil_or_absent() && meanings.cas_may_return_nil;
-                let outcome = response_outcome().filter(|_| !found_empty_register);
+                let outcome = if found_empty_register {
+                    None
+                } else {
+                    response_outcome()
+                };
                 match outcome.or_else(|| self.cas_outcome(response, argument, meanings.cas_returns))
                 {
                     Some(outcome) => (outcome, argument),

@@ -52,8 +52,9 @@ impl Collection {
         let attempts = object.attempts();
         let result = self.steps(&attempts).map(|steps| {
             let name = format!("the {}", self.name());
-            let result = self.check_patterns(&steps);
-            let result = result.unwrap_or_else(|| check_steps(&self, &steps, &name));
+            let result = self
+                .check_patterns(&steps)
+                .unwrap_or_else(|| check_steps(&self, &steps, &name));
             if result.verdict == Verdict::Valid
                 && attempts.iter().any(|attempt| attempt.f == "drain")
             {
@@ -184,7 +185,8 @@ impl Sequential for Collection {
     fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<CollectionStep<'a>>, CheckResult> {
         let mut steps = Vec::with_capacity(attempts.len());
         for attempt in attempts {
-            let (f, result) = (attempt.f, attempt.result.as_ref());
+            let f = attempt.f;
+            let result = attempt.result.as_ref();
             if f != "drain" {
                 let op = self.operation(f, &attempt.argument, result);
                 steps.extend(op.map(|op| (op, attempt)));

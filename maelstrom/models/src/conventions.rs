@@ -115,7 +115,8 @@ impl Conventions {
         options: &Options<'_>,
         notes: &mut Vec<String>,
     ) -> Conventions {
-        let (cells, functions) = (&transcript.cells, paired_operations.functions);
+        let cells = &transcript.cells;
+        let functions = paired_operations.functions;
         let mut stats = vec![FunctionStats::default(); functions.len()];
         let mut is_jepsen_style = !functions.iter().any(Function::is_removal);
         let is_number_or_nil = |cell: &Cell| cell.is_nil_or_absent() || cell.as_int().is_some();
@@ -186,13 +187,15 @@ impl Conventions {
         }];
         // Omit `--keys none` if it merely restates the default. The explicit option has a side
         // effect: Eddy no longer checks whether an unrecognized field might hold keys.
-        cli_options
-            .retain(|_| self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some());
-        let first = paired_operations.pairs(transcript).next();
-        let label =
-            first.and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
-        if let Some(label) =
-            label.filter(|_| (self.keys, self.key_field) == (Keys::Field, Field::Label))
+        let should_report_keys =
+            self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some();
+        if !should_report_keys {
+            cli_options.clear();
+        }
+        if self.keys == Keys::Field
+            && self.key_field == Field::Label
+            && let Some(first) = paired_operations.pairs(transcript).next()
+            && let Some(label) = transcript.field_name_for(first.invocation, Field::Label)
         {
             cli_options.push(CliOption::inferred(format_option("field", "key", label)));
         }
@@ -243,11 +246,12 @@ fn should_use_labels_as_keys(
     let name = pairs()
         .next()
         .and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
-    let Some(name) =
-        name.filter(|_| !labels().any(Cell::is_nil_or_absent) && !are_all_labels_equal())
-    else {
+    let Some(name) = name else {
         return false;
     };
+    if labels().any(Cell::is_nil_or_absent) || are_all_labels_equal() {
+        return false;
+    }
     let ignore = format_option("field", "ignore", name);
     notes.push(format!(
         "the field {name:?} was read as the key; if there is one object, use {ignore}"
@@ -266,8 +270,10 @@ fn infer_keys_in_values(
                  counts_of: fn(&FunctionStats) -> &ShapeCounts,
                  shapes: &[Shape]|
      -> usize {
-        let stats = functions.iter().zip(stats);
-        let stats = stats.filter(|(function, _)| roles.contains(&function.role));
+        let stats = functions
+            .iter()
+            .zip(stats)
+            .filter(|(function, _)| roles.contains(&function.role));
         let counts = stats
             .flat_map(|(_, stats)| shapes.iter().map(|shape| counts_of(stats)[*shape as usize]));
         counts.sum()
@@ -352,98 +358,154 @@ fn infer_returned_total(
     options: &Options<'_>,
     notes: &mut Vec<String>,
 ) -> Option<ReturnedTotal> {
-    let (functions, pairs) = (
-        paired_operations.functions,
-        paired_operations.pairs(transcript),
-    );
-    if !functions
+    if !paired_operations
+        .functions
         .iter()
         .any(|function| function.role == Role::Increment)
     {
         return None;
     }
-    let as_number = |value: Cell| match transcript.cells.as_seq(value) {
-        Some([_, last]) => transcript.cells.coerce_to_int(*last),
-        _ => transcript.cells.coerce_to_int(value),
-    };
-    // The number of increments with a numeric response.
-    let mut response_count = 0;
-    // A new total is normally at least the counter's initial value plus the amount added. A lower
-    // response therefore suggests that increments return the old total.
-    let (mut has_non_echo_response, mut has_response_too_low_for_new_total) = (false, false);
-    // That reasoning fails if there are subtractions, because a new total can then be lower too.
-    let has_subtractions = pairs.clone().any(|pair| {
-        let function = &functions[pair.function];
-        let is_negative = as_number(pair.invocation.value).is_some_and(i64::is_negative);
-        function.role == Role::Increment && is_negative != (function.name == "subtract")
-    });
-    // Whether the function has a name like `incr` in the file, rather than `add` or `subtract`.
-    // Functions with such names usually return the total.
-    let mut has_incr_like_name = false;
-    let (mut smallest_response, mut largest_response, mut largest_read) = (i64::MAX, 0, 0);
-    let initial = options.initial.as_int().unwrap_or(0);
-    for pair in pairs.filter(|pair| pair.completion.kind == Some(Kind::Ok)) {
-        let (response, function) = (pair.completion.value, &functions[pair.function]);
-        let Some(number) = as_number(response) else {
-            continue;
-        };
-        if function.role == Role::Query {
-            largest_read = largest_read.max(number);
-        }
-        if function.role != Role::Increment || pair.completion.has_single_value {
-            continue;
-        }
-        let argument = as_number(pair.invocation.value);
-        let is_subtraction = function.name == "subtract";
-        let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
-        let recorded_name = transcript.cells.interned_text(pair.invocation.function);
-        response_count += 1;
-        has_non_echo_response |= argument != Some(number)
-            || !transcript
-                .field_value(pair.completion, Field::Answer)
-                .is_absent();
-        has_response_too_low_for_new_total |= delta > 0 && number < initial.saturating_add(delta);
-        has_incr_like_name |= !recorded_name.eq_ignore_ascii_case(function.name);
-        (smallest_response, largest_response) =
-            (smallest_response.min(number), largest_response.max(number));
-    }
-    let returned_total = if has_response_too_low_for_new_total && !has_subtractions {
-        ReturnedTotal::Before
-    } else {
-        ReturnedTotal::After
-    };
+    let evidence = CounterEvidence::collect(transcript, paired_operations, options);
     let returns_total = match options.increments_return_sums {
-        Some(returns_total) => returns_total,
-        // All increments returned the same number, although reads show that the counter changed.
-        // That number is a mere acknowledgment, not a total.
-        None if has_non_echo_response
-            && response_count > 2
-            && smallest_response == largest_response
-            && largest_read > 1
-            && largest_read != largest_response =>
-        {
-            notes.push(format!(
-                "all increments were answered with {smallest_response}, which was read as an acknowledgement; \
-                 if it is the sum, use --increments-return sum"
-            ));
-            false
-        }
-        None if has_non_echo_response => {
-            notes.extend(
-                (smallest_response == largest_response).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
-            );
-            true
-        }
-        // Every response equals its argument, so the responses are probably echoes, as in Jepsen.
-        // Treat them as totals if the function has a name like `incr`, and no read returned more
-        // than the largest response.
-        None => {
-            let returns_total = has_incr_like_name && largest_read <= largest_response;
-            notes.extend(
-                (returns_total && response_count > 1).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
-            );
-            returns_total
-        }
+        Some(declared) => declared,
+        None => evidence.infer_returns_total(notes),
     };
-    (returns_total && response_count > 0).then_some(returned_total)
+    if !returns_total || evidence.response_count == 0 {
+        return None;
+    }
+    // With subtractions, a new total can be low too, so a low response proves nothing.
+    if evidence.has_response_too_low_for_new_total
+        && !has_subtractions(transcript, paired_operations)
+    {
+        Some(ReturnedTotal::Before)
+    } else {
+        Some(ReturnedTotal::After)
+    }
+}
+
+/// What the numeric responses of a counter reveal about its increments.
+struct CounterEvidence {
+    /// The number of increments with a numeric response.
+    response_count: usize,
+    smallest_response: i64,
+    largest_response: i64,
+    largest_read: i64,
+    has_non_echo_response: bool,
+    /// A new total is normally at least the counter's initial value plus the amount added. A lower
+    /// response therefore suggests that increments return the old total.
+    has_response_too_low_for_new_total: bool,
+    /// Whether the function has a name like `incr` in the file, rather than `add` or `subtract`.
+    /// Functions with such names usually return the total.
+    has_incr_like_name: bool,
+}
+
+impl CounterEvidence {
+    fn collect(
+        transcript: &Transcript,
+        paired_operations: &PairedOperations,
+        options: &Options<'_>,
+    ) -> CounterEvidence {
+        let mut evidence = CounterEvidence {
+            response_count: 0,
+            smallest_response: i64::MAX,
+            largest_response: 0,
+            largest_read: 0,
+            has_non_echo_response: false,
+            has_response_too_low_for_new_total: false,
+            has_incr_like_name: false,
+        };
+        let initial = options.initial.as_int().unwrap_or(0);
+        for pair in paired_operations
+            .pairs(transcript)
+            .filter(|pair| pair.completion.kind == Some(Kind::Ok))
+        {
+            let Some(response) = counter_number(pair.completion.value, &transcript.cells) else {
+                continue;
+            };
+            let function = &paired_operations.functions[pair.function];
+            match function.role {
+                Role::Query => evidence.largest_read = evidence.largest_read.max(response),
+                Role::Increment if !pair.completion.has_single_value => {
+                    evidence.record_increment(transcript, &pair, function, response, initial);
+                }
+                _ => {}
+            }
+        }
+        evidence
+    }
+
+    fn record_increment(
+        &mut self,
+        transcript: &Transcript,
+        pair: &OperationPair<'_>,
+        function: &Function,
+        response: i64,
+        initial: i64,
+    ) {
+        self.response_count += 1;
+        self.smallest_response = self.smallest_response.min(response);
+        self.largest_response = self.largest_response.max(response);
+
+        let argument = counter_number(pair.invocation.value, &transcript.cells);
+        let has_answer_field = !transcript
+            .field_value(pair.completion, Field::Answer)
+            .is_absent();
+        self.has_non_echo_response |= argument != Some(response) || has_answer_field;
+
+        let sign = if function.name == "subtract" { -1 } else { 1 };
+        let delta = argument.unwrap_or(1) * sign;
+        self.has_response_too_low_for_new_total |=
+            delta > 0 && response < initial.saturating_add(delta);
+
+        let recorded_name = transcript.cells.interned_text(pair.invocation.function);
+        self.has_incr_like_name |= !recorded_name.eq_ignore_ascii_case(function.name);
+    }
+
+    /// Infers whether increments return a total. Adds a note if the evidence is weak.
+    fn infer_returns_total(&self, notes: &mut Vec<String>) -> bool {
+        if !self.has_non_echo_response {
+            // Every response equals its argument, so the responses are probably echoes, as in
+            // Jepsen. Treat them as totals if the function has a name like `incr`, and no read
+            // returned more than the largest response.
+            let returns_total =
+                self.has_incr_like_name && self.largest_read <= self.largest_response;
+            if returns_total && self.response_count > 1 {
+                notes.push(ASSUMED_TOTALS_NOTE.to_owned());
+            }
+            return returns_total;
+        }
+        if self.smallest_response != self.largest_response {
+            return true;
+        }
+        // All increments returned the same number. If reads show that the counter changed, that
+        // number is a mere acknowledgment, not a total.
+        let response = self.smallest_response;
+        if self.response_count > 2 && self.largest_read > 1 && self.largest_read != response {
+            notes.push(format!(
+                "all increments were answered with {response}, which was read as an \
+                 acknowledgement; if it is the sum, use --increments-return sum"
+            ));
+            return false;
+        }
+        notes.push(ASSUMED_TOTALS_NOTE.to_owned());
+        true
+    }
+}
+
+/// Returns whether any operation tries to decrease the counter.
+fn has_subtractions(transcript: &Transcript, paired_operations: &PairedOperations) -> bool {
+    paired_operations.pairs(transcript).any(|pair| {
+        let function = &paired_operations.functions[pair.function];
+        let argument = counter_number(pair.invocation.value, &transcript.cells);
+        let is_negative = argument.is_some_and(i64::is_negative);
+        function.role == Role::Increment && is_negative != (function.name == "subtract")
+    })
+}
+
+/// Returns the number in a counter's argument or response, which may have the form `[key number]`.
+fn counter_number(value: Cell, cells: &Cells) -> Option<i64> {
+    match cells.as_seq(value) {
+        Some([_, last]) => cells.coerce_to_int(*last),
+        _ => cells.coerce_to_int(value),
+    }
 }

@@ -32,8 +32,11 @@ pub(super) fn check_order(
     steps: &[CollectionStep<'_>],
     name: &str,
 ) -> Box<dyn Analysis + Send> {
-    let reordering_violation =
-        find_reordered_drain(steps).filter(|_| collection == Collection::Queue);
+    let reordering_violation = if collection == Collection::Queue {
+        find_reordered_drain(steps)
+    } else {
+        None
+    };
     let result = reordering_violation.or_else(|| {
         let mut positioned_steps = Vec::new();
         for steps in steps.chunk_by(|a, b| a.1.invocation_index == b.1.invocation_index) {
@@ -73,7 +76,8 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
         };
         for element in drained_elements {
             if element.addition.completion_index < last_enqueued.addition.invocation_index {
-                let (first, second) = (element.value, last_enqueued.value);
+                let first = element.value;
+                let second = last_enqueued.value;
                 let summary = format!("{first} was enqueued before {second}, but drained after it");
                 return Some(violation_with_proof(
                     "reordered",

@@ -77,7 +77,8 @@ impl<'a> Elements<'a> {
                 return Ok(None);
             }
         }
-        let (mut empty_removals, mut indeterminate_removals) = (Vec::new(), Vec::new());
+        let mut empty_removals = Vec::new();
+        let mut indeterminate_removals = Vec::new();
         for (op, removal) in steps {
             match op {
                 CollectionOp::Add(_) => {}
@@ -155,10 +156,8 @@ impl<'a> Elements<'a> {
                 .collect(),
         );
         for &empty_removal in &self.empty_removals {
-            let (start, end) = (
-                empty_removal.invocation_index,
-                empty_removal.completion_index,
-            );
+            let start = empty_removal.invocation_index;
+            let end = empty_removal.completion_index;
             let started_period_count =
                 nonempty_periods.partition_point(|(_, group)| group[0].present_from() < start);
             let Some((period_end, group)) = started_period_count

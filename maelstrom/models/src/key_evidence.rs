@@ -104,7 +104,8 @@ pub(super) fn has_cross_key_read_in_transactions<'t>(
     initial: &Value,
 ) -> Option<bool> {
     let cells = &transcript.cells;
-    let (mut written_values, mut read_values) = (HashSet::default(), Vec::new());
+    let mut written_values = HashSet::default();
+    let mut read_values = Vec::new();
     for (invocation, completion) in operations {
         let field_value = non_list_cell(
             transcript.field_value_by_name(invocation, field_name),

@@ -69,7 +69,8 @@ fn run_checker_threads(
     thread::scope(|scope| {
         let mut workers = Vec::new();
         for _ in 0..thread_count.min(MAX_THREADS).min(objects.len()) {
-            let (sender, next_index) = (sender.clone(), &next_index);
+            let sender = sender.clone();
+            let next_index = &next_index;
             let run_worker = move || {
                 let indices = || Some(next_index.fetch_add(1, Ordering::Relaxed));
                 let indices =

@@ -257,19 +257,19 @@ impl NamedModel {
                 .iter()
                 .filter(|question| question.impact != Impact::Remark)
         };
-        let options = &Options {
-            // `on_key` lets the caller report an invalid history. That is safe if the history would
-            // remain invalid after a "yes" to any question.
-            on_key: options
-                .on_key
-                .filter(|_| open_questions().all(|question| question.implies_invalid)),
-            // `on_search` lets the caller report a valid history. That is safe if the questions
-            // affect only invalid verdicts.
-            on_search: options
-                .on_search
-                .filter(|_| open_questions().all(|question| question.impact == Impact::Invalid)),
-            ..options.clone()
-        };
+        let mut options = options.clone();
+        // `on_key` lets the caller report an invalid history. That is safe if the history would
+        // remain invalid after a "yes" to any question.
+        if !open_questions().all(|question| question.implies_invalid) {
+            options.on_key = None;
+        }
+        // `on_search` lets the caller report a valid history. That is safe if the questions
+        // affect only invalid verdicts.
+        if !open_questions().all(|question| question.impact == Impact::Invalid) {
+            options.on_search = None;
+        }
+        let options = &options;
+
         let analysis = self.check_with_ties(transcript, options);
         ambiguity::withhold_if_ambiguous(analysis, questions, self, transcript, options)
     }
@@ -310,11 +310,9 @@ impl NamedModel {
     /// therefore repeated with the tied operations treated as concurrent. The invalid verdict
     /// stands if the second check confirms it, and becomes unknown otherwise.
     fn check_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
-        let Some(line) = transcript
-            .first_ambiguous_tie
-            .filter(|_| consistency::needs_real_time(options))
-        else {
-            return self.run_checker(transcript, options);
+        let line = match transcript.first_ambiguous_tie {
+            Some(line) if consistency::needs_real_time(options) => line,
+            _ => return self.run_checker(transcript, options),
         };
         // Disable the progress callbacks. A wrong guess about a tie can make a valid key look
         // invalid.
@@ -343,9 +341,11 @@ impl NamedModel {
         // Disable `on_search` in that case, because it lets the caller report a valid history on a
         // timeout.
         let options = &Options {
-            on_search: options
-                .on_search
-                .filter(|_| unknown_response_hint.is_none()),
+            on_search: if unknown_response_hint.is_some() {
+                None
+            } else {
+                options.on_search
+            },
             ..options.clone()
         };
         let analysis = match (&transcript.fatal_problem, &self.checker) {
@@ -406,17 +406,22 @@ impl NamedModel {
             .take()
             .or(objects.unknown_response_hint.clone());
         notes.extend_from_slice(&objects.notes);
-        notes.extend(
-            transcript
-                .lacks_invocations
-                .then(|| NO_REAL_TIME_NOTE.to_owned()),
-        );
+        if transcript.lacks_invocations {
+            notes.push(NO_REAL_TIME_NOTE.to_owned());
+        }
         if objects.len() == 0 && objects.first_keyless_operation.is_none() {
             return Box::new(empty_history_result());
         }
-        let Some(search) = search.filter(|_| consistency::is_weaker_than_linearizability(options))
-        else {
-            return check_each_object(&objects, checker, &Settings::new(options), options.on_key);
+        let search = match search {
+            Some(search) if consistency::is_weaker_than_linearizability(options) => search,
+            _ => {
+                return check_each_object(
+                    &objects,
+                    checker,
+                    &Settings::new(options),
+                    options.on_key,
+                );
+            }
         };
         let weaker_check = WeakerModelCheck {
             model: self,

@@ -30,7 +30,7 @@ use super::operations::{Attempt, Function, Role, find};
 use super::responses::ResponseMeanings;
 use super::{Keys, NamedModel, Options, unknown_operation_result, wrapping};
 use eddy_checkers::check::Analysis;
-use eddy_checkers::edn::{Cell, Value};
+use eddy_checkers::edn::{Cell, Cells, Value};
 use eddy_checkers::history::{History, Kind, Operation, Process};
 use eddy_checkers::reader::{CliOption, Entry, Field, Transcript, format_option};
 
@@ -124,8 +124,8 @@ impl PairedOperations {
             find_function_index(entry, transcript, model)
                 .inspect(|function| function_cache[name] = Some(*function))
         };
-        let (mut operations, mut all_functions_match) =
-            (Vec::with_capacity(counterparts.len() / 2), true);
+        let mut operations = Vec::with_capacity(counterparts.len() / 2);
+        let mut all_functions_match = true;
         for ((invocation, position), completion) in
             transcript.entries.iter().zip(0..).zip(counterparts)
         {
@@ -143,10 +143,8 @@ impl PairedOperations {
             ));
         }
         let cli_options = (0..).zip(function_cache).filter_map(|(name, function)| {
-            let (name, meaning) = (
-                transcript.cells.interned_text(name),
-                model.functions[usize::from(function?)].name,
-            );
+            let name = transcript.cells.interned_text(name);
+            let meaning = model.functions[usize::from(function?)].name;
             (**name != *meaning)
                 .then(|| CliOption::inferred(format_option("operation", meaning, name)))
         });
@@ -182,6 +180,89 @@ pub(super) struct Object<'o> {
     pub calls: &'o [Call],
 }
 
+/// The calls of a file, grouped by key.
+#[derive(Default)]
+struct CallsByKey {
+    /// The key and the calls of each object, in order of appearance.
+    objects: Vec<(Cell, Vec<Call>)>,
+    /// The position in `objects` of each key that is not a list.
+    index_by_cell: HashMap<Cell, usize>,
+    /// The position of each list or composite key. These keys are looked up by value, because equal
+    /// lists may be in different cells.
+    index_by_value: BTreeMap<Value, usize>,
+    /// The position and key of each object that has a composite key. Such a key has two parts: the
+    /// outer part is in a field of its own, and the inner part is in the operation's value.
+    composite_keys: Vec<(usize, Value)>,
+    first_keyless_operation: Option<usize>,
+}
+
+impl CallsByKey {
+    /// Converts each operation to a call, and assigns the call to its object.
+    fn new(
+        transcript: &mut Cow<'_, Transcript>,
+        paired_operations: &PairedOperations,
+        conventions: &Conventions,
+        responses: &ResponseMeanings,
+    ) -> CallsByKey {
+        let splitter = OperationSplitter {
+            transcript,
+            conventions,
+        };
+        let mut grouped = CallsByKey::default();
+        for pair in paired_operations.pairs(transcript) {
+            let Some(key) = splitter.key(&pair) else {
+                grouped
+                    .first_keyless_operation
+                    .get_or_insert(pair.invocation.index as usize);
+                continue;
+            };
+            let index = match conventions.outer_key(&pair, transcript) {
+                Some(outer_key) => {
+                    grouped.index_of_composite_key(outer_key, key, &transcript.cells)
+                }
+                None => grouped.index_of_key(key, &transcript.cells),
+            };
+            let (_, calls) = &mut grouped.objects[index];
+            calls.push(splitter.build_call(&pair, key, responses));
+        }
+        // Composite keys get their cells last, because the loop above borrows the transcript.
+        for (index, composite_key) in &grouped.composite_keys {
+            let (key, _) = &mut grouped.objects[*index];
+            *key = transcript.to_mut().cells.store_value(composite_key);
+        }
+        grouped
+    }
+
+    /// Returns the position of the object with this key. Adds the object if it is new.
+    fn index_of_key(&mut self, key: Cell, cells: &Cells) -> usize {
+        let next_index = self.objects.len();
+        let index = if cells.as_seq(key).is_some() {
+            *self
+                .index_by_value
+                .entry(cells.value(key))
+                .or_insert(next_index)
+        } else {
+            *self.index_by_cell.entry(key).or_insert(next_index)
+        };
+        if index == next_index {
+            self.objects.push((key, Vec::new()));
+        }
+        index
+    }
+
+    /// Like `index_of_key`, but for a key that has two parts.
+    fn index_of_composite_key(&mut self, outer: Cell, inner: Cell, cells: &Cells) -> usize {
+        let key = Value::vector([cells.value(outer), cells.value(inner)]);
+        let next_index = self.objects.len();
+        let index = *self.index_by_value.entry(key.clone()).or_insert(next_index);
+        if index == next_index {
+            self.objects.push((inner, Vec::new()));
+            self.composite_keys.push((index, key));
+        }
+        index
+    }
+}
+
 impl<'t> Objects<'t> {
     /// Groups the operations of a transcript by object.
     pub fn new(
@@ -195,7 +276,8 @@ impl<'t> Objects<'t> {
             Cow::Borrowed(transcript)
         };
         let paired_operations = PairedOperations::new(&transcript, model)?;
-        let (mut notes, mut cli_options) = (Vec::new(), paired_operations.cli_options.clone());
+        let mut notes = Vec::new();
+        let mut cli_options = paired_operations.cli_options.clone();
         let keys = wrapping::unwrap_arguments(
             &mut transcript,
             &paired_operations,
@@ -224,55 +306,12 @@ impl<'t> Objects<'t> {
             options,
             &mut notes,
         );
-        let splitter = OperationSplitter {
-            transcript: &transcript,
-            conventions: &conventions,
-        };
-        let (mut calls, mut first_keyless_operation) = (Vec::new(), None);
-        // An `(index, key)` pair for each object that has a composite key. Such a key has two
-        // parts: the outer part is in a field of its own, and the inner part is in the operation's
-        // value.
-        let mut objects_with_composite_keys = Vec::new();
-        let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
-        for pair in paired_operations.pairs(&transcript) {
-            let Some(key) = splitter.key(&pair) else {
-                first_keyless_operation.get_or_insert(pair.invocation.index as usize);
-                continue;
-            };
-            let next_index = calls.len();
-            if let Some(outer_key) = conventions.outer_key(&pair, &transcript) {
-                let composite_key =
-                    Value::vector([outer_key, key].map(|cell| transcript.cells.value(cell)));
-                let index = *index_by_value
-                    .entry(composite_key.clone())
-                    .or_insert(next_index);
-                if index == next_index {
-                    calls.push((key, Vec::new()));
-                    objects_with_composite_keys.push((index, composite_key));
-                }
-                calls[index]
-                    .1
-                    .push(splitter.build_call(&pair, key, &responses));
-                continue;
-            }
-            let index = match transcript.cells.as_seq(key) {
-                // The key is a list. Look it up by value, because equal lists may be in different
-                // cells.
-                Some(_) => index_by_value
-                    .entry(transcript.cells.value(key))
-                    .or_insert(next_index),
-                None => index_by_cell.entry(key).or_insert(next_index),
-            };
-            if *index == next_index {
-                calls.push((key, Vec::new()));
-            }
-            calls[*index]
-                .1
-                .push(splitter.build_call(&pair, key, &responses));
-        }
-        for (index, key) in objects_with_composite_keys {
-            calls[index].0 = transcript.to_mut().cells.store_value(&key);
-        }
+        let grouped = CallsByKey::new(
+            &mut transcript,
+            &paired_operations,
+            &conventions,
+            &responses,
+        );
         cli_options.extend(responses.cli_options);
         Ok(Objects {
             cli_options,
@@ -280,9 +319,9 @@ impl<'t> Objects<'t> {
             keys: conventions.keys,
             transcript,
             functions: model.functions,
-            calls,
+            calls: grouped.objects,
             notes,
-            first_keyless_operation,
+            first_keyless_operation: grouped.first_keyless_operation,
             has_explicit_not_found: responses.has_explicit_not_found,
         })
     }
@@ -353,7 +392,8 @@ impl Object<'_> {
 
     /// Like `history`, but applies `map_value` to each operation's value.
     pub fn history_with_mapped_values(&self, map_value: impl Fn(Value) -> Value) -> History {
-        let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
+        let transcript = &self.objects.transcript;
+        let functions = self.objects.functions;
         let mut entries = Vec::with_capacity(2 * self.calls.len());
         for call in self.calls {
             let [invocation, completion] = call.positions;

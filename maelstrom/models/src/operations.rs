@@ -103,7 +103,9 @@ impl Attempt {
             Some(_) => format!("to {}", self.completion_index),
             None => "on, with no response".to_owned(),
         };
-        let (process, f, start) = (self.process, self.f, self.invocation_index);
+        let process = self.process;
+        let f = self.f;
+        let start = self.invocation_index;
         format!("process {process}: {f}{value} (from operation {start} {end})")
     }
 }

@@ -307,7 +307,8 @@ impl<'t> UnknownField<'t> {
     /// Returns whether the field looks like a status field. It must hold only a few distinct words,
     /// and at least one of them must be a known word for a failure or a timeout.
     fn holds_outcomes(&self) -> bool {
-        let (cells, mut words) = (&self.transcript.cells, BTreeSet::new());
+        let cells = &self.transcript.cells;
+        let mut words = BTreeSet::new();
         let is_word = |cell: Cell| {
             cell.is_nil_or_absent()
                 || cells.as_name(cell).is_some_and(|word| {
@@ -335,7 +336,8 @@ impl<'t> UnknownField<'t> {
     /// like a sequence number or a clock. At least two increases are required, because a single
     /// increase can happen by chance.
     fn is_sequence_number(&self) -> bool {
-        let (mut latest_by_client, mut increase_count) = (BTreeMap::new(), 0);
+        let mut latest_by_client = BTreeMap::new();
+        let mut increase_count = 0;
         let is_ascending = self.operations().all(|(invocation, _)| {
             let number = self.value_in(invocation).as_int();
             let previous_number = latest_by_client
@@ -425,11 +427,14 @@ impl<'t> UnknownField<'t> {
     /// only one entry, that entry serves as both.
     fn operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         let entries = &self.transcript.entries;
-        let pairs = entries.iter().zip(self.counterparts).enumerate();
-        let pairs = pairs.filter(|(position, (invocation, completion))| {
-            invocation.client().is_some() && **completion as usize >= *position
-        });
-        pairs.map(|(_, (invocation, completion))| (invocation, &entries[*completion as usize]))
+        entries
+            .iter()
+            .zip(self.counterparts)
+            .enumerate()
+            .filter(|(position, (invocation, completion))| {
+                invocation.client().is_some() && **completion as usize >= *position
+            })
+            .map(|(_, (invocation, completion))| (invocation, &entries[*completion as usize]))
     }
 
     /// Returns whether two operations have the same value in the field.

@@ -14,10 +14,10 @@ use super::elements::{Element, violation_with_proof};
 /// In FIFO order, an element must leave the queue before every element that was enqueued after it.
 /// Its deadline is therefore the earliest `absent_from` of those later elements.
 pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
-    let lifetimes = elements
+    let mut lifetimes: Vec<(usize, usize)> = elements
         .iter()
-        .map(|element| (element.addition.invocation_index, element.absent_from()));
-    let mut lifetimes: Vec<(usize, usize)> = lifetimes.collect();
+        .map(|element| (element.addition.invocation_index, element.absent_from()))
+        .collect();
     lifetimes.sort();
     // Compute the suffix minimum: entry `i` gets the earliest removal time in `lifetimes[i..]`.
     for i in (1..lifetimes.len()).rev() {
@@ -56,7 +56,8 @@ pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
         if let Some(last_removed) = last_removed
             && last_removed.present_until() > later.absent_from()
         {
-            let (first, second) = (last_removed.value, later.value);
+            let first = last_removed.value;
+            let second = later.value;
             let (anomaly, summary) = match last_removed.removal {
                 Some(_) => (
                     "reordered",

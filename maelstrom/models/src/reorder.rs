@@ -79,7 +79,8 @@ pub(super) fn check<M: Sequential>(
     let budget = SEARCH_BUDGET + SEARCH_BUDGET_PER_STEP * steps.len();
     // First, search each object separately. These searches find most violations, and their
     // counterexamples have fewer operations than those of a combined search.
-    let (mut remaining_budget, mut undecided_result) = (budget, None);
+    let mut remaining_budget = budget;
+    let mut undecided_result = None;
     for object_steps in steps.chunk_by(|a, b| a.object == b.object) {
         let result = Search::new(model, object_steps, order).run(objects, &mut remaining_budget);
         match result.verdict {
@@ -155,7 +156,8 @@ struct DeadEnd {
 impl<'a, M: Sequential> Search<'a, M> {
     /// Prepares a search. The steps must be in invocation order.
     fn new(model: &'a M, steps: &'a [Step<'a, M::Op>], order: OrderRequirement) -> Self {
-        let (mut successors, mut ready_steps) = (vec![Vec::new(); steps.len()], BTreeSet::new());
+        let mut successors = vec![Vec::new(); steps.len()];
+        let mut ready_steps = BTreeSet::new();
         let mut latest_step_by_session: BTreeMap<_, usize> = BTreeMap::new();
         for (step, Step { attempt, .. }) in steps.iter().enumerate() {
             // With `OrderRequirement::Any`, the session ID includes the invocation's history index,
@@ -239,7 +241,8 @@ impl<'a, M: Sequential> Search<'a, M> {
             .partition(|step| self.model.is_read(&self.steps[*step].op));
         *budget = budget.saturating_sub(self.ready_steps.len());
         for step in reads {
-            let (state, op) = (self.state_of(step), &self.steps[step].op);
+            let state = self.state_of(step);
+            let op = &self.steps[step].op;
             if !self.model.step(&self.states[state], op).is_empty() {
                 return vec![Move { step, state }];
             }
@@ -310,8 +313,10 @@ impl<'a, M: Sequential> Search<'a, M> {
                 let Step {
                     object, attempt, ..
                 } = self.steps[step];
-                let key = objects.get(object).key();
-                let key = key.map_or(String::new(), |key| format!("key {key}, "));
+                let key = objects
+                    .get(object)
+                    .key()
+                    .map_or(String::new(), |key| format!("key {key}, "));
                 let state = self.model.describe(&self.states[state]);
                 format!(
                     "{key}{}, when {}",

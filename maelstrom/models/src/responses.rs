@@ -80,6 +80,41 @@ enum QueryResponse {
     Unknown,
 }
 
+/// Returns whether the user declared what `answer` means as the response to a compare-and-set.
+fn is_declared_for_cas(answer: Cell, transcript: &Transcript) -> bool {
+    let answer = transcript.cells.value(answer);
+    transcript
+        .dialect
+        .declared_answer_kind("cas", &answer)
+        .is_some()
+}
+
+/// Returns the distinct query responses that may not be plain values, each with its function.
+fn query_responses_to_interpret(
+    splitter: &OperationSplitter<'_>,
+    paired_operations: &PairedOperations,
+    written_values: &WrittenValues,
+) -> Vec<(Cell, Function)> {
+    let transcript = splitter.transcript;
+    let mut responses = Vec::new();
+    let mut seen = HashSet::default();
+    for pair in paired_operations.pairs(transcript) {
+        if pair.role != Role::Query || pair.completion.kind != Some(Kind::Ok) {
+            continue;
+        }
+        let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+        if answer.is_nil_or_absent() {
+            continue;
+        }
+        let needs_interpretation =
+            answer.as_int().is_none_or(|n| n <= 0) || transcript.dialect.has_declared_answers();
+        if needs_interpretation && !written_values.values.contains(&answer) && seen.insert(answer) {
+            responses.push((answer, paired_operations.functions[pair.function]));
+        }
+    }
+    responses
+}
+
 impl ResponseMeanings {
     /// Interprets all responses of a file.
     pub fn new(
@@ -89,27 +124,7 @@ impl ResponseMeanings {
         options: &Options<'_>,
         notes: &mut Vec<String>,
     ) -> ResponseMeanings {
-        let classifiers = paired_operations.functions.iter().map(|function| {
-            let payload = match function.role {
-                Role::Lock => Payload::Token,
-                Role::Cas => Payload::CasValue,
-                _ => Payload::Any,
-            };
-            ResponseClassifier::new(function.name, payload)
-        });
-        let mut meanings = ResponseMeanings {
-            classifiers: classifiers.collect(),
-            cas_returns: options.cas_returns,
-            cas_may_return_nil: false,
-            cli_options: Vec::from_iter(
-                options
-                    .cas_returns
-                    .map(|cas_returns| CliOption::not_inferred(cas_returns.option())),
-            ),
-            unknown_response_hint: None,
-            results: HashMap::default(),
-            has_explicit_not_found: transcript.has_explicit_not_found,
-        };
+        let mut meanings = ResponseMeanings::from_options(transcript, paired_operations, options);
         if conventions.is_jepsen_style && !transcript.dialect.has_declared_answers() {
             return meanings;
         }
@@ -121,124 +136,163 @@ impl ResponseMeanings {
             numbers_as_text: options.numbers_as_text,
             ..WrittenValues::new(&splitter, paired_operations, &options.initial)
         };
-        let is_declared_for_cas = |answer| {
-            let answer = transcript.cells.value(answer);
-            transcript
-                .dialect
-                .declared_answer_kind("cas", &answer)
-                .is_some()
-        };
-        // Collect the distinct query responses that need interpretation, each with its function.
-        let (mut query_responses, mut seen) = (Vec::new(), HashSet::default());
-        for pair in paired_operations
-            .pairs(transcript)
-            .filter(|pair| pair.completion.kind == Some(Kind::Ok))
-        {
-            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
-            let classifier = &mut meanings.classifiers[pair.function];
-            let is_number = answer.as_int().is_some();
-            match pair.role {
-                Role::Query if answer.is_nil_or_absent() => {}
-                Role::Query => {
-                    let needs_interpretation = answer.as_int().is_none_or(|n| n <= 0)
-                        || transcript.dialect.has_declared_answers();
-                    if needs_interpretation
-                        && !written_values.values.contains(&answer)
-                        && seen.insert(answer)
-                    {
-                        query_responses.push((answer, paired_operations.functions[pair.function]));
-                    }
-                }
-                _ if splitter.is_echo(&pair, answer) => classifier.record_echo(),
-                Role::Increment if is_number => {}
-                // The user specified what a compare-and-set returns, so a number is data. In
-                // particular, 0 and 1 do not stand for failure and success. Record the number as if
-                // it were an echo, because either response may be the store's way to report
-                // success.
-                Role::Cas
-                    if is_number
-                        && options.cas_returns.is_some()
-                        && !is_declared_for_cas(answer) =>
-                {
-                    classifier.record_echo()
-                }
-                _ if is_number
-                    || answer.is_nil_or_absent()
-                    || !written_values.values.contains(&answer) =>
-                {
-                    classifier.record(answer, transcript)
-                }
-                _ => {}
-            }
-        }
-        if meanings
-            .classifiers
-            .iter()
-            .any(ResponseClassifier::has_success_word)
-        {
-            // At least one function reports success with a word such as `"OK"`. A successful
-            // compare-and-set would presumably return such a word too, so a `nil` response may mean
-            // that the compare-and-set was rejected.
-            let functions = paired_operations
-                .functions
-                .iter()
-                .zip(&mut meanings.classifiers);
-            for (_, classifier) in functions.filter(|(function, _)| function.role == Role::Cas) {
-                classifier.expect_explicit_success();
-            }
-        }
+
+        meanings.record_update_responses(&splitter, paired_operations, &written_values, options);
+        meanings.share_success_convention(paired_operations.functions);
         notes.extend(meanings.unchecked_data_note(&splitter, paired_operations));
         meanings.infer_cas_returns(&splitter, paired_operations, options);
         // `nil` can be data if a compare-and-set returns the register's previous value (`Found`) or
         // its resulting value (`Left`).
-        meanings.cas_may_return_nil = !is_declared_for_cas(Cell::NIL)
+        meanings.cas_may_return_nil = !is_declared_for_cas(Cell::NIL, transcript)
             && matches!(
                 meanings.cas_returns,
                 Some(CasReturns::Found | CasReturns::Left)
             );
-        for (function, classifier) in paired_operations
+        meanings.explain_classifiers(transcript, paired_operations.functions, options, notes);
+
+        let query_responses =
+            query_responses_to_interpret(&splitter, paired_operations, &written_values);
+        meanings.interpret_query_responses(transcript, &query_responses, &written_values, notes);
+        if options.strict {
+            meanings.add_options_for_map_responses(transcript, &query_responses);
+        }
+        meanings
+    }
+
+    /// Returns the meanings that are known before any response has been examined.
+    fn from_options(
+        transcript: &Transcript,
+        paired_operations: &PairedOperations,
+        options: &Options<'_>,
+    ) -> ResponseMeanings {
+        let classifiers = paired_operations
             .functions
             .iter()
-            .zip(&meanings.classifiers)
-        {
-            let nil_may_be_data = function.role == Role::Cas && meanings.cas_may_return_nil;
-            meanings.unknown_response_hint = meanings
-                .unknown_response_hint
-                .take()
-                .or_else(|| classifier.unknown_response_hint(transcript, nil_may_be_data));
-            if options.strict {
-                meanings
-                    .cli_options
-                    .extend(classifier.cli_options(transcript));
-            }
-            notes.extend(
-                classifier
-                    .assumed_success_note()
-                    .filter(|_| !nil_may_be_data),
-            );
-            notes.extend(
-                classifier
-                    .error_note(transcript)
-                    .filter(|note| !notes.contains(note)),
-            );
+            .map(|function| {
+                let payload = match function.role {
+                    Role::Lock => Payload::Token,
+                    Role::Cas => Payload::CasValue,
+                    _ => Payload::Any,
+                };
+                ResponseClassifier::new(function.name, payload)
+            })
+            .collect();
+        let cas_option = options
+            .cas_returns
+            .map(|cas_returns| CliOption::not_inferred(cas_returns.option()));
+        ResponseMeanings {
+            classifiers,
+            cas_returns: options.cas_returns,
+            cas_may_return_nil: false,
+            cli_options: Vec::from_iter(cas_option),
+            unknown_response_hint: None,
+            results: HashMap::default(),
+            has_explicit_not_found: transcript.has_explicit_not_found,
         }
-        meanings.interpret_query_responses(transcript, &query_responses, &written_values, notes);
-        // If a response is a map, it is interpreted field by field, so each field needs its own
-        // command-line option.
-        for (cell, function) in query_responses.iter().filter(|_| options.strict) {
+    }
+
+    /// Passes each response, except those to queries, to the classifier of its function.
+    fn record_update_responses(
+        &mut self,
+        splitter: &OperationSplitter<'_>,
+        paired_operations: &PairedOperations,
+        written_values: &WrittenValues,
+        options: &Options<'_>,
+    ) {
+        let transcript = splitter.transcript;
+        for pair in paired_operations.pairs(transcript) {
+            if pair.role == Role::Query || pair.completion.kind != Some(Kind::Ok) {
+                continue;
+            }
+            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let classifier = &mut self.classifiers[pair.function];
+            if splitter.is_echo(&pair, answer) {
+                classifier.record_echo();
+            } else if answer.as_int().is_some() {
+                match pair.role {
+                    Role::Increment => {}
+                    // The user specified what a compare-and-set returns, so a number is data. In
+                    // particular, 0 and 1 do not stand for failure and success. Record the number
+                    // as if it were an echo, because either response may be the store's way to
+                    // report success.
+                    Role::Cas
+                        if options.cas_returns.is_some()
+                            && !is_declared_for_cas(answer, transcript) =>
+                    {
+                        classifier.record_echo()
+                    }
+                    _ => classifier.record(answer, transcript),
+                }
+            } else if answer.is_nil_or_absent() || !written_values.values.contains(&answer) {
+                classifier.record(answer, transcript);
+            }
+        }
+    }
+
+    /// If any function reports success with a word such as `"OK"`, expects a compare-and-set to
+    /// return such a word too. A `nil` response may then mean that it was rejected.
+    fn share_success_convention(&mut self, functions: &[Function]) {
+        if !self
+            .classifiers
+            .iter()
+            .any(ResponseClassifier::has_success_word)
+        {
+            return;
+        }
+        for (function, classifier) in functions.iter().zip(&mut self.classifiers) {
+            if function.role == Role::Cas {
+                classifier.expect_explicit_success();
+            }
+        }
+    }
+
+    /// Collects the hint, options and notes that tell the user what the classifiers assumed.
+    fn explain_classifiers(
+        &mut self,
+        transcript: &Transcript,
+        functions: &[Function],
+        options: &Options<'_>,
+        notes: &mut Vec<String>,
+    ) {
+        for (function, classifier) in functions.iter().zip(&self.classifiers) {
+            let nil_may_be_data = function.role == Role::Cas && self.cas_may_return_nil;
+            if self.unknown_response_hint.is_none() {
+                self.unknown_response_hint =
+                    classifier.unknown_response_hint(transcript, nil_may_be_data);
+            }
+            if options.strict {
+                self.cli_options.extend(classifier.cli_options(transcript));
+            }
+            if !nil_may_be_data {
+                notes.extend(classifier.assumed_success_note());
+            }
+            if let Some(note) = classifier.error_note(transcript)
+                && !notes.contains(&note)
+            {
+                notes.push(note);
+            }
+        }
+    }
+
+    /// Adds the command-line options for the query responses that are maps. A map is interpreted
+    /// field by field, so each field needs its own option.
+    fn add_options_for_map_responses(
+        &mut self,
+        transcript: &Transcript,
+        query_responses: &[(Cell, Function)],
+    ) {
+        for (cell, function) in query_responses {
             let answer = transcript.cells.value(*cell);
-            if answer.as_map().is_some() && meanings.results.contains_key(cell) {
-                meanings
-                    .cli_options
+            if answer.as_map().is_some() && self.results.contains_key(cell) {
+                self.cli_options
                     .extend(transcript.inferred_options_for_response(function.name, &answer));
-                meanings.cli_options.extend(inferred_field_options(
+                self.cli_options.extend(inferred_field_options(
                     &answer,
                     &[Field::Value, Field::Answer],
                     transcript,
                 ));
             }
         }
-        meanings
     }
 
     /// Returns a note to tell the user that the data returned by updates was not checked. For
@@ -289,8 +343,9 @@ impl ResponseMeanings {
         paired_operations: &PairedOperations,
         options: &Options<'_>,
     ) {
-        let (transcript, mut returned_values, mut inferred_kind) =
-            (splitter.transcript, Vec::new(), None);
+        let transcript = splitter.transcript;
+        let mut returned_values = Vec::new();
+        let mut inferred_kind = None;
         let value = |cell| transcript.cells.value(cell);
         for pair in paired_operations
             .pairs(transcript)
@@ -301,10 +356,8 @@ impl ResponseMeanings {
                 && !splitter.is_echo(&pair, answer)
                 && self.classifiers[pair.function].outcome(answer).is_none();
             if is_data {
-                let (answer, argument) = (
-                    value(answer),
-                    cas_arguments(value(splitter.argument(&pair))),
-                );
+                let answer = value(answer);
+                let argument = cas_arguments(value(splitter.argument(&pair)));
                 match argument.as_seq() {
                     Some([from, _]) if *from == answer => inferred_kind = Some(CasReturns::Found),
                     Some([_, to]) if *to == answer => {
@@ -329,11 +382,12 @@ impl ResponseMeanings {
                 _ => _ = written_values.insert(argument),
             }
         }
-        self.cas_returns = inferred_kind.filter(|_| {
-            returned_values
-                .iter()
-                .all(|returned_value| written_values.contains(returned_value))
-        });
+        if returned_values
+            .iter()
+            .all(|returned_value| written_values.contains(returned_value))
+        {
+            self.cas_returns = inferred_kind;
+        }
         if let Some(inferred_kind) = self.cas_returns {
             self.cli_options
                 .push(CliOption::inferred(inferred_kind.option()));
@@ -465,7 +519,8 @@ impl WrittenValues {
         paired_operations: &PairedOperations,
         initial: &Value,
     ) -> WrittenValues {
-        let (mut written_values, cells) = (WrittenValues::default(), &splitter.transcript.cells);
+        let mut written_values = WrittenValues::default();
+        let cells = &splitter.transcript.cells;
         written_values.values.extend(cells.find(initial));
         for pair in paired_operations.pairs(splitter.transcript) {
             let argument = splitter.argument(&pair);
@@ -513,12 +568,13 @@ impl WrittenValues {
             Value::Map(_) if !self.has_maps => transcript.answer_kind(answer),
             _ => None,
         });
-        let inner = [Field::Value, Field::Answer]
-            .map(|meaning| field_with_meaning(answer, meaning, transcript));
-        match (
-            answer_kind,
-            inner[0].or(inner[1]).filter(|_| !self.has_maps),
-        ) {
+        let inner = if self.has_maps {
+            None
+        } else {
+            field_with_meaning(answer, Field::Value, transcript)
+                .or_else(|| field_with_meaning(answer, Field::Answer, transcript))
+        };
+        match (answer_kind, inner) {
             (Some(AnswerKind::Data), _) => None,
             (Some(AnswerKind::Empty), _) => Some(QueryResponse::NotFound),
             (Some(AnswerKind::Failure | AnswerKind::Indeterminate), _) => {

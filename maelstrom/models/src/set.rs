@@ -280,7 +280,8 @@ fn real_time_violation(lower: &LayeredOperation<'_>, upper: &LayeredOperation<'_
             "a read shows the second of two elements without the first, which had been added before",
         ),
     };
-    let (upper, lower) = (upper.attempt, lower.attempt);
+    let upper = upper.attempt;
+    let lower = lower.attempt;
     let proof = [
         (upper, upper.completion_index),
         (lower, lower.invocation_index),

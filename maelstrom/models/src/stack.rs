@@ -125,13 +125,13 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
             break;
         };
         // An element cannot be the first one pushed if its push began after another push had ended.
-        let candidates = by_push_start[starts[0]..]
+        let mut candidates = by_push_start[starts[0]..]
             .iter()
             .copied()
-            .filter(|&position| is_retained[position]);
-        let mut candidates = candidates.take_while(|&position| {
-            elements[position].addition.invocation_index <= elements[first].present_from()
-        });
+            .filter(|&position| is_retained[position])
+            .take_while(|&position| {
+                elements[position].addition.invocation_index <= elements[first].present_from()
+            });
         let Some(outermost) = candidates.find(|&position| is_outermost(position)) else {
             break;
         };

@@ -65,8 +65,11 @@ pub(super) fn check(
         _ => false,
     };
     let is_canonical = |operation: &Operation| {
-        let steps = operation.value.as_seq().filter(|_| operation.f == "txn");
-        steps.is_some_and(|steps| steps.iter().all(is_canonical_step))
+        operation.f == "txn"
+            && operation
+                .value
+                .as_seq()
+                .is_some_and(|steps| steps.iter().all(is_canonical_step))
             && KeyField::find(operation, transcript).is_none_or(|key| !key.is_declared)
     };
     // Skip the conversion if the history is already canonical, or if `checker` will reject it as
@@ -89,7 +92,9 @@ pub(super) fn check(
                 transcript,
                 &mut |answer| transcript.answer_kind(answer),
             ) else {
-                let (index, f, value) = (completion.index, &completion.f, &completion.value);
+                let index = completion.index;
+                let f = &completion.f;
+                let value = &completion.value;
                 return Box::new(CheckResult::unknown_at(
                     index,
                     format!(
@@ -113,7 +118,8 @@ pub(super) fn check(
 /// of each nonstandard step name and of each status word.
 pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliOption> {
     let history = transcript.to_history_with_responses();
-    let (mut names, mut status_options) = (BTreeSet::new(), Vec::new());
+    let mut names = BTreeSet::new();
+    let mut status_options = Vec::new();
     for operation in history.clients() {
         if operation.kind == Kind::Ok {
             let invocation = history.invocation(operation).unwrap_or(operation);
@@ -167,10 +173,8 @@ fn canonical_transaction(
 ) -> Option<(Kind, Vec<Value>)> {
     let key =
         KeyField::find(invocation, transcript).or_else(|| KeyField::find(completion, transcript));
-    let (invocation_steps, completion_steps) = (
-        extract_steps(invocation, write_name, key),
-        extract_steps(completion, write_name, key),
-    );
+    let invocation_steps = extract_steps(invocation, write_name, key);
+    let completion_steps = extract_steps(completion, write_name, key);
     let Some(invocation_steps) = invocation_steps else {
         // Some clients record the steps only in the completion.
         return match (completion_steps, completion.kind) {
@@ -225,8 +229,10 @@ fn canonical_transaction(
             let is_recognized = completion.value.is_nil()
                 || !has_reads
                 || classify_answer(&completion.value).is_some();
-            let outcome =
-                write_outcome(&completion.value, classify_answer).filter(|_| is_recognized)?;
+            if !is_recognized {
+                return None;
+            }
+            let outcome = write_outcome(&completion.value, classify_answer)?;
             return Some((
                 outcome,
                 invocation_steps
@@ -277,15 +283,15 @@ fn extract_steps(
     let name = step_name(&operation.f, write_name);
     // If the operation is named like a step (such as `read`), an empty list is that step's value.
     // Otherwise an empty list is a transaction without steps.
-    let listed_steps = value
+    let listed_steps: Option<Vec<Value>> = value
         .as_seq()
-        .filter(|steps| !steps.is_empty() || name.is_none());
-    let listed_steps: Option<Vec<Value>> = listed_steps.and_then(|steps| {
-        steps
-            .iter()
-            .map(|step| canonical_step(step, write_name))
-            .collect()
-    });
+        .filter(|steps| !steps.is_empty() || name.is_none())
+        .and_then(|steps| {
+            steps
+                .iter()
+                .map(|step| canonical_step(step, write_name))
+                .collect()
+        });
     if let Some(listed_steps) = listed_steps {
         return Some(match key {
             Some(key) if key.is_declared => listed_steps

@@ -67,7 +67,11 @@ fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<d
     for level in checker.levels.clone() {
         // The callback `on_search` runs before a long search. It lets the caller report the history as valid if that
         // search times out. Disable the callback if the verdict is already unknown.
-        let on_search = options.on_search.filter(|_| unknown_reason.is_none());
+        let on_search = if unknown_reason.is_some() {
+            None
+        } else {
+            options.on_search
+        };
         match checker.decide(level, on_search) {
             Ok(Decision::Holds) => {}
             Ok(Decision::OutOfSteps) => have_all_searches_finished = false,
@@ -117,12 +121,10 @@ impl Checker<'_> {
         // A stronger consistency model can be cheaper to check. If it holds, the requested model holds too. Only
         // registers need this shortcut. For lists, the search is already fast, because each read reveals the order of
         // the writes.
-        let cheaper_stronger_level = level
-            .cheaper_stronger_level()
-            .filter(|_| self.data_type == DataType::Register);
-        if cheaper_stronger_level.is_some_and(|stronger_level| {
-            self.holds_within_budget(stronger_level, initial_step_budget)
-        }) {
+        if self.data_type == DataType::Register
+            && let Some(stronger_level) = level.cheaper_stronger_level()
+            && self.holds_within_budget(stronger_level, initial_step_budget)
+        {
             return Ok(Decision::Holds);
         }
         let mut search = match Search::new(self.history, self.data_type, level, self.initial) {
@@ -144,7 +146,9 @@ impl Checker<'_> {
         if !matches!(decision, Decision::OutOfSteps) {
             return Ok(decision);
         }
-        if let Some(on_search) = on_search.filter(|_| search.has_unique_writes()) {
+        if let Some(on_search) = on_search
+            && search.has_unique_writes()
+        {
             on_search();
         }
         // The argument of `run` is a total budget, so it must include the steps that the search has already taken.

@@ -70,10 +70,11 @@ impl WeakerModelCheck<'_> {
             // The callback `on_key` receives each key's verdict as soon as it is known, so that the caller can report
             // partial results after a timeout. The verdicts computed here cover only eventual consistency. Skip the
             // callback if another consistency model was requested too.
-            let on_key = self
-                .options
-                .on_key
-                .filter(|_| self.options.consistency.len() == 1);
+            let on_key = if self.options.consistency.len() == 1 {
+                self.options.on_key
+            } else {
+                None
+            };
             return Some(check_each_object(
                 self.objects,
                 self.checker,
@@ -105,10 +106,9 @@ impl WeakerModelCheck<'_> {
     /// Checks the consistency model `name` after the linearizability check has returned `invalid` or `unknown`.
     fn check_nonlinearizable_objects(&self, name: &str) -> Box<dyn Analysis> {
         // A `Level` is the transaction checker's representation of a consistency model.
-        let Some(level) =
-            Level::from_name(name).filter(|_| self.objects.first_keyless_operation.is_none())
-        else {
-            return self.undecided_result(name, "this model has no checker for it");
+        let level = match Level::from_name(name) {
+            Some(level) if self.objects.first_keyless_operation.is_none() => level,
+            _ => return self.undecided_result(name, "this model has no checker for it"),
         };
         let mut reason = "it is defined only for registers and transactions".to_owned();
         // Check whether the objects are registers. Only registers have a compare-and-set function.
@@ -120,7 +120,11 @@ impl WeakerModelCheck<'_> {
         {
             let options = Options {
                 consistency: vec![name.to_owned()],
-                on_search: (self.options.on_search).filter(|_| self.options.consistency.len() == 1),
+                on_search: if self.options.consistency.len() == 1 {
+                    self.options.on_search
+                } else {
+                    None
+                },
                 ..self.options.clone()
             };
             match as_transactions(self.objects, &options) {

@@ -72,10 +72,10 @@ pub(super) fn unwrap_arguments(
             format_option("field", "ignore", name)
         ));
     }
-    let positions = paired_operations
+    let positions: Vec<([u32; 2], Role)> = paired_operations
         .pairs(transcript)
-        .map(|pair| (pair.positions, pair.role));
-    let positions: Vec<([u32; 2], Role)> = positions.collect();
+        .map(|pair| (pair.positions, pair.role))
+        .collect();
     let transcript = transcript.to_mut();
     let mut unwrapped_cells: HashMap<Cell, Cell> = HashMap::default();
     for ([invocation, completion], role) in positions {
@@ -196,9 +196,8 @@ fn detect_wrapping(
     };
     let first = maps().next()?;
     if wrapping_and_keys.1 && options.keys == Some(Keys::None) {
-        return found_unneeded_argument
-            .then_some((wrapping_and_keys.0, false))
-            .filter(|_| has_value_field);
+        return (found_unneeded_argument && has_value_field)
+            .then_some((wrapping_and_keys.0, false));
     }
     if !found_unneeded_argument {
         notes.push(format!(

@@ -91,8 +91,11 @@ pub(super) fn resolve_reads(
     let mut own_appends: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
     let mut reads = Vec::new();
     for (node, txn) in txns.all.iter().enumerate() {
-        let must_check_reads = txn.is_ok() && rule != Rule::Uncommitted;
-        for (mop_index, mop) in (0..).zip(&txn.micro_ops).filter(|_| must_check_reads) {
+        if !txn.is_ok() || rule == Rule::Uncommitted {
+            observations.reads.push([]);
+            continue;
+        }
+        for (mop_index, mop) in (0..).zip(&txn.micro_ops) {
             let own_appends = &mut own_appends[mop.key as usize];
             let own_append_count = own_appends
                 .filter(|(txn, _)| *txn == node)
@@ -130,7 +133,8 @@ impl<'h> ListReadResolver<'_, 'h> {
         reader: Node,
         read: &MicroOp<'h>,
     ) -> Result<Cow<'h, [Value]>, PrecheckError> {
-        let (writes, key) = (self.writes, read.key);
+        let writes = self.writes;
+        let key = read.key;
         let Some(elements) = as_list(read.value) else {
             let index = writes.txns.all[reader].operation.index;
             let reason = format!("operation {index} read {}, which is not a list", read.value);
@@ -143,7 +147,8 @@ impl<'h> ListReadResolver<'_, 'h> {
         if !self.may_be_dirty[key as usize] {
             return Ok(elements.into());
         }
-        let (mut committed_elements, mut dirty_elements) = (Vec::new(), BTreeSet::new());
+        let mut committed_elements = Vec::new();
+        let mut dirty_elements = BTreeSet::new();
         for element in elements {
             let append = writes.get(key, element);
             if !append.is_some_and(|append| writes.has_failed(append)) {
@@ -162,8 +167,10 @@ impl<'h> ListReadResolver<'_, 'h> {
         key: Key,
         longest: &mut LongestRead<'_>,
     ) -> Result<Vec<Node>, PrecheckError> {
-        let (writes, reader) = (self.writes, longest.reader);
-        let (mut writers, mut seen) = (Vec::new(), BTreeSet::new());
+        let writes = self.writes;
+        let reader = longest.reader;
+        let mut writers = Vec::new();
+        let mut seen = BTreeSet::new();
         for element in &*longest.elements {
             let Some(append) = writes.get(key, element) else {
                 return Err(writes.unwritten_value_anomaly(reader, key, element));

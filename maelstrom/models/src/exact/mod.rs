@@ -157,7 +157,8 @@ impl<'h> Search<'h> {
 
     fn explain(&self, refutation: Refutation) -> Finding {
         let history_index = |node: Node| self.txns.all[node].operation.index;
-        let (mut nodes, mut reads) = (refutation.nodes, Vec::new());
+        let mut nodes = refutation.nodes;
+        let mut reads = Vec::new();
         for violation in refutation
             .violation_indices
             .iter()
@@ -206,7 +207,8 @@ fn no_order_finding(
         .collect();
     let lines = operations.iter().map(|operation| {
         let micro_ops = format_transaction(&operation.value);
-        let (index, process) = (operation.index, operation.process);
+        let index = operation.index;
+        let process = operation.process;
         format!("operation {index} (process {process}): {micro_ops}")
     });
     let mut text = format!(

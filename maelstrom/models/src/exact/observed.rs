@@ -212,17 +212,15 @@ impl Observations {
             for read in self.reads.get(node) {
                 // A writer must precede its reader. At the read-uncommitted level, this rule
                 // applies only if the reader also writes the key.
-                let reader_writes_key = || self.find_update(node, read.key).is_some();
-                add_predecessor(
-                    read.source
-                        .filter(|_| level.rule != Rule::Uncommitted || reader_writes_key()),
-                );
+                if level.rule != Rule::Uncommitted || self.find_update(node, read.key).is_some() {
+                    add_predecessor(read.source);
+                }
             }
             for update in self.updates(node) {
-                let last_writer = self.versions[update.key as usize].last().copied();
-                add_predecessor(
-                    last_writer.filter(|_| !observed_appends.contains(&(update.key, node as u32))),
-                );
+                if !observed_appends.contains(&(update.key, node as u32)) {
+                    let last_writer = self.versions[update.key as usize].last().copied();
+                    add_predecessor(last_writer);
+                }
             }
         }
         for moment in 0..self.real_time.moment_count() {
@@ -305,7 +303,8 @@ impl Observations {
         let mut last_writes: Vec<Option<(Node, &Value)>> = vec![None; txns.keys.len()];
         let mut reads = Vec::new();
         for (node, txn) in txns.all.iter().enumerate() {
-            for (mop_index, mop) in (0..).zip(&txn.micro_ops).filter(|_| txn.is_ok()) {
+            let mops_to_check = if txn.is_ok() { &txn.micro_ops[..] } else { &[] };
+            for (mop_index, mop) in (0..).zip(mops_to_check) {
                 let last_write = &mut last_writes[mop.key as usize];
                 if !mop.is_read {
                     *last_write = Some((node, mop.value));

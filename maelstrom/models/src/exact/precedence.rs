@@ -326,7 +326,8 @@ impl Precedence {
             nodes: Vec::new(),
             violation_indices: BTreeSet::from_iter(proof.violation_indices),
         };
-        let (mut pending, mut seen) = (proof.edges, BTreeSet::new());
+        let mut pending = proof.edges;
+        let mut seen = BTreeSet::new();
         while let Some(id) = pending.pop() {
             if !seen.insert(id) {
                 continue;

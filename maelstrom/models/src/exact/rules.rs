@@ -138,13 +138,10 @@ impl Prefix {
         for update in updates {
             self.writers[update.key as usize].push(node);
         }
-        for read in observations
-            .reads
-            .get(node)
-            .iter()
-            .filter(|_| !updates.is_empty())
-        {
-            self.readers[read.key as usize].push((node, read.source));
+        if !updates.is_empty() {
+            for read in observations.reads.get(node) {
+                self.readers[read.key as usize].push((node, read.source));
+            }
         }
         // The node numbers of moments start after those of transactions. `is_committed.len()` is
         // the number of transactions.
@@ -165,13 +162,10 @@ impl Prefix {
             for update in updates {
                 self.writers[update.key as usize].pop();
             }
-            for read in observations
-                .reads
-                .get(node)
-                .iter()
-                .filter(|_| !updates.is_empty())
-            {
-                self.readers[read.key as usize].pop();
+            if !updates.is_empty() {
+                for read in observations.reads.get(node) {
+                    self.readers[read.key as usize].pop();
+                }
             }
         }
     }
@@ -252,7 +246,8 @@ impl Prefix {
         rule: Rule,
     ) -> Option<Violation> {
         let Violation { reader, missed, .. } = stale_read;
-        let (reads, updates) = (observations.reads.get(reader), observations.updates(reader));
+        let reads = observations.reads.get(reader);
+        let updates = observations.updates(reader);
         self.steps += reads.len() + updates.len();
         let sources = reads
             .iter()

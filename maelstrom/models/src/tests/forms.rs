@@ -48,7 +48,8 @@ fn cases() -> Vec<Case> {
         let [name, model, option_list, verdict, ref expected_text @ ..] = columns[..] else {
             panic!("a case has a name, a model, options and a verdict, not {line:?}");
         };
-        let (mut options, mut dialect) = (Options::default(), Dialect::default());
+        let mut options = Options::default();
+        let mut dialect = Dialect::default();
         for option in option_list.split_terminator(", ") {
             let (option, value) = option.split_once(' ').unwrap_or((option, ""));
             apply_option(option, value, &mut options, &mut dialect);
@@ -102,7 +103,8 @@ fn printed_options_reproduce_verdict_in_strict_mode() {
         let transcript = Transcript::read_in(&case.dialect, case.history_text.as_bytes()).unwrap();
         // The method `dialect` returns the command-line options that `eddy check` would print.
         let printed_options = case.model.dialect(&transcript, &case.options);
-        let (mut options, mut dialect) = (case.options.clone(), Dialect::default());
+        let mut options = case.options.clone();
+        let mut dialect = Dialect::default();
         options.strict = true;
         for option in &printed_options {
             let (option, value) = option[2..].split_once(' ').unwrap_or((&option[2..], ""));
@@ -257,8 +259,7 @@ fn explanation_includes_conflicting_values() {
             "operation 3 ended with value 11 before operation 5 began and read value 10",
         ),
     ] {
-        let entries = (1..).zip(values);
-        let entries = entries.map(|(position, fields)| {
+        let entries = (1..).zip(values).map(|(position, fields)| {
             format!("{{:process 0 :start {position}1 :end {position}2 {fields}}}")
         });
         let text = entries.collect::<String>();

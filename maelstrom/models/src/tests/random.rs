@@ -82,9 +82,10 @@ fn generate_history(
 /// Returns one `Attempt` for each operation that took effect or may have taken effect. All
 /// operations in the history must act on the same object.
 fn possibly_effective_operations(model: &str, history: &History) -> Vec<Attempt> {
-    let (transcript, options) = (Transcript::from(history), Options::default());
-    let objects = Objects::new(&transcript, find(model).expect(model), &options);
-    let objects = objects.unwrap_or_else(|analysis| panic!("{analysis:?}"));
+    let transcript = Transcript::from(history);
+    let options = Options::default();
+    let objects = Objects::new(&transcript, find(model).expect(model), &options)
+        .unwrap_or_else(|analysis| panic!("{analysis:?}"));
     objects.get(0).attempts()
 }
 
@@ -92,7 +93,8 @@ fn possibly_effective_operations(model: &str, history: &History) -> Vec<Attempt>
 /// `run_case` generates a history and checks it with a fast, specialized checker and with a
 /// reference checker. It returns `(fast verdict, reference verdict, history)`.
 fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
-    let (case_count, mut valid_count) = (case_count_from_env(1000), 0);
+    let case_count = case_count_from_env(1000);
+    let mut valid_count = 0;
     for seed in seeds(case_count) {
         let (fast_verdict, reference_verdict, history) =
             run_case(&mut ChaCha8Rng::seed_from_u64(seed));

@@ -43,11 +43,12 @@ impl Operation {
     /// Returns the polled records that the client received. The client receives none if the
     /// operation did not succeed.
     fn returned_records(&self) -> impl Iterator<Item = Record> {
-        self.polled_records
-            .iter()
-            .flatten()
-            .copied()
-            .filter(|_| self.is_ok())
+        let received = if self.is_ok() {
+            self.polled_records.as_ref()
+        } else {
+            None
+        };
+        received.into_iter().flatten().copied()
     }
 
     /// Returns whether this operation sends `record`. Only the key and the message are compared,
@@ -109,7 +110,8 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
             outcome: Kind::Ok,
         });
     }
-    let (key_count, max_delay) = (rng.random_range(1..=2), rng.random_range(1..12));
+    let key_count = rng.random_range(1..=2);
+    let max_delay = rng.random_range(1..12);
     spans.sort_by_cached_key(|span| span.start + rng.random_range(0..max_delay));
     let (mut stored_records, mut positions) = (Vec::<Record>::new(), [[0; 2]; 4]);
     let mut operations = Vec::new();
@@ -129,7 +131,8 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
             rng.random_range(0..10)
         };
         if action == 0 {
-            let (key_count, rewinds) = (rng.random_range(0..=2), rng.random_bool(0.5));
+            let key_count = rng.random_range(0..=2);
+            let rewinds = rng.random_bool(0.5);
             operation.assignment = Some(Assignment { key_count, rewinds });
             *position = [0; 2];
         }
@@ -250,11 +253,9 @@ impl Logs<'_> {
             .iter()
             .filter(|operation| operation.span.process == process)
         {
-            let assignment = operation
-                .assignment
-                .filter(|_| operation.span.outcome != Kind::Fail);
-            if assignment
-                .is_some_and(|assignment| assignment.rewinds || key >= assignment.key_count)
+            if operation.span.outcome != Kind::Fail
+                && let Some(assignment) = operation.assignment
+                && (assignment.rewinds || key >= assignment.key_count)
             {
                 position = None;
             }
@@ -336,7 +337,8 @@ impl Logs<'_> {
 
 /// Generates a random history, and computes the verdict that the checker must return for it.
 pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
-    let (operations, include_empty_logs) = (generate(rng), rng.random_bool(0.5));
+    let operations = generate(rng);
+    let include_empty_logs = rng.random_bool(0.5);
     let successful_operations = operations.iter().filter(|operation| operation.is_ok());
     let logs = Logs {
         operations: &operations,

@@ -80,7 +80,9 @@ fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     let mut lines = BTreeMap::new();
     for (operation, span) in spans.iter().enumerate() {
         for (time, kind) in [(span.start, Kind::Invoke), (span.end, span.outcome)] {
-            let (process, name, fields) = (span.process, kind.name(), fields(operation, kind));
+            let process = span.process;
+            let name = kind.name();
+            let fields = fields(operation, kind);
             lines.insert(
                 time,
                 format!("{{:process {process} :type :{name} {fields}}}\n"),
@@ -176,7 +178,8 @@ fn oracle(model: &str) -> Oracle {
 /// verdict matches the oracle's verdict.
 fn compare_with_oracle(model: &NamedModel, default_case_count: u64) {
     let case_count = case_count_from_env(default_case_count) as usize;
-    let (generate, combinations) = (oracle(model.name), settings::combinations(model));
+    let generate = oracle(model.name);
+    let combinations = settings::combinations(model);
     let mut verdict_counts: BTreeMap<Verdict, usize> = BTreeMap::new();
     for seed in seeds((combinations.len() + case_count) as u64) {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);

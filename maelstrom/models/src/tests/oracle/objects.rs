@@ -156,8 +156,10 @@ impl ObjectOracle<'_> {
             let step = &mut operations[index];
             let state = &mut states[step.key];
             if step.f == "cas" {
-                let register_value = state.first().copied().filter(|_| rng.random_bool(0.8));
-                step.argument[0] = register_value.unwrap_or(1);
+                step.argument[0] = match state.first() {
+                    Some(&current) if rng.random_bool(0.8) => current,
+                    _ => 1,
+                };
             }
             let outcomes = apply(self.object_type, state, step);
             let (next, result) = match (step.f, outcomes.choose(rng).cloned()) {
@@ -186,7 +188,11 @@ impl ObjectOracle<'_> {
 
     /// Formats the `:value` of an operation's invocation or completion, without the key.
     fn format_value(&self, step: &Step, kind: Kind) -> String {
-        let result = step.result.as_deref().filter(|_| kind == Kind::Ok);
+        let result = if kind == Kind::Ok {
+            step.result.as_deref()
+        } else {
+            None
+        };
         let [value, to] = step.argument;
         let format_number = |number: &i64| {
             if self.options.numbers_as_text {

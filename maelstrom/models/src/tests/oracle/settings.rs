@@ -123,8 +123,10 @@ pub(super) fn sample(model: &NamedModel, rng: &mut ChaCha8Rng) -> Options<'stati
             apply_if_supported(&|options| options.consistency.push(name.to_owned()));
         }
     }
-    for set_option in OPTION_SETTERS.iter().filter(|_| rng.random_bool(0.2)) {
-        apply_if_supported(&|options| set_option(model, options));
+    for set_option in &OPTION_SETTERS {
+        if rng.random_bool(0.2) {
+            apply_if_supported(&|options| set_option(model, options));
+        }
     }
     options
 }

@@ -189,12 +189,13 @@ impl TxnHistory {
                 return false;
             };
             let has_failed = |txn: usize| self.spans[txn].outcome == Kind::Fail;
-            let committed_values = read
+            let committed_values: Vec<usize> = read
                 .value
                 .iter()
                 .zip(&writers)
-                .filter(|(_, writer)| !has_failed(**writer));
-            let committed_values: Vec<usize> = committed_values.map(|(value, _)| *value).collect();
+                .filter(|(_, writer)| !has_failed(**writer))
+                .map(|(value, _)| *value)
+                .collect();
             if writers
                 .iter()
                 .any(|writer| !has_failed(*writer) && position(*writer).is_none())
@@ -281,7 +282,8 @@ impl TxnHistory {
             };
             Relation::from_predicate(order, |a, b| commit_order.contains(a, b) && conflict(a, b))
         };
-        let (wr, ww) = (wr_before_step(usize::MAX), ww_before_step(usize::MAX));
+        let wr = wr_before_step(usize::MAX);
+        let ww = ww_before_step(usize::MAX);
         let rw = Relation::from_predicate(order, |a, b| {
             reads
                 .iter()
@@ -364,7 +366,8 @@ impl TxnHistory {
     /// incomplete, and a read occasionally returns a wrong value.
     fn generate(is_list: bool, rng: &mut ChaCha8Rng) -> TxnHistory {
         let spans = random_spans(rng, 5);
-        let (txn_count, key_count) = (spans.len(), rng.random_range(1..=3));
+        let txn_count = spans.len();
+        let key_count = rng.random_range(1..=3);
         let mut txns = TxnHistory {
             is_list,
             spans,
