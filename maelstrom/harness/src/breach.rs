@@ -15,7 +15,7 @@ impl Results {
     /// Looks for a [`Breach`] among the warnings of the run.
     pub(crate) fn find_breach(&mut self, history: &History, warnings: &[Warning]) {
         let failures = self.workload_failures();
-        let of_kind = |kind| warnings.iter().filter(move |it| it.kind == kind);
+        let of_kind = |kind| warnings.iter().filter(move |warning| warning.kind == kind);
         // Values of the wrong type pass the schema of a set, and the right ones then seem to be lost.
         let impossible_value = failures
             .contains("lost")
@@ -46,8 +46,9 @@ impl Results {
         };
         // A few broken replies explain neither a stall nor the timeouts of many other requests. The recovery check
         // reports a proof if such replies caused its stall.
-        let is_stall = |it: &Warning| {
-            it.kind.recovery_status() >= Some(RecoveryStatus::Stuck) || it.kind.leaves_doubt()
+        let is_stall = |warning: &Warning| {
+            warning.kind.recovery_status() >= Some(RecoveryStatus::Stuck)
+                || warning.kind.leaves_doubt()
         };
         let is_main_problem = kind.proves_bug()
             || 2 * total > unanswered(history).count() as u64 && !warnings.iter().any(is_stall);

@@ -109,9 +109,10 @@ impl RunTrace {
 
     /// Returns the messages of all phases, or `None` if the run had no later phases or their messages are not available.
     pub fn all_messages(&self) -> Option<MessageTable> {
-        let table = self
-            .complete_messages()
-            .filter(|_| !self.recovery.is_empty())?;
+        if self.recovery.is_empty() {
+            return None;
+        }
+        let table = self.complete_messages()?;
         table.clone().continued(&self.recovery.messages[..]).ok()
     }
 
@@ -159,10 +160,12 @@ impl RunTrace {
             self.test_causes(run, results, &|_| None);
         }
         self.explain(run, results);
-        let is_same_cause = results
-            .diagnosis()
-            .is_some_and(|it| it.replay_summary().is_none() && story["headline"] == it.headline());
-        results.explain_further(replay.filter(|_| is_same_cause).map(str::to_owned));
+        let is_same_cause = results.diagnosis().is_some_and(|diagnosis| {
+            diagnosis.replay_summary().is_none() && story["headline"] == diagnosis.headline()
+        });
+        if is_same_cause {
+            results.explain_further(replay.map(str::to_owned));
+        }
         self.explain_with_paths(run, results);
     }
 
@@ -183,7 +186,11 @@ impl RunTrace {
     fn diagnose_all_phases(&self, run: &RunSummary<'_>, results: &mut Results) {
         let history =
             (!self.recovery.is_empty()).then(|| self.recovery.continue_history(run.history));
-        let all_messages = self.all_messages().filter(|_| !self.recovery.is_truncated);
+        let all_messages = if self.recovery.is_truncated {
+            None
+        } else {
+            self.all_messages()
+        };
         let whole = WholeRun {
             history: history.as_ref().unwrap_or(run.history),
             messages: if self.recovery.is_empty() {
@@ -237,7 +244,7 @@ impl RunTrace {
         let has_cause = results
             .diagnosis()
             .is_some_and(|explanation| explanation.cause_name.is_some());
-        if let Some(table) = self.complete_messages().filter(|_| has_cause) {
+        if has_cause && let Some(table) = self.complete_messages() {
             let values = results.workload().values_to_trace();
             for path in paths(run.workload, run.history, table, &values) {
                 results.explain_further(Some(path));
@@ -323,7 +330,8 @@ impl RunWriter<'_> {
         trace: impl FnOnce(&mut Vec<String>) -> RunTrace,
         results: &mut Results,
     ) -> (RunTrace, Vec<String>) {
-        let (directory, history) = (self.directory, self.run.history);
+        let directory = self.directory;
+        let history = self.run.history;
         let mut history_files = vec!["history.txt"];
         history_files.extend((!directory.omits_json_history()).then_some("history.jsonl"));
         thread::scope(|scope| {

@@ -44,13 +44,13 @@ impl Outcome {
         let hang = self
             .failure
             .as_ref()
-            .and_then(|it| it.downcast_ref::<Hang>());
+            .and_then(|failure| failure.downcast_ref::<Hang>());
         let stall = self.recovery_record.stall.as_ref();
         let failing = stall.filter(|stall| stall.symptom == Symptom::FailedRequests);
         let warnings_about = |node: usize| {
             self.warnings
                 .iter()
-                .filter(move |it| it.node.as_ref() == Some(&node_names[node]))
+                .filter(move |warning| warning.node.as_ref() == Some(&node_names[node]))
         };
         let owing = &self.journal.nodes_owing_replies;
         let mut nodes = match hang {
@@ -64,7 +64,7 @@ impl Outcome {
             (
                 owing
                     .iter()
-                    .position(|&it| it == node)
+                    .position(|&owing_node| owing_node == node)
                     .unwrap_or(usize::MAX),
                 !is_suspect,
             )
@@ -76,14 +76,15 @@ impl Outcome {
             || self
                 .warnings
                 .iter()
-                .any(|it| it.kind == WarningKind::UnansweredRequest);
+                .any(|warning| warning.kind == WarningKind::UnansweredRequest);
         let needs_note = hang.is_some()
             || has_failed_requests && dumps.first().is_some_and(|(node, _)| owing.contains(node));
         let dumps = dumps.into_iter().map(|(node, mut dump)| {
-            dump.is_bystander = failing.is_some_and(|it| !it.nodes.contains(&node_names[node]));
+            dump.is_bystander =
+                failing.is_some_and(|stall| !stall.nodes.contains(&node_names[node]));
             dump.is_stuck = self.failure.is_some()
                 || owing.contains(&node)
-                || warnings_about(node).any(|it| WAITING_WARNINGS.contains(&it.kind));
+                || warnings_about(node).any(|warning| WAITING_WARNINGS.contains(&warning.kind));
             dump.exception = host.latest_exception(node);
             (node_names[node].clone(), dump)
         });

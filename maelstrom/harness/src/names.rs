@@ -27,8 +27,9 @@ pub fn similar<'a>(name: &str, known_names: impl IntoIterator<Item = &'a str>) -
 /// Returns the name that is most similar to `name`, even if the similarity is low.
 pub fn nearest<'a>(name: &str, known_names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let similarity = |candidate: &str| strsim::jaro_winkler(name, candidate);
-    let known_names = known_names.into_iter();
-    known_names.max_by(|a, b| similarity(a).total_cmp(&similarity(b)))
+    known_names
+        .into_iter()
+        .max_by(|a, b| similarity(a).total_cmp(&similarity(b)))
 }
 
 /// Returns the error message for an unknown name. The message suggests similar names and lists all known names. For

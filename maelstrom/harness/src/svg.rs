@@ -13,7 +13,8 @@ impl Svg {
     /// Creates a document. `width` and `height` are in pixels. `attributes` are added to the `<svg>` element, and
     /// `style` is the CSS style sheet.
     pub fn new(width: f64, height: f64, attributes: &[(&str, String)], style: &str) -> Svg {
-        let (width, height) = (px(width), px(height));
+        let width = px(width);
+        let height = px(height);
         let mut svg = Svg { out: String::new() };
         write!(
             svg.out,
@@ -78,7 +79,8 @@ impl Svg {
     /// Adds an arrow. The line has the CSS class `class`, and the tip has the class `{class}-tip`.
     pub fn arrow(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
         let length = (to.0 - from.0).hypot(to.1 - from.1).max(1.0);
-        let (direction_x, direction_y) = ((to.0 - from.0) / length, (to.1 - from.1) / length);
+        let direction_x = (to.0 - from.0) / length;
+        let direction_y = (to.1 - from.1) / length;
         let point_behind_tip = |back_offset: f64, side_offset: f64| {
             let (x, y) = (
                 to.0 - direction_x * back_offset - direction_y * side_offset,

@@ -68,7 +68,8 @@ pub fn print_in(color: Color, text: &str) {
     if !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some() {
         return print(text);
     }
-    let (code, text) = (color as u8, escaped(text));
+    let code = color as u8;
+    let text = escaped(text);
     record_write_result(writeln!(io::stdout(), "\u{1b}[1;{code}m{text}\u{1b}[0m"));
 }
 

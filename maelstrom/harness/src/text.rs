@@ -59,7 +59,10 @@ pub(crate) fn shortened_body(text: &str, max_chars: usize) -> String {
     let Some(Ok(Json::Object(fields))) = is_long.then(|| text.parse()) else {
         return shortened(text, max_chars);
     };
-    let mut fields = Vec::from_iter(fields.into_iter().map(|(name, it)| (name, it.to_string())));
+    let mut fields: Vec<_> = fields
+        .into_iter()
+        .map(|(name, value)| (name, value.to_string()))
+        .collect();
     fields.sort_by_key(|(name, _)| name != "type");
     let outline = |value_chars: usize| {
         let parts = fields.iter().map(|(name, value)| {
@@ -85,9 +88,10 @@ pub(crate) fn log_line_kind(line: &str) -> Option<String> {
         && line.contains(char::is_alphanumeric)
         && !is_message_echo(line);
     let mut depth = 0;
-    let letters = line.chars().filter(|&it| {
-        depth += i32::from(matches!(it, '[' | '{')) - i32::from(matches!(it, ']' | '}'));
-        depth == 0 && it.is_alphabetic()
+    let letters = line.chars().filter(|&character| {
+        depth +=
+            i32::from(matches!(character, '[' | '{')) - i32::from(matches!(character, ']' | '}'));
+        depth == 0 && character.is_alphabetic()
     });
     is_statement.then(|| letters.collect())
 }

@@ -135,7 +135,7 @@ impl Consensus {
         let is_leader = state["role"]
             .as_str()
             .is_some_and(|role| LEADER_ROLES.contains(&role));
-        if let Some(term) = term.filter(|_| is_leader) {
+        if is_leader && let Some(term) = term {
             let leaders = self.leaders.entry(term).or_default();
             if leaders.iter().all(|(leader, _)| *leader != node) {
                 leaders.push((node, at));
@@ -187,7 +187,7 @@ impl Consensus {
         });
         let [a, b] = reports
             .each_ref()
-            .map(|it| format!("{} (at {})", nodes[it.node], format_seconds(it.at)));
+            .map(|report| format!("{} (at {})", nodes[report.node], format_seconds(report.at)));
         let warning = Warning {
             kind: WarningKind::TwoLeaders,
             node: None,
@@ -199,14 +199,15 @@ impl Consensus {
 
     /// Returns the first of the differences that call for this kind of warning.
     fn entry_finding(&self, kind: WarningKind, nodes: &[String]) -> Option<Conflict> {
-        let differences = (self.differences.iter()).filter(|(field, _)| {
+        let differences = self.differences.iter().filter(|(field, _)| {
             !self.has_unknown_indices && warning_kind(field.as_deref()) == kind
         });
         let (field, (index, old, new)) = differences
             .clone()
             .map(|(field, differences)| (field, &differences.first))
             .min_by_key(|(_, (.., new))| new.at)?;
-        let indices = BTreeSet::from_iter(differences.flat_map(|(_, it)| &it.indices));
+        let indices =
+            BTreeSet::from_iter(differences.flat_map(|(_, differences)| &differences.indices));
         let reports = [old, new].map(|report| Report {
             at: report.at,
             node: report.node,

@@ -113,7 +113,8 @@ impl<'a> ReadCheck<'a> {
     /// A read of a counter must be within reach of the additions that clients have tried by then. The workload's checker
     /// judges the final reads.
     fn check_counter_reads(&mut self) {
-        let (mut lowest, mut highest) = (0_i128, 0_i128);
+        let mut lowest = 0_i128;
+        let mut highest = 0_i128;
         for (entry, effect) in self.attempted_writes_and_successful_reads() {
             if effect.is_write() {
                 // No range is known after a delta beyond 64 bits, which only a request by hand can have.

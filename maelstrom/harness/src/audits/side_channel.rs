@@ -123,7 +123,10 @@ impl SideChannels {
             past,
             ..
         } = completed;
-        let Some(model) = self.workload.data_model().filter(|_| op.kind == Kind::Ok) else {
+        if op.kind != Kind::Ok {
+            return;
+        }
+        let Some(model) = self.workload.data_model() else {
             return;
         };
         let mut reads = self
@@ -189,7 +192,8 @@ impl SideChannels {
         if !read.is_final() || !self.checked_entries.insert(reader.entry_index()) {
             return None;
         }
-        let (mut correct_sums, mut explainable_sums) = (0..=0, 0..=0);
+        let mut correct_sums = 0..=0;
+        let mut explainable_sums = 0..=0;
         let mut unseen_addition = None;
         for &(addition, delta) in &self.additions {
             let invocation = history.get(addition.operation)?;
@@ -214,16 +218,20 @@ impl SideChannels {
             }
         }
         let sum = i128::from(sum.as_int()?);
-        let write = unseen_addition
-            .filter(|_| correct_sums.contains(&sum) && !explainable_sums.contains(&sum))?;
+        let write = unseen_addition?;
+        if !correct_sums.contains(&sum) || explainable_sums.contains(&sum) {
+            return None;
+        }
         Some((format!("the correct sum {sum}"), write))
     }
 
     /// Returns a warning that describes the first leak, or `None` if nothing leaked.
     fn finding(&self, history: &History, nodes: &[String]) -> Option<Warning> {
         let leak = self.first_leak.as_ref()?;
-        let (read, write) = (history.get(leak.read)?, history.get(leak.write.operation)?);
-        let (reader, writer) = (&nodes[leak.node], &nodes[leak.write.node]);
+        let read = history.get(leak.read)?;
+        let write = history.get(leak.write.operation)?;
+        let reader = &nodes[leak.node];
+        let writer = &nodes[leak.write.node];
         Some(Warning {
             kind: WarningKind::SideChannel,
             node: None,

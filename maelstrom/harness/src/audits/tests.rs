@@ -46,7 +46,8 @@ impl Audits {
         history: &History,
         nodes: usize,
     ) -> Vec<Warning> {
-        let (settings, counts) = (settings(nodes), FaultCounts::default());
+        let settings = settings(nodes);
+        let counts = FaultCounts::default();
         self.violations(&CompletedRun::new(
             workload,
             &settings,
@@ -170,9 +171,13 @@ fn entries_that_differ_more_are_never_reported_less() {
         // The second report comes from the same node or from another.
         for node in [0, 1] {
             for changed_count in 0..=6 {
-                let (first, second) = (state(0, field, 0), state(node, field, changed_count));
+                let first = state(0, field, 0);
+                let second = state(node, field, changed_count);
                 let warnings = state_warnings(&[(0, &first), (node, &second)]);
-                let kinds = Vec::from_iter(warnings.iter().filter_map(|it| it.split(':').next()));
+                let kinds: Vec<_> = warnings
+                    .iter()
+                    .filter_map(|warning| warning.split(':').next())
+                    .collect();
                 let expected = (changed_count > 0).then_some(kind.name());
                 assert_eq!(kinds, expected.as_slice(), "{field}, {changed_count}");
             }
@@ -560,7 +565,8 @@ fn list_that_is_read_from_a_register_is_an_unwritten_value() {
 
 #[test]
 fn set_element_must_not_be_read_before_it_is_added() {
-    let (add, read) = ("0 invoke add 0\n", "1 invoke read nil\n1 ok read [0]\n");
+    let add = "0 invoke add 0\n";
+    let read = "1 invoke read nil\n1 ok read [0]\n";
     assert_eq!(read_warnings(&GSet, &[read, add, read].concat()).len(), 1);
     assert_eq!(read_warnings(&GSet, &[add, read, read].concat()), [""; 0]);
 }
@@ -610,7 +616,8 @@ fn reply_must_return_each_write_unchanged() {
 
 #[test]
 fn written_register_must_exist() {
-    let (begin, end) = ("0 invoke write [1 7]\n", "0 ok write [1 7]\n");
+    let begin = "0 invoke write [1 7]\n";
+    let end = "0 ok write [1 7]\n";
     let missing = ":error [:key-does-not-exist \"\"]";
     for (request, denial) in [
         ("1 invoke read [1 nil]\n", "1 ok read [1 nil]".to_owned()),

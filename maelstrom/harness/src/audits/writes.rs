@@ -98,10 +98,14 @@ impl Audit for UnreadableWrites {
 
 fn unreadable_writes(run: &CompletedRun<'_>, model: DataModel) -> Vec<Warning> {
     let summaries = summarize_reads(run, model);
-    let findings = run.settings.nodes.iter().filter_map(|name| {
-        let summary = summaries.get(name.as_str())?;
-        let (misses, problem) =
-            if !summary.saw_any_write && summary.possible_local_misses.count >= MIN_MISSED_READS {
+    run.settings
+        .nodes
+        .iter()
+        .filter_map(|name| {
+            let summary = summaries.get(name.as_str())?;
+            let (misses, problem) = if !summary.saw_any_write
+                && summary.possible_local_misses.count >= MIN_MISSED_READS
+            {
                 (
                     &summary.possible_local_misses,
                     format!("no read on {name} ever saw a write of another transaction"),
@@ -121,14 +125,14 @@ fn unreadable_writes(run: &CompletedRun<'_>, model: DataModel) -> Vec<Warning> {
             } else {
                 return None;
             };
-        Some(Warning {
-            kind: WarningKind::UnreadableWrites,
-            node: Some(name.clone()),
-            count: misses.count,
-            first: format!("{problem}: {}", misses.first_example),
+            Some(Warning {
+                kind: WarningKind::UnreadableWrites,
+                node: Some(name.clone()),
+                count: misses.count,
+                first: format!("{problem}: {}", misses.first_example),
+            })
         })
-    });
-    findings.collect()
+        .collect()
 }
 
 fn summarize_reads<'a>(run: &CompletedRun<'a>, model: DataModel) -> BTreeMap<&'a str, ReadSummary> {
@@ -219,7 +223,8 @@ fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
         })
         .collect();
     blocking_faults.sort_by_key(|fault| fault.from);
-    let (mut intervals, mut start) = (Vec::new(), Duration::ZERO);
+    let mut intervals = Vec::new();
+    let mut start = Duration::ZERO;
     for fault in blocking_faults {
         if start < fault.from {
             intervals.push(start..fault.from);

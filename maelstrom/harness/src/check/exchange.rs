@@ -101,8 +101,11 @@ impl Exchange {
     /// Returns the options with which `eddy messages` prints the whole exchange, if it has messages.
     pub fn filter(&self) -> Option<String> {
         let [from_ms, to_ms] = self.period_us?.map(|at_us| at_us.div_euclid(1000));
-        let nodes = self.nodes.iter();
-        let mut options = Vec::from_iter(nodes.map(|it| format!("--node {}", shell_quote(it))));
+        let mut options: Vec<String> = self
+            .nodes
+            .iter()
+            .map(|node| format!("--node {}", shell_quote(node)))
+            .collect();
         if from_ms > 0 {
             options.push(format!("--from {}", from_ms as f64 / 1e3));
         }

@@ -26,7 +26,8 @@ pub(super) fn add_node_names(text: &str, settings: &Settings, clients: &ClientNa
 fn add_node_names_to_line(line: &str, settings: &Settings, clients: &ClientNames) -> String {
     let mut mentioned_processes = Vec::new();
     let mut text = String::with_capacity(line.len());
-    let (mut consumed_bytes, mut follows_singular_noun) = (0, false);
+    let mut consumed_bytes = 0;
+    let mut follows_singular_noun = false;
     for part in parts(line) {
         consumed_bytes += part.text().len();
         let Part::Process(process) = part else {
@@ -43,11 +44,14 @@ fn add_node_names_to_line(line: &str, settings: &Settings, clients: &ClientNames
         let number = process.parse().ok();
         let name = number.and_then(|process| clients.get(&process));
         text.push_str(name.map_or(process, String::as_str));
-        let node = number.and_then(|process| settings.node_of(process));
-        let node = node.filter(|node| {
-            let is_already_named = line[consumed_bytes..].starts_with(&format!(" on {node}"));
-            follows_singular_noun && !is_already_named && !mentioned_processes.contains(&process)
-        });
+        let node = number
+            .and_then(|process| settings.node_of(process))
+            .filter(|node| {
+                let is_already_named = line[consumed_bytes..].starts_with(&format!(" on {node}"));
+                follows_singular_noun
+                    && !is_already_named
+                    && !mentioned_processes.contains(&process)
+            });
         if let Some(node) = node {
             text.push_str(" on ");
             text.push_str(node);

@@ -278,14 +278,14 @@ impl Results {
 
     /// Returns the headline of the breach, unless the history is valid.
     fn breach_of_verdict(&self) -> Option<String> {
-        let breach = self.breach().filter(|_| self.verdict() != Verdict::Valid)?;
-        Some(breach.headline.clone())
+        let breach = self.breach()?;
+        (self.verdict() != Verdict::Valid).then(|| breach.headline.clone())
     }
 
     /// Returns the diagnosis, unless it explains a stall after a valid history.
     fn diagnosis_of_verdict(&self) -> Option<&Explanation> {
-        let diagnosis = self.diagnosis.as_ref();
-        diagnosis.filter(|_| self.verdict() != Verdict::Valid)
+        let diagnosis = self.diagnosis.as_ref()?;
+        (self.verdict() != Verdict::Valid).then_some(diagnosis)
     }
 
     /// Returns the exchange behind the run's failure.
@@ -315,8 +315,10 @@ impl Results {
                 Verdict::Unknown
             };
         }
-        let attached = self.attached.iter();
-        let attached = attached.map(|(_, results)| Verdict::of_results(results));
+        let attached = self
+            .attached
+            .iter()
+            .map(|(_, results)| Verdict::of_results(results));
         let checker_verdicts = self.sections().map(|(_, analysis)| analysis.verdict());
         attached.chain(checker_verdicts).max().unwrap_or_default()
     }
@@ -388,8 +390,10 @@ impl Results {
             }
             (key, results)
         });
-        let attached = self.attached.iter();
-        let attached = attached.map(|(key, results)| (key.as_str(), results.clone()));
+        let attached = self
+            .attached
+            .iter()
+            .map(|(key, results)| (key.as_str(), results.clone()));
         let mut entries: Vec<_> = checker_entries.into_iter().chain(attached).collect();
         let rank = |key: &str| KEY_ORDER.split(' ').position(|name| name == key);
         let last_rank = KEY_ORDER.len();
@@ -425,7 +429,11 @@ impl Results {
     /// to report.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
-        let interrupted_at = self.interrupted_at.filter(|_| self.abort_reason.is_none());
+        let interrupted_at = if self.abort_reason.is_some() {
+            None
+        } else {
+            self.interrupted_at
+        };
         let interruption = interrupted_at.map(|at| {
             let at = at.as_secs_f64();
             match self.verdict() {

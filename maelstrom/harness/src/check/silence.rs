@@ -59,11 +59,13 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
         };
         let thread = process.checked_rem(settings.concurrency as u64);
         let node = (thread.unwrap_or(0) as usize).checked_rem(silences.len());
-        let silence = node.map(|node| &mut silences[node]);
-        // Skip operations that by design never succeed, such as `crash`.
-        let Some(silence) = silence.filter(|_| !NEVER_OK.contains(&&*invocation.f)) else {
+        let Some(silence) = node.map(|node| &mut silences[node]) else {
             continue;
         };
+        // Skip operations that by design never succeed, such as `crash`.
+        if NEVER_OK.contains(&&*invocation.f) {
+            continue;
+        }
         let ended_at = completion.map_or(end, |completion| completion.time);
         match completion.filter(|completion| is_answered(completion)) {
             Some(answer) if silence.last_reply_at <= Some(answer.time) => {
@@ -116,8 +118,10 @@ pub(crate) fn is_answered(completion: &Operation) -> bool {
 /// Returns whether an operation ended because its client stopped waiting.
 pub(crate) fn is_timeout(completion: &Operation) -> bool {
     let error = completion.error.as_deref();
-    let exception_type =
-        (completion.exception.as_ref()).and_then(|exception| exception.get("data")?.get("type"));
+    let exception_type = completion
+        .exception
+        .as_ref()
+        .and_then(|exception| exception.get("data")?.get("type"));
     error.and_then(Value::as_keyword) == Some("net-timeout")
         || exception_type.and_then(Value::as_keyword) == Some(TIMEOUT_EXCEPTION_TYPE)
         || is_untyped_timeout(completion)

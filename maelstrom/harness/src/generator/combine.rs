@@ -258,7 +258,8 @@ mod tests {
     fn run(mut generator: impl Generator, end: Duration) -> (Vec<(String, u64)>, bool) {
         let mut threads = Threads::new(1);
         let mut rng = Seed(1).stream("generator");
-        let (mut now, mut operations) = (Duration::ZERO, Vec::new());
+        let mut now = Duration::ZERO;
+        let mut operations = Vec::new();
         while now < end {
             let mut turn = Turn {
                 now,

@@ -50,8 +50,9 @@ impl Generator for EachNode {
         if !operation.is_client() || !matches!(operation.kind, Kind::Fail | Kind::Info) {
             return;
         }
-        let mut requests = self.requests.iter();
-        let node = requests
+        let node = self
+            .requests
+            .iter()
             .position(|(request, _)| request.f == operation.f && request.value == operation.value);
         self.pending_nodes.extend(node);
     }

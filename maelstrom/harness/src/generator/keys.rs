@@ -112,7 +112,8 @@ mod tests {
         let mut rng = Seed(0).stream("keys");
         let mut pool = KeyPool::new(10, 1);
         let mut seen_keys: BTreeSet<u64> = (0..10).collect();
-        let (mut fresh_count, mut starts_with_read_count) = (0, 0);
+        let mut fresh_count = 0;
+        let mut starts_with_read_count = 0;
         for _ in 0..4_000 {
             let access = pool.draw(&mut rng);
             if seen_keys.insert(access.key()) {

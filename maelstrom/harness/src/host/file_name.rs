@@ -21,10 +21,10 @@ pub fn file_names(names: &[String]) -> Vec<String> {
             .entry(name.to_ascii_lowercase())
             .or_default() += 1;
     }
-    let names = names.iter();
-    let names =
-        names.map(|name| file_name(name, counts_ignoring_case[&name.to_ascii_lowercase()] == 1));
-    names.collect()
+    names
+        .iter()
+        .map(|name| file_name(name, counts_ignoring_case[&name.to_ascii_lowercase()] == 1))
+        .collect()
 }
 
 /// Encodes one node name. If `keeps_uppercase` is false, capital letters are percent-encoded too.

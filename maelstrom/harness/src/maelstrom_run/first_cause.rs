@@ -35,7 +35,7 @@ impl MaelstromRun {
         let has_trace = self
             .warnings
             .iter()
-            .any(|it| it.kind == WarningKind::StackTrace);
+            .any(|warning| warning.kind == WarningKind::StackTrace);
         if !has_trace && results.abort_reason().is_none() {
             results.exchange.untimed =
                 logs::newest_kinds_of_line(&self.directory, &results.exchange.nodes);
@@ -68,12 +68,18 @@ impl MaelstromRun {
     /// Describes the nodes that wait for each other or stopped answering, unless a fault excuses that, or the explanation
     /// already says why.
     fn stopped_nodes(&self, results: &Results) -> Option<Breach> {
-        let of_kind = |kind| self.warnings.iter().filter(move |it| it.kind == kind);
+        let of_kind = |kind| {
+            self.warnings
+                .iter()
+                .filter(move |warning| warning.kind == kind)
+        };
         let is_explained = results.breach().is_some()
-            || (results.diagnosis()).is_some_and(|it| it.anomaly == "failed-requests");
-        of_kind(WarningKind::UnansweredRequest)
-            .next()
-            .filter(|_| !is_explained)?;
+            || results
+                .diagnosis()
+                .is_some_and(|diagnosis| diagnosis.anomaly == "failed-requests");
+        if is_explained || of_kind(WarningKind::UnansweredRequest).next().is_none() {
+            return None;
+        }
         let first = of_kind(WarningKind::Deadlock)
             .chain(of_kind(WarningKind::SilentNode))
             .next()?;
@@ -81,7 +87,7 @@ impl MaelstromRun {
         let others = Vec::from_iter(
             of_kind(first.kind)
                 .skip(1)
-                .filter_map(|it| it.node.as_ref()),
+                .filter_map(|warning| warning.node.as_ref()),
         );
         if first.kind == WarningKind::Deadlock {
             breach.headline.insert_str(0, "Possible deadlock: ");

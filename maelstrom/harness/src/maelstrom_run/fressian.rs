@@ -135,7 +135,8 @@ impl<'a> Reader<'a> {
             }
             // This code defines a new struct type. The first struct of that type follows the definition.
             0xef => {
-                let (_tag, field_count) = (self.read_value()?, self.read_size()?);
+                let _tag = self.read_value()?;
+                let field_count = self.read_size()?;
                 self.struct_field_counts.push(field_count);
                 self.read_struct(self.struct_field_counts.len() - 1)?
             }

@@ -72,7 +72,8 @@ impl Links {
         for (file, thread) in journal.threads.iter().enumerate() {
             let calls = calls(thread);
             let node = calls.first().map(|call| &*call.request.message.dest);
-            for (&worker, operations) in node.and_then(|it| workers.get(it)).into_iter().flatten() {
+            let node_workers = node.and_then(|node| workers.get(node));
+            for (&worker, operations) in node_workers.into_iter().flatten() {
                 let candidate = Candidate::new(file, worker);
                 candidates.extend(candidate.compare(&calls, operations, workload, settings));
             }
@@ -85,12 +86,16 @@ impl Links {
     fn from_candidates(mut candidates: Vec<Candidate>) -> Links {
         let mut links = Links::default();
         let mut origins = i128::MIN..=i128::MAX;
-        let exact = Usage::of(candidates.iter().filter(|it| it.is_exact));
-        candidates.retain(|it| it.is_exact || exact.counts(it) == [0, 0]);
+        let exact = Usage::of(candidates.iter().filter(|candidate| candidate.is_exact));
+        candidates.retain(|candidate| candidate.is_exact || exact.counts(candidate) == [0, 0]);
         loop {
             let all = Usage::of(candidates.iter());
-            let sole = Usage::of(candidates.iter().filter(|it| all.counts(it)[0] == 1));
-            let is_certain = |it: &mut Candidate| sole.counts(it) == [1, 1];
+            let sole = Usage::of(
+                candidates
+                    .iter()
+                    .filter(|candidate| all.counts(candidate)[0] == 1),
+            );
+            let is_certain = |candidate: &mut Candidate| sole.counts(candidate) == [1, 1];
             let certain = Vec::from_iter(candidates.extract_if(.., is_certain));
             if certain.is_empty() {
                 return links;
@@ -104,8 +109,9 @@ impl Links {
                     links.origin_ns = Some(*origins.end());
                 }
             }
-            candidates.retain(|it| {
-                taken.counts(it) == [0, 0] && !intersection(&origins, &it.origins).is_empty()
+            candidates.retain(|candidate| {
+                taken.counts(candidate) == [0, 0]
+                    && !intersection(&origins, &candidate.origins).is_empty()
             });
         }
     }
@@ -162,7 +168,8 @@ impl Candidate {
         let mut calls = calls.iter();
         let mut client = workload.client(settings);
         let mut process = operations.first()?.0.process;
-        let (mut client_name, mut is_new_client) = (None, true);
+        let mut client_name = None;
+        let mut is_new_client = true;
         'operations: for &(entry, completion) in operations {
             if entry.process != process && !is_reusable {
                 (process, client, is_new_client) = (entry.process, workload.client(settings), true);
@@ -241,7 +248,9 @@ fn calls(thread: &Thread) -> Vec<Call<'_>> {
     for event in thread.events.iter().filter(is_of_client) {
         let mut body = parse_json(&event.message.body).unwrap_or_default();
         if event.kind == Kind::Send {
-            msg_id = body.as_object_mut().and_then(|it| it.remove("msg_id"));
+            msg_id = body
+                .as_object_mut()
+                .and_then(|fields| fields.remove("msg_id"));
             calls.push(Call {
                 request: event,
                 body,
@@ -301,7 +310,8 @@ mod tests {
             ]);
         }
         entries.sort();
-        let history = read_edn(&String::from_iter(entries.into_iter().map(|it| it.1))).unwrap();
+        let edn: String = entries.into_iter().map(|(_, entry)| entry).collect();
+        let history = read_edn(&edn).unwrap();
         let request = r#"{"type":"generate","msg_id":1}"#;
         let replies =
             ids.map(|id| format!(r#"{{"type":"generate_ok","id":{id},"in_reply_to":1}}"#));

@@ -33,7 +33,8 @@ pub(super) fn message_log(
     };
     let mut numbers = foldhash::HashMap::default();
     for event in timeline {
-        let (message, at_us) = (&event.message, time_us(event));
+        let message = &event.message;
+        let at_us = time_us(event);
         if event.kind == Kind::Recv {
             // An incomplete journal may lack the sending.
             if let Some(number) = numbers.get(&message.id) {
@@ -43,8 +44,10 @@ pub(super) fn message_log(
         }
         let number = numbers.len();
         numbers.insert(message.id, number);
-        let [src, dest] = [&message.src, &message.dest].map(|name| json!(name));
-        let (operation, body) = (json!(links.operations.get(&message.id)), &message.body);
+        let src = json!(message.src);
+        let dest = json!(message.dest);
+        let operation = json!(links.operations.get(&message.id));
+        let body = &message.body;
         let writer = if event.actor == message.src {
             String::new()
         } else {
@@ -74,8 +77,9 @@ fn drop_time(
     last_receipt_us: i64,
     partitions: &[FaultInterval],
 ) -> Option<i64> {
-    let (src, dest) = (&*sending.message.src, &*sending.message.dest);
-    let first = partitions.partition_point(|it| (it.to.as_micros() as i64) < sent_us);
+    let src = &*sending.message.src;
+    let dest = &*sending.message.dest;
+    let first = partitions.partition_point(|partition| (partition.to.as_micros() as i64) < sent_us);
     let partition = partitions[first..].iter().find(|partition| {
         let blocked_senders = partition.blocked.get(dest);
         blocked_senders.is_some_and(|senders| senders.contains(src))

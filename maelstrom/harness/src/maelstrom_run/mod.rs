@@ -71,8 +71,10 @@ impl MaelstromRun {
         // Maelstrom still records deliveries to a node that has crashed.
         let has_all_output =
             ignored_nodes.is_empty() && !matches!(directory.state(), RunState::Aborted(_));
-        let (mut trace, mut problems) = (RunTrace::default(), Vec::new());
-        let (mut message_log, mut audit_warnings) = (None, None);
+        let mut trace = RunTrace::default();
+        let mut problems = Vec::new();
+        let mut message_log = None;
+        let mut audit_warnings = None;
         let journal = directory.file(NET_JOURNAL);
         let conversion = journal
             .is_dir()
@@ -124,7 +126,9 @@ impl MaelstromRun {
 pub fn read_messages(journal: &Path, history: &History) -> Result<MessageTable> {
     let record = run_of(journal).record()?.unwrap_or_default();
     let workload = Workloads::default().find(&record.workload).ok();
-    let settings = workload.as_deref().map(|it| record.settings(it));
+    let settings = workload
+        .as_deref()
+        .map(|workload| record.settings(workload));
     let options = workload.as_deref().zip(settings.as_ref());
     Ok(Conversion::read(journal, history, options)?.table)
 }
@@ -157,8 +161,9 @@ impl Conversion {
         let first_event_ns = timeline.first().map_or(0, |event| event.at_ns);
         let origin_ns = links.origin_ns.unwrap_or(first_event_ns);
         let mut partitions = fault_intervals(history);
-        partitions
-            .retain(|it| !it.blocked.is_empty() && gap.is_none() && links.origin_ns.is_some());
+        partitions.retain(|partition| {
+            !partition.blocked.is_empty() && gap.is_none() && links.origin_ns.is_some()
+        });
         let log = messages::message_log(&timeline, &links, origin_ns, &partitions);
         let table = MessageTable::read(log.as_bytes())?.with_gap(gap);
         Ok(Conversion {

@@ -82,7 +82,8 @@ impl Replay<'_> {
 
     fn config(&self) -> Config {
         // The network only tracks which requests can have influenced each endpoint, so none of its options matters.
-        let (latency, seed) = (Latency::constant(Duration::ZERO), Seed(0));
+        let latency = Latency::constant(Duration::ZERO);
+        let seed = Seed(0);
         Config {
             workload: self.workload.clone(),
             settings: self.settings.clone(),

@@ -96,7 +96,8 @@ mod tests {
         let records_when_keeping = |kept: Kept| {
             let schedule = Partition::any().every(Duration::from_secs(1));
             let mut nemesis = Nemesis::new(vec![schedule]).keep(kept);
-            let (nodes, mut rng) = (nodes(5), Seed(1).stream(RNG_STREAM));
+            let nodes = nodes(5);
+            let mut rng = Seed(1).stream(RNG_STREAM);
             let mut cx = FaultContext::detached(&nodes, &mut rng);
             let next_record = |_| {
                 let at = nemesis.next_at()?;

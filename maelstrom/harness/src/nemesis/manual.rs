@@ -95,12 +95,13 @@ impl ManualFaults {
         let faults_to_stop = NON_PARTITION_FAULTS
             .into_iter()
             .filter(|(name, _)| is_active(name));
-        let stop_records = faults_to_stop.map(|(_, f)| FaultRecord {
-            f,
-            request: Value::Nil,
-            result: manual_marker(),
-        });
-        stop_records.collect()
+        faults_to_stop
+            .map(|(_, f)| FaultRecord {
+                f,
+                request: Value::Nil,
+                result: manual_marker(),
+            })
+            .collect()
     }
 
     /// Ends every fault.
@@ -150,17 +151,23 @@ impl ManualFaults {
         cx: &FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         for (group_index, receivers) in groups.iter().enumerate() {
-            let senders = groups.iter().enumerate();
-            let senders = senders.filter(|(sender_group, _)| {
-                if one_way {
-                    *sender_group == 0 && group_index > 0
-                } else {
-                    *sender_group != group_index
-                }
-            });
-            let senders = senders.flat_map(|(_, group)| group);
-            let senders: BTreeSet<usize> = senders.map(|name| node_index(name, cx)).collect();
-            for receiver in receivers.iter().filter(|_| !senders.is_empty()) {
+            let senders: BTreeSet<usize> = groups
+                .iter()
+                .enumerate()
+                .filter(|(sender_group, _)| {
+                    if one_way {
+                        *sender_group == 0 && group_index > 0
+                    } else {
+                        *sender_group != group_index
+                    }
+                })
+                .flat_map(|(_, group)| group)
+                .map(|name| node_index(name, cx))
+                .collect();
+            if senders.is_empty() {
+                continue;
+            }
+            for receiver in receivers {
                 let blocked = self.blocked.entry(node_index(receiver, cx)).or_default();
                 blocked.extend(&senders);
             }

@@ -37,13 +37,13 @@ impl Net {
         fate: Fate,
         message: Option<&Message>,
     ) {
-        match message.filter(|_| fate == Fate::Received) {
-            Some(message) => {
+        match message {
+            Some(message) if fate == Fate::Received => {
                 let traffic_kind = self.traffic_kind(message);
                 self.journal
                     .record(EventKind::Receive, at, message, traffic_kind);
             }
-            None => self.journal.log_fate(at, id, fate),
+            _ => self.journal.log_fate(at, id, fate),
         }
     }
 

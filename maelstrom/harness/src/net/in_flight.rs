@@ -80,8 +80,9 @@ impl InFlight {
     /// Returns the memory usage of the messages, in bytes.
     pub(super) fn bytes(&self) -> usize {
         let messages = self.0.borrow();
-        let pending = messages.by_number.values();
-        pending
+        messages
+            .by_number
+            .values()
             .map(|entry| size_in_memory(&entry.message.body))
             .sum()
     }

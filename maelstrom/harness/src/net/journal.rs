@@ -105,10 +105,9 @@ pub struct Journal {
 
 impl Journal {
     pub(super) fn new(recording: Recording) -> Journal {
-        let (clients, servers) = (Counts::default(), Counts::default());
         Journal {
-            clients,
-            servers,
+            clients: Counts::default(),
+            servers: Counts::default(),
             recording,
             events: Vec::new(),
             names: Vec::new(),

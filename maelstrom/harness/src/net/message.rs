@@ -37,7 +37,9 @@ pub fn body_text(body: &Json) -> Body {
     let Some(fields) = body.as_object() else {
         return json_text(body).into();
     };
-    let (mut kind, mut in_reply_to, mut msg_id) = (None, None, None);
+    let mut kind = None;
+    let mut in_reply_to = None;
+    let mut msg_id = None;
     let mut data = Vec::with_capacity(fields.len());
     for field in fields {
         match field.0.as_str() {
@@ -190,7 +192,9 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
 /// JSON forbids unescaped control characters, but Maelstrom accepts them, so this harness must accept them too. Shell
 /// scripts and C programs often write an unescaped tab.
 pub fn with_escapes(line: &str) -> Option<String> {
-    let (mut text, mut in_string, mut is_escaped) = (String::new(), false, false);
+    let mut text = String::new();
+    let mut in_string = false;
+    let mut is_escaped = false;
     let mut has_control_chars = false;
     for c in line.chars() {
         if in_string && c.is_ascii_control() && c != '\u{7f}' {

@@ -74,7 +74,8 @@ impl Outcome {
         warn_if_truncated(runner);
         warn_about_stderr(runner);
 
-        let (nodes, faults) = (&plan.settings.nodes, runner.net.faults());
+        let nodes = &plan.settings.nodes;
+        let faults = runner.net.faults();
         let fault_counts = faults.borrow().counts();
         let run = CompletedRun::new(
             &*plan.workload,
@@ -153,7 +154,8 @@ impl Outcome {
             {
                 continue;
             }
-            let is_same = |it: &&mut Warning| (it.kind, &it.node) == (later.kind, &later.node);
+            let is_same =
+                |warning: &&mut Warning| (warning.kind, &warning.node) == (later.kind, &later.node);
             match self.warnings.iter_mut().find(is_same) {
                 Some(earlier) => earlier.count += later.count,
                 None => self.warnings.push(later),

@@ -120,13 +120,15 @@ impl Replies {
             };
             by_node.entry(*node).or_insert_with(first_difference).0 += 1;
         }
-        let descriptions = by_node.into_iter().map(|(node, (count, first_difference))| {
-            format!(
-                "{} answers differently this time ({count} answers), the first: {first_difference}",
-                nodes[node]
-            )
-        });
-        descriptions.collect()
+        by_node
+            .into_iter()
+            .map(|(node, (count, first))| {
+                let name = &nodes[node];
+                format!(
+                    "{name} answers differently this time ({count} answers), the first: {first}"
+                )
+            })
+            .collect()
     }
 }
 
@@ -150,11 +152,29 @@ impl Replay<'_, '_> {
         for node in 0..self.runner.settings.nodes.len() {
             self.runner.host.start(node)?;
         }
-        let faults = prefix.operations.iter().filter(|op| !op.is_client());
-        let mut faults = faults.peekable();
         let mut replies = Replies::default();
-        let mut in_flight: BTreeMap<u64, Message> = BTreeMap::new();
-        // The end of the prefix on the host's clock. It is unknown until the message log shows when the history began.
+        let in_flight = self.replay_events(&prefix, &mut replies)?;
+        self.await_late_replies(&mut replies)?;
+        self.adopt_prefix(prefix, in_flight)?;
+        self.report_differences(&replies);
+        Ok(())
+    }
+
+    /// Replays the prefix's messages and faults in order of time. Returns the messages that are
+    /// still in flight at its end, by ID.
+    fn replay_events(
+        &mut self,
+        prefix: &RecordedPrefix,
+        replies: &mut Replies,
+    ) -> Result<BTreeMap<u64, Message>> {
+        let mut faults = prefix
+            .operations
+            .iter()
+            .filter(|op| !op.is_client())
+            .peekable();
+        let mut in_flight = BTreeMap::new();
+        // The end of the prefix on the host's clock. It is unknown until the message log shows when
+        // the history began.
         let mut end = Duration::MAX;
         for line in prefix.message_log.lines() {
             // If the recorded run was killed, its last line may be truncated.
@@ -168,13 +188,11 @@ impl Replay<'_, '_> {
             if at > end {
                 continue;
             }
-            // A fault's time is relative to the start of the history. The origin is that start time on the host's clock.
-            while let Some(fault) = faults.next_if(|fault| self.runner.origin() + fault.time <= at)
-            {
-                self.replay_until(self.runner.origin() + fault.time, &mut replies)?;
+            while let Some(fault) = faults.next_if(|fault| self.host_time(fault.time) <= at) {
+                self.replay_until(self.host_time(fault.time), replies)?;
                 self.replay_fault(fault)?;
             }
-            self.replay_until(at, &mut replies)?;
+            self.replay_until(at, replies)?;
             match event {
                 MessageEvent::HistoryBegan(_) => {
                     self.runner.begin_history(at);
@@ -188,48 +206,77 @@ impl Replay<'_, '_> {
                     body,
                     ..
                 } => {
-                    let endpoints = [
-                        self.find_or_register_endpoint(&src),
-                        self.find_or_register_endpoint(&dest),
-                    ];
-                    let [src, receiver] = endpoints;
-                    if self.runner.net.role(src) == Role::Node {
-                        let unordered_fields = self.runner.workload.sets();
-                        Replies::insert(
-                            &mut replies.recorded,
-                            unordered_fields,
-                            src.index(),
-                            &dest,
-                            body,
-                        );
-                    }
-                    let message = Message::new(id, src, receiver, body.into());
+                    let message = self.restore_message(id, &src, &dest, body, replies);
                     self.runner.net.restore_send(at, &message, operation);
                     in_flight.insert(id, message);
                 }
                 MessageEvent::Ended { id, fate, .. } => {
-                    self.runner
-                        .net
-                        .restore_fate(at, id, fate, in_flight.get(&id));
-                    // The original of a duplicate is still in flight.
-                    if fate == Fate::Duplicated {
-                        continue;
-                    }
-                    if let Some(message) = in_flight.remove(&id).filter(|_| fate == Fate::Received)
-                    {
-                        self.replay_delivery(message);
-                    }
+                    self.replay_fate(at, id, fate, &mut in_flight);
                 }
             }
         }
-        let end = self.runner.origin() + prefix.end;
         for fault in faults {
-            self.replay_until(self.runner.origin() + fault.time, &mut replies)?;
+            self.replay_until(self.host_time(fault.time), replies)?;
             self.replay_fault(fault)?;
         }
-        self.replay_until(end, &mut replies)?;
-        self.await_late_replies(&mut replies)?;
-        self.adopt_prefix(prefix, in_flight)?;
+        self.replay_until(self.host_time(prefix.end), replies)?;
+        Ok(in_flight)
+    }
+
+    /// Converts a time that is relative to the start of the history to the host's clock.
+    fn host_time(&self, history_time: Duration) -> Duration {
+        self.runner.origin() + history_time
+    }
+
+    /// Rebuilds a recorded message. If it is a node's reply, also adds it to the recorded replies.
+    fn restore_message(
+        &mut self,
+        id: u64,
+        src: &str,
+        dest: &str,
+        body: &str,
+        replies: &mut Replies,
+    ) -> Message {
+        let sender = self.find_or_register_endpoint(src);
+        let receiver = self.find_or_register_endpoint(dest);
+        if self.runner.net.role(sender) == Role::Node {
+            let unordered_fields = self.runner.workload.sets();
+            Replies::insert(
+                &mut replies.recorded,
+                unordered_fields,
+                sender.index(),
+                dest,
+                body,
+            );
+        }
+        Message::new(id, sender, receiver, body.into())
+    }
+
+    /// Records the fate of message `id`, and delivers the message if it was received.
+    fn replay_fate(
+        &mut self,
+        at: Duration,
+        id: u64,
+        fate: Fate,
+        in_flight: &mut BTreeMap<u64, Message>,
+    ) {
+        self.runner
+            .net
+            .restore_fate(at, id, fate, in_flight.get(&id));
+        // The original of a duplicate is still in flight.
+        if fate == Fate::Duplicated {
+            return;
+        }
+        let message = in_flight.remove(&id);
+        if fate == Fate::Received
+            && let Some(message) = message
+        {
+            self.replay_delivery(message);
+        }
+    }
+
+    /// Reports whether the nodes reproduced the recorded replies.
+    fn report_differences(&mut self, replies: &Replies) {
         let differences = replies.differences(&self.runner.settings.nodes);
         if differences.is_empty() {
             let count = replies.recorded.len();
@@ -239,7 +286,6 @@ impl Replay<'_, '_> {
         for difference in differences {
             self.runner.show_warning(&difference);
         }
-        Ok(())
     }
 
     /// Waits briefly until the nodes have reproduced all recorded replies. Without this wait, a node that is merely
@@ -295,8 +341,11 @@ impl Replay<'_, '_> {
             return Ok(());
         };
         for (name, _) in fault.value.as_map().into_iter().flatten() {
-            let mut nodes = self.runner.settings.nodes.iter();
-            if let Some(node) = nodes.position(|node| Some(node.as_str()) == name.as_str()) {
+            let nodes = &self.runner.settings.nodes;
+            if let Some(node) = nodes
+                .iter()
+                .position(|node| Some(node.as_str()) == name.as_str())
+            {
                 self.runner.apply(action(node))?;
             }
         }

@@ -272,14 +272,15 @@ impl Flow {
             if let Some(fields) = content.as_object_mut() {
                 fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
             }
-            let flow = flows.entry((*link, content["type"].to_string()));
-            let flow = flow.or_insert_with(|| Flow {
-                link: *link,
-                count: 0,
-                copies: BTreeMap::new(),
-                latest: body_text(&content).to_string(),
-                is_reply: is_reply(body),
-            });
+            let flow = flows
+                .entry((*link, content["type"].to_string()))
+                .or_insert_with(|| Flow {
+                    link: *link,
+                    count: 0,
+                    copies: BTreeMap::new(),
+                    latest: body_text(&content).to_string(),
+                    is_reply: is_reply(body),
+                });
             flow.count += 1;
             *flow.copies.entry(content.to_string()).or_default() += 1;
         }
@@ -293,10 +294,8 @@ impl Flow {
 
     /// Counts the messages and quotes one. Messages of one type may have nothing else in common.
     fn describe(&self) -> String {
-        let (count, body) = (
-            Limit::Count(self.count),
-            shortened_body(&self.latest, BODY_CHARS_MAX),
-        );
+        let count = Limit::Count(self.count);
+        let body = shortened_body(&self.latest, BODY_CHARS_MAX);
         match self.copies.len() as u64 {
             1 => format!("this message {count} times: {body}"),
             bodies => format!(
@@ -319,10 +318,8 @@ mod tests {
     /// Lets `node_count` nodes send 2,000 messages in turn, and asks for the repeating message after `silence`.
     fn repeats(node_count: u32, gap_ms: u64, messages_per_request: u32, silence: Duration) -> bool {
         let mut watch = StormWatch::new(StormPolicy::Abort, 1, AlarmSlot::default());
-        let (body, gap) = (
-            Body::from(r#"{"type":"read"}"#),
-            Duration::from_millis(gap_ms),
-        );
+        let body = Body::from(r#"{"type":"read"}"#);
+        let gap = Duration::from_millis(gap_ms);
         for index in 0..2_000 {
             let node = (Role::Node, (index % node_count) as usize);
             let mut send =
@@ -340,7 +337,8 @@ mod tests {
         let mut watch = StormWatch::new(StormPolicy::Abort, 1, AlarmSlot::default());
         for index in 0..100 {
             let body = format!(r#"{{"type":"read","key":{},"msg_id":{index}}}"#, index / 2);
-            let (ends, body) = ([(Role::Node, 0), (Role::Service, 1)], Body::from(&*body));
+            let ends = [(Role::Node, 0), (Role::Service, 1)];
+            let body = Body::from(&*body);
             watch.observe(Event::Sent(Transit::between(ends, Duration::ZERO, &body)));
         }
         let note = watch.repeating_message(Duration::ZERO).unwrap();

@@ -116,7 +116,9 @@ impl Calls {
 
     /// Returns the pending calls to a node with their clients, the oldest first.
     pub(super) fn waiting_for(&self, node: usize) -> Vec<(EndpointId, &Call)> {
-        let mut calls: Vec<_> = (self.by_client.iter())
+        let mut calls: Vec<_> = self
+            .by_client
+            .iter()
             .filter(|(_, (call, _))| call.node == node)
             .map(|(client, (call, _))| (*client, call))
             .collect();
@@ -365,7 +367,8 @@ impl Runner<'_> {
             return Ok(());
         };
         call.replier = message.writer;
-        let (node, msg_id) = (call.node, call.msg_id);
+        let node = call.node;
+        let msg_id = call.msg_id;
         let body = match parse_json(&message.body) {
             Ok(body) => body,
             Err(error) => {
@@ -426,7 +429,8 @@ impl Runner<'_> {
         } else {
             (WarningKind::DuplicateReply, "a second reply")
         };
-        let (replier, text) = (call.replier, quote(&body_text(body)));
+        let replier = call.replier;
+        let text = quote(&body_text(body));
         self.warn_about(replier, kind, &format!("{reason}: {text}"));
     }
 
@@ -465,7 +469,8 @@ impl Runner<'_> {
             Some(body) => CallOutcome::Reply(body),
             None => CallOutcome::Timeout,
         };
-        let (node, is_reply) = (call.node, matches!(outcome, CallOutcome::Reply(_)));
+        let node = call.node;
+        let is_reply = matches!(outcome, CallOutcome::Reply(_));
         if let CallOutcome::Reply(body) = &outcome
             && let Err(malformed) = self.check_reply(&call, &purpose, body)
         {

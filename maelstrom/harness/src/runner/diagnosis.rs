@@ -67,7 +67,7 @@ impl Symptoms {
         }
         let heading = "The last message that Eddy delivered to it".to_owned();
         quotes.insert(last.id, (heading, last.writer, &last.body));
-        if let Some((client, call)) = calls.first().filter(|(_, it)| it.message_id != last.id) {
+        if let Some((client, call)) = calls.first().filter(|(_, call)| call.message_id != last.id) {
             let count = counted(calls.len(), "client request");
             let heading = format!("It had not answered {count}. The first");
             quotes.insert(call.message_id, (heading, *client, &call.request));
@@ -90,7 +90,8 @@ pub(super) struct Suspect<'a> {
 impl Suspect<'_> {
     /// Returns an error unless `init` or the workload's setup request, such as `topology`, got a usable reply.
     pub fn check_setup(&self, call: &Call, reply_type: &str, outcome: CallOutcome) -> Result<()> {
-        let (name, request_type) = (self.name, call.request_type());
+        let name = self.name;
+        let request_type = call.request_type();
         if let Some(text) = &call.broken_reply {
             bail!(Breach::new(WarningKind::UnusableReplies, text));
         }

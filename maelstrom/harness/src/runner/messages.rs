@@ -115,7 +115,8 @@ impl Runner<'_> {
     /// Writes a message to a node's stdin immediately.
     pub fn write_to_node(&mut self, node: usize, message: Message) {
         let mut line = Vec::with_capacity(message.body.len() + 96);
-        let (src, dest) = (self.net.name(message.src), self.net.name(message.dest));
+        let src = self.net.name(message.src);
+        let dest = self.net.name(message.dest);
         let mut write = || -> io::Result<()> {
             line.extend_from_slice(br#"{"id":"#);
             serde_json::to_writer(&mut line, &message.id)?;
@@ -172,7 +173,13 @@ impl Runner<'_> {
         }
         let writer = EndpointId::of_node(node);
         // The recovery check closes a client after each request, which Maelstrom's clients would outlive.
-        let closed_client = |name| self.net.id_of(name).filter(|_| self.net.is_history_over());
+        let closed_client = |name| {
+            if self.net.is_history_over() {
+                self.net.id_of(name)
+            } else {
+                None
+            }
+        };
         let src = self
             .net
             .resolve(&parsed.src)
@@ -196,7 +203,8 @@ impl Runner<'_> {
             (Ok(src), Err(SendError::Gone(name))) => {
                 if let Some(dest) = closed_client(&name) {
                     // The record must show that the node did reply.
-                    let (now, body) = (self.host.now(), parsed.body.into());
+                    let now = self.host.now();
+                    let body = parsed.body.into();
                     self.net.send_as(None, now, writer, [src, dest], body);
                 }
                 self.observers.notify(Event::SentToGoneClient {
@@ -219,7 +227,8 @@ impl Runner<'_> {
     /// Warns if a node passes a message on to another endpoint under the name of a client.
     pub(super) fn note_if_relayed(&mut self, writer: EndpointId, [src, dest]: [EndpointId; 2]) {
         if self.net.role(src) == Role::Client && src != writer && dest != writer {
-            let (writer, dest) = (self.net.name(writer), self.net.name(dest));
+            let writer = self.net.name(writer);
+            let dest = self.net.name(dest);
             let text = format!("{writer} to {dest}. {RELAY_EFFECT}");
             self.warnings.add(WarningKind::RelayedMessage, None, &text);
         }

@@ -87,7 +87,8 @@ impl Nodes {
 impl Runner<'_> {
     /// Opens a new client, which sends `init` to the node.
     pub fn send_init(&mut self, node: usize) {
-        let (id, names) = (json!(self.settings.nodes[node]), &self.nodes.names_json);
+        let id = json!(self.settings.nodes[node]);
+        let names = &self.nodes.names_json;
         let body = format!(r#"{{"type":"init","node_id":{id},"node_ids":{names},"msg_id":1}}"#);
         let client = self.open_client();
         let needs_setup = self.nodes.is_setup_complete && self.setup_for_restart(node).is_some();

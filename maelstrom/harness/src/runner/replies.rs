@@ -74,7 +74,7 @@ impl Replies {
             .filter(|(_, tally)| !tally.has_success && tally.broken_count > 0)
             .map(|(request_type, tally)| (request_type.clone(), tally))
             .unzip();
-        let (_, example) = tallies.iter().flat_map(|it| &it.first_broken).min()?;
+        let (_, example) = tallies.iter().flat_map(|tally| &tally.first_broken).min()?;
         let types = list(types);
         let text = match tallies.iter().map(|tally| tally.requests).sum() {
             1 => format!("{example}. That was the only {types} request"),
@@ -88,11 +88,14 @@ impl Replies {
     pub fn unusable_since(&self, since: Duration) -> Option<Warning> {
         self.last_broken_at.filter(|at| *at >= since)?;
         let tallies = self.by_request_type.values();
-        let (onset, example) = tallies.clone().flat_map(|it| &it.first_broken).min()?;
+        let (onset, example) = tallies
+            .clone()
+            .flat_map(|tally| &tally.first_broken)
+            .min()?;
         let text = format!(
             "{example}. From {} on, {} got no usable reply",
             format_seconds(*onset),
-            counted(tallies.map(|it| it.broken_count).sum(), "request")
+            counted(tallies.map(|tally| tally.broken_count).sum(), "request")
         );
         Some(Warning::of_cluster(WarningKind::UnusableReplies, 1, text))
     }
@@ -112,7 +115,9 @@ impl Runner<'_> {
             shortened(problem, PROBLEM_CHARS_MAX),
             quote(&body_text(body))
         );
-        if let Some(mut example) = self.example_reply(call).filter(|_| body["type"] != "error") {
+        if let Some(mut example) = self.example_reply(call)
+            && body["type"] != "error"
+        {
             example["in_reply_to"] = call.msg_id.into();
             text += &format!(". A correct reply looks like {}", body_text(&example));
         }

@@ -38,8 +38,10 @@ impl Services {
             let body = excerpt(&message.body);
             format!("a message to {name} that is not JSON ({error}): {body}")
         })?;
-        let service = self.by_endpoint.get_mut(&message.dest);
-        let service = service.expect("the receiver is a service");
+        let service = self
+            .by_endpoint
+            .get_mut(&message.dest)
+            .expect("the receiver is a service");
         let Some(mut reply) = service.handle(net.name(message.src), &request, &mut self.rng) else {
             let body = excerpt(&message.body);
             return Err(format!("a request that {name} does not know: {body}"));

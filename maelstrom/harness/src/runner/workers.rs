@@ -129,7 +129,8 @@ impl Runner<'_> {
 
     /// Starts a task on an idle extra worker for `node`, which is created if necessary.
     pub fn begin_task(&mut self, node: usize, task: impl Task + 'static) -> Result<()> {
-        let (thread_count, workers) = (self.threads.len(), &mut self.workers.all);
+        let thread_count = self.threads.len();
+        let workers = &mut self.workers.all;
         let idle_worker =
             (thread_count..workers.len()).find(|index| workers[*index].is_idle_for(node));
         let worker_index = idle_worker.unwrap_or_else(|| {
@@ -263,8 +264,10 @@ impl Runner<'_> {
             Step::Call(body) => {
                 let connection = worker.connection.as_mut().expect("a caller is connected");
                 connection.last_msg_id += 1;
-                let (endpoint, msg_id) = (connection.endpoint, connection.last_msg_id);
-                let (node, purpose) = (worker.node, Purpose::Operation(worker_index));
+                let endpoint = connection.endpoint;
+                let msg_id = connection.last_msg_id;
+                let node = worker.node;
+                let purpose = Purpose::Operation(worker_index);
                 self.call(endpoint, node, body, msg_id, purpose);
                 return Ok(());
             }
@@ -277,13 +280,11 @@ impl Runner<'_> {
     fn complete_operation(&mut self, worker_index: usize, completion: Completion) -> Result<()> {
         let worker = &mut self.workers.all[worker_index];
         let invocation = worker.invocation.take().expect("an operation ends once");
-        let (node, client_endpoint) = (
-            worker.node,
-            worker
-                .connection
-                .as_ref()
-                .map(|connection| connection.endpoint),
-        );
+        let node = worker.node;
+        let client_endpoint = worker
+            .connection
+            .as_ref()
+            .map(|connection| connection.endpoint);
         // As in Jepsen, a process counts as crashed after an `info` outcome, and a new process replaces it.
         let crashed = completion.kind == Kind::Info;
         let closes_connection = crashed && !self.workers.rules.reusable;

@@ -78,8 +78,9 @@ impl Service for LwwKv {
     fn handle(&mut self, _: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
         let request = Request::parse(body)?.for_lww_kv();
         let mut pick_replica = || rng.random_range(0..self.replicas.len());
-        let (source, destination, serving_replica) =
-            (pick_replica(), pick_replica(), pick_replica());
+        let source = pick_replica();
+        let destination = pick_replica();
+        let serving_replica = pick_replica();
         if self.merges == Merges::Kept && serving_replica != destination {
             self.merge(source, destination);
         }

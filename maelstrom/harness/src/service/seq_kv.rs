@@ -99,8 +99,10 @@ impl SeqKv {
     fn drop_oldest_state(&mut self) {
         if let Some(Some(key)) = self.written_keys.pop_front() {
             let oldest_state = self.newest_state + 1 - RETAINED_STATES;
-            let versions = self.versions.get_mut(&key);
-            let versions = versions.expect("a key that was written has versions");
+            let versions = self
+                .versions
+                .get_mut(&key)
+                .expect("a key that was written has versions");
             while versions
                 .get(1)
                 .is_some_and(|(writing_state, _)| *writing_state <= oldest_state)

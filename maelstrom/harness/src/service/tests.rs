@@ -55,7 +55,8 @@ impl<S: Service + Default> TestClient<S> {
         from: impl Into<Json>,
         to: impl Into<Json>,
     ) -> u64 {
-        let (from, to) = (from.into(), to.into());
+        let from = from.into();
+        let to = to.into();
         let body = json!({ "type": "cas", "key": key, "from": from, "to": to });
         error_code(&self.request(requester, body))
     }

@@ -67,7 +67,8 @@ impl Witnesses {
             operation_sets: vec![BTreeMap::new(); CONTEXT_SIZES.len()],
             faults: BTreeMap::new(),
         };
-        let (mut times, mut writes) = (BTreeSet::new(), Vec::new());
+        let mut times = BTreeSet::new();
+        let mut writes = Vec::new();
         for (position, (invocation, completion)) in history.pairs().enumerate() {
             let is_witness = |entry: &Operation| witness_indices.contains(&entry.index);
             if is_witness(invocation) || completion.is_some_and(is_witness) {

@@ -33,7 +33,8 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
     // Record the nodes' states, so that a report can show them.
     reduction.watches_states = true;
     let mut run = replay(&reduction).ok()?;
-    let (trace, record) = (run.trace(), run.metadata(None));
+    let trace = run.trace();
+    let record = run.metadata(None);
     let summary = RunSummary {
         warnings: &run.outcome.warnings,
         ..RunSummary::of(&*run.workload, &record, &run.outcome.history)
@@ -65,7 +66,8 @@ pub(super) fn replay_and_explain(mut reduction: Reduction, replay: Replay<'_>) -
 /// few operations.
 pub(super) fn explanation_of(run: &Run) -> Explanation {
     let table = run.message_table();
-    let (results, history) = (run.results(), run.history());
+    let results = run.results();
+    let history = run.history();
     // The history of an aborted run lacks the final reads, so the checker may report losses that never happened.
     if let Some(failure) = run.failure() {
         return Explanation::of_abort(run.decoder(), results, history, &table, failure);

@@ -56,8 +56,10 @@ impl Load {
     pub fn option(mut self, name: &str, value: impl Display) -> Load {
         let value = value.to_string();
         let specs = self.workload.options();
-        let spec = specs.iter().find(|spec| spec.name == name);
-        let spec = spec.unwrap_or_else(|| panic!("{} has no option {name}", self.workload.name()));
+        let spec = specs
+            .iter()
+            .find(|spec| spec.name == name)
+            .unwrap_or_else(|| panic!("{} has no option {name}", self.workload.name()));
         if let Err(error) = spec.accept(&value) {
             panic!("option {name} {error}, not {value}");
         }

@@ -416,10 +416,11 @@ impl<L> Builder<L> {
             ..load.settings.clone()
         };
         let workload = &load.workload;
-        settings.rate = workload
-            .derived_rate(&settings)
-            .filter(|_| !load.has_scripted_clients())
-            .unwrap_or(settings.rate);
+        if let Some(rate) = workload.derived_rate(&settings)
+            && !load.has_scripted_clients()
+        {
+            settings.rate = rate;
+        }
         settings.concurrency = load
             .concurrency
             .unwrap_or_else(|| workload.concurrency_for(&settings));

@@ -116,9 +116,11 @@ impl Reduction {
         plan.moves = Moves::new(self.moves.clone());
         plan.adversary_seed = self.seed_of_nodes(plan.seed);
         plan.faults.borrow_mut().keep(self.messages.clone());
-        for outage in plan.outages.iter_mut().filter(|_| self.has_quiet_outages) {
-            if let Outage::BusyPartition(duration) = *outage {
-                *outage = Outage::Partition(duration);
+        if self.has_quiet_outages {
+            for outage in &mut plan.outages {
+                if let Outage::BusyPartition(duration) = *outage {
+                    *outage = Outage::Partition(duration);
+                }
             }
         }
         if let Some(intervention) = self.intervention {

@@ -66,8 +66,10 @@ impl Run {
             plan.message_log = Some(MessageLog::new(log.clone()));
             plan.keeps_log = true;
         }
-        let (workload, settings) = (plan.workload.clone(), plan.settings.clone());
-        let (seed, has_scripted_clients) = (plan.seed, plan.generator.is_some());
+        let workload = plan.workload.clone();
+        let settings = plan.settings.clone();
+        let seed = plan.seed;
+        let has_scripted_clients = plan.generator.is_some();
         move |outcome, virtual_time| Run {
             results: evaluation::check(&outcome, &*workload, &settings),
             seed,
@@ -115,7 +117,8 @@ impl Run {
 
     /// If the run failed, asks the nodes on `host` where they wait.
     pub(super) fn with_stacks(self, host: &mut dyn Host) -> Run {
-        let (outcome, nodes) = (&self.outcome, &self.settings.nodes);
+        let outcome = &self.outcome;
+        let nodes = &self.settings.nodes;
         let stacks = outcome.ask_for_stacks(host, nodes, Some(&self.results));
         Run { stacks, ..self }
     }
@@ -137,7 +140,10 @@ impl Run {
     #[doc(hidden)]
     #[must_use]
     pub fn keep_proven_bug(mut self) -> Run {
-        if self.failure().is_some_and(|it| it.is::<Interrupted>()) {
+        if self
+            .failure()
+            .is_some_and(|failure| failure.is::<Interrupted>())
+        {
             self.results.interrupt(self.outcome.ended_at);
             if Ending::of(&self.results, self.warnings()).holds_for_partial_history() {
                 self.outcome.failure = None;
@@ -586,8 +592,10 @@ impl Run {
     ///
     /// Panics if the workload is not a set workload, or if no value ever became stable.
     pub fn stable_latency(&self, quantile: f64) -> Duration {
-        let set_analysis = self.results.workload_as::<SetAnalysis>();
-        let set_analysis = set_analysis.expect("the workload is a set");
+        let set_analysis = self
+            .results
+            .workload_as::<SetAnalysis>()
+            .expect("the workload is a set");
         set_analysis
             .stable_latency(quantile)
             .expect("some value became stable")

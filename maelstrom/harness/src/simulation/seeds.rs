@@ -129,7 +129,8 @@ impl FailedSeed {
     /// Returns the lines of a failure report. The headline gives the seed and describes the seed's last run. The panic
     /// message and the replay command follow.
     fn describe(&self, replay_command: &str) -> Vec<String> {
-        let (headline, message) = (format!("seed {}", self.seed), panics::message(&*self.panic));
+        let headline = format!("seed {}", self.seed);
+        let message = panics::message(&*self.panic);
         let mut lines = match &self.record.description {
             // The panic message already starts with the headline, so do not repeat it.
             _ if message.starts_with(&headline) => Vec::new(),

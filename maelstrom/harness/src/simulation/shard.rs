@@ -138,10 +138,8 @@ impl FromStr for Shard {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Shard, String> {
-        let parts = text.split_once('/');
-        let parts =
-            parts.and_then(|(number, count)| Some((number.parse().ok()?, count.parse().ok()?)));
-        parts
+        text.split_once('/')
+            .and_then(|(number, count)| Some((number.parse().ok()?, count.parse().ok()?)))
             .filter(|&(number, count): &(u64, u64)| (1..=count).contains(&number))
             .map(|(number, count)| Shard { number, count })
             .ok_or_else(|| {

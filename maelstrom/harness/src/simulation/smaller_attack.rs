@@ -42,7 +42,8 @@ impl RecordedAttack {
     /// Returns the attack of a run, or `None` if the run had no adversary. `failure_indices` holds the indices of the
     /// history entries that demonstrate the failure.
     pub fn of(run: &Run, failure_indices: &[usize]) -> Option<RecordedAttack> {
-        let (history, moves) = (run.history(), &run.outcome.moves);
+        let history = run.history();
+        let moves = &run.outcome.moves;
         let invocations = failure_indices.iter().filter_map(|index| {
             let entry = history.get(*index)?;
             Some(history.invocation(entry).unwrap_or(entry))
@@ -95,11 +96,11 @@ impl RecordedAttack {
             0 => self.sample_window(&rounds, rng),
             1 | 2 | 6 => {
                 let omitted_round = rounds.choose(rng).copied();
-                let other_rounds = rounds
+                rounds
                     .iter()
                     .copied()
-                    .filter(|round| Some(*round) != omitted_round);
-                other_rounds.collect()
+                    .filter(|round| Some(*round) != omitted_round)
+                    .collect()
             }
             _ => rounds.clone(),
         };

@@ -130,8 +130,10 @@ impl Swarm {
     /// Sets the length of the main phase, in which clients generate operations. `fault_free_tail` is the length of the
     /// fault-free period at the end of that phase.
     pub fn time_limit(self, time_limit: Duration, fault_free_tail: Duration) -> Swarm {
-        let load = self.load.time_limit(time_limit);
-        let load = load.fault_free_tail(fault_free_tail);
+        let load = self
+            .load
+            .time_limit(time_limit)
+            .fault_free_tail(fault_free_tail);
         Swarm { load, ..self }
     }
 
@@ -401,8 +403,9 @@ pub struct Configuration {
 impl Configuration {
     /// Returns a simulation with this configuration. The caller must add the nodes.
     pub fn simulation(&self) -> Simulation {
-        let simulation = Simulation::new(self.seed).latency(self.latency);
-        let mut simulation = simulation.reordering();
+        let mut simulation = Simulation::new(self.seed)
+            .latency(self.latency)
+            .reordering();
         if self.records_all_messages {
             simulation = simulation.record_all_messages();
         }

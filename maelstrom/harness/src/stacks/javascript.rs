@@ -59,7 +59,7 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
         if calls
             .first()?
             .location
-            .is_some_and(|it| callers.contains(&it))
+            .is_some_and(|location| callers.contains(&location))
         {
             return None;
         }

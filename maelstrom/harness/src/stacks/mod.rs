@@ -155,7 +155,9 @@ impl Dump {
             self.has_begun = start.is_some();
             searched = 0;
         }
-        if let Some(end) = format.end.filter(|_| self.has_begun) {
+        if self.has_begun
+            && let Some(end) = format.end
+        {
             let recent = &self.bytes[searched.saturating_sub(end.len())..];
             self.has_ended |= memmem::find(recent, end.as_bytes()).is_some();
         }

@@ -70,7 +70,7 @@ fn parse(dump: &Dump, sources: &mut Sources) -> Vec<Stack> {
             let is_running = dump
                 .running_threads
                 .iter()
-                .any(|it| Some(it.id) == thread_id(heading));
+                .any(|running| Some(running.id) == thread_id(heading));
             program.parse_thread(thread, is_running, sources)
         })
         .collect()
@@ -122,7 +122,8 @@ fn thread_id(heading: &str) -> Option<i32> {
 
 fn parse_symbol(line: &str) -> Option<Symbol<'_>> {
     let (_, frame) = line.strip_prefix('#')?.split_once(' ')?;
-    let (in_file, in_library) = (frame.split_once(") at "), frame.split_once(") from "));
+    let in_file = frame.split_once(") at ");
+    let in_library = frame.split_once(") from ");
     let call = in_file.or(in_library).map_or(frame, |(call, _)| call);
     Some(Symbol {
         name: call.rsplit_once(" (")?.0.trim(),
@@ -148,7 +149,8 @@ impl Program<'_> {
         };
         Program {
             runtime,
-            has_lines: symbols().any(|it| it.location.is_some() && it.is_users(runtime)),
+            has_lines: symbols()
+                .any(|symbol| symbol.location.is_some() && symbol.is_users(runtime)),
         }
     }
 

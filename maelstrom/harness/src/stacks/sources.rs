@@ -27,7 +27,11 @@ impl Sources {
         let is_compiled = matches!(runtime, Runtime::Go | Runtime::Glomers | Runtime::Native);
         Sources {
             roots: directories.chain(std::env::current_dir()).collect(),
-            compiled_at: modified_at(&program).filter(|_| is_compiled),
+            compiled_at: if is_compiled {
+                modified_at(&program)
+            } else {
+                None
+            },
             files: BTreeMap::new(),
         }
     }

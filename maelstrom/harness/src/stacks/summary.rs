@@ -233,7 +233,9 @@ impl NodeStacks {
         // A running thread may be about to read again, and a node that answers its clients does read.
         let ignores_input = focus == Focus::AnyWait
             && !is_truncated
-            && groups.iter().all(|it| it.stack.state != State::Running)
+            && groups
+                .iter()
+                .all(|group| group.stack.state != State::Running)
             && !(format.may_read_input)(dump, &mut sources);
         let exception = match &dump.exception {
             Some(exception) if ignores_input => Some(LastException {
@@ -282,11 +284,11 @@ impl NodeStacks {
         let mut node = self.clone();
         node.groups.retain(|group| !is_idle(group));
         node.groups.extend(self.missing_loops(&peers));
-        node.groups.sort_by_key(|it| {
+        node.groups.sort_by_key(|group| {
             (
-                it.rank(cluster),
-                it.stack.waits_for_work(),
-                Reverse(it.count),
+                group.rank(cluster),
+                group.stack.waits_for_work(),
+                Reverse(group.count),
             )
         });
         let ranks = node.groups.iter().map(|group| group.rank(cluster));
@@ -316,7 +318,11 @@ impl NodeStacks {
     }
 
     fn is_blocked(&self, cluster: &[NodeStacks]) -> bool {
-        self.ignores_input || self.groups.iter().any(|it| it.rank(cluster) <= Rank::Pile)
+        self.ignores_input
+            || self
+                .groups
+                .iter()
+                .any(|group| group.rank(cluster) <= Rank::Pile)
     }
 
     /// Returns the background loops that most peers have, and that have ended or never begun on this node. A stack on a
@@ -353,7 +359,7 @@ impl NodeStacks {
     fn has_twin(&self, group: &Group) -> bool {
         self.groups
             .iter()
-            .any(|it| it.count == group.count && it.stack == group.stack)
+            .any(|other| other.count == group.count && other.stack == group.stack)
     }
 
     /// Returns the number of stacks that began where `stack` did.
@@ -409,7 +415,7 @@ impl Stack {
             && !self
                 .role
                 .as_ref()
-                .is_some_and(|it| it.starts_with("handler"))
+                .is_some_and(|role| role.starts_with("handler"))
             && !call.ends_with("wait_for")
             && IDLE_CALLS.iter().any(|part| call.contains(part))
     }

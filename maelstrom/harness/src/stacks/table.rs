@@ -113,8 +113,8 @@ impl NodeStacks {
                 .stack
                 .frames
                 .iter()
-                .skip_while(|frame| Some(frame.location()) == own_line);
-            let callers = callers.filter(|frame| !self.is_dispatcher(frame));
+                .skip_while(|frame| Some(frame.location()) == own_line)
+                .filter(|frame| !self.is_dispatcher(frame));
             Vec::from_iter(callers.take(CALLERS_MAX).map(Frame::location))
         };
         // The first cell has the count.
@@ -123,8 +123,11 @@ impl NodeStacks {
             |group: &Group| Vec::from_iter(group.stack.frames.iter().map(Frame::location));
         let mut distinct: Vec<(Group, Vec<String>)> = Vec::new();
         for group in &self.groups {
-            let (mut callers, own) = (nearest_callers(group), locations(group));
-            let differences: BTreeSet<usize> = (self.groups.iter())
+            let mut callers = nearest_callers(group);
+            let own = locations(group);
+            let differences: BTreeSet<usize> = self
+                .groups
+                .iter()
                 .filter(|other| text(other, &nearest_callers(other)) == text(group, &callers))
                 .filter_map(|twin| {
                     let other = locations(twin);
@@ -200,8 +203,13 @@ impl Frame {
             return self.function.clone();
         }
         let path = Path::new(&self.file);
-        let name = path.file_name().filter(|_| path.is_absolute());
-        let name = name.and_then(|name| name.to_str()).unwrap_or(&self.file);
+        let name = if path.is_absolute() {
+            path.file_name()
+                .and_then(|name| name.to_str())
+                .unwrap_or(&self.file)
+        } else {
+            &self.file
+        };
         format!("{}:{}", name.trim_start_matches("./"), self.line)
     }
 }

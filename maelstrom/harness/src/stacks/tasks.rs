@@ -123,7 +123,8 @@ fn parse_frame(text: &str, sources: &mut Sources) -> Option<Frame> {
 
 /// The two paths may be relative to different directories.
 fn is_same_file(first: &Frame, second: &Frame) -> bool {
-    let (first, second) = (Path::new(&first.file), Path::new(&second.file));
+    let first = Path::new(&first.file);
+    let second = Path::new(&second.file);
     first.ends_with(second) || second.ends_with(first)
 }
 
@@ -132,7 +133,7 @@ fn parse_backtrace(entry: &str, sources: &mut Sources) -> Option<(String, Vec<Fr
     let symbols = symbols(entry);
     let marker = symbols
         .iter()
-        .position(|it| it.name.contains(MARKER_FRAME))?;
+        .position(|symbol| symbol.name.contains(MARKER_FRAME))?;
     let runtime = symbols[marker]
         .location
         .and_then(|(file, _)| Path::new(file).ancestors().nth(2))

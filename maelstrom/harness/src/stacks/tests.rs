@@ -26,19 +26,26 @@ fn go_dump(groups: &[(usize, &str, usize)]) -> Dump {
 }
 
 fn summarize(nodes: &[&[(usize, &str, usize)]], focus: Focus) -> Stacks {
-    let dumps = nodes.iter().enumerate();
-    let dumps = dumps.map(|(index, groups)| (format!("n{index}"), go_dump(groups)));
+    let dumps = nodes
+        .iter()
+        .enumerate()
+        .map(|(index, groups)| (format!("n{index}"), go_dump(groups)));
     Stacks::summarize(dumps.collect(), focus)
 }
 
 /// Returns each shown node with the count and the line of its groups.
 fn shown(stacks: &Stacks) -> Vec<(&str, Vec<(usize, usize)>)> {
-    let nodes = stacks.nodes.iter().map(|node| {
-        let groups = node.groups.iter();
-        let groups = groups.map(|group| (group.count, group.stack.frames[0].line));
-        (&*node.node, groups.collect())
-    });
-    nodes.collect()
+    stacks
+        .nodes
+        .iter()
+        .map(|node| {
+            let groups = node
+                .groups
+                .iter()
+                .map(|group| (group.count, group.stack.frames[0].line));
+            (&*node.node, groups.collect())
+        })
+        .collect()
 }
 
 const TIMER: (usize, &str, usize) = (1, "time.Sleep", 100);

@@ -49,12 +49,12 @@ impl ScheduledCommand {
         let at = at
             .as_f64()
             .filter(|at| *at <= SECONDS_OR_RUNS.get() as f64)
-            .and_then(|at| Duration::try_from_secs_f64(at).ok());
-        let at = at.ok_or_else(|| {
-            format!(
-                "\"at\" must be the time in seconds, such as 3.2, and at most {SECONDS_OR_RUNS}"
-            )
-        })?;
+            .and_then(|at| Duration::try_from_secs_f64(at).ok())
+            .ok_or_else(|| {
+                format!(
+                    "\"at\" must be the time in seconds, such as 3.2, and at most {SECONDS_OR_RUNS}"
+                )
+            })?;
         let command = serde_json::from_value(entry).map_err(|error| error.to_string())?;
         Ok(ScheduledCommand { at, command })
     }
@@ -143,8 +143,11 @@ impl Schedule {
     ///
     /// Returns an error with the line number if a line is not a valid command for that cluster.
     pub fn parse(text: &str, nodes: &[String]) -> Result<Schedule, String> {
-        let lines = text.lines().map(str::trim).enumerate();
-        let lines = lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
+        let lines = text
+            .lines()
+            .map(str::trim)
+            .enumerate()
+            .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
         let commands = lines.map(|(line_index, line)| {
             let parsed = ScheduledCommand::parse(line);
             parsed
@@ -225,8 +228,9 @@ mod tests {
 {"at":7,"do":"traffic","rate":100.0}
 {"at":8,"do":"stop"}"#;
         let schedule = Schedule::parse(text, &nodes()).unwrap();
-        let lines = schedule.commands.iter();
-        let written: String = lines
+        let written: String = schedule
+            .commands
+            .iter()
             .map(|scheduled| format!("\n{}", scheduled.to_line()))
             .collect();
         assert_eq!(written, text);

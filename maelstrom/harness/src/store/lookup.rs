@@ -20,17 +20,20 @@ pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
 /// time from when a client adds the element until all reads return it.
 pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
     let latencies = value_at(results, "workload stable-latencies")?.as_map()?;
-    let mut latencies = latencies.iter();
-    let (_, latency) = latencies.find(|(key, _)| key.as_number() == Some(quantile))?;
+    let (_, latency) = latencies
+        .iter()
+        .find(|(key, _)| key.as_number() == Some(quantile))?;
     latency.as_number()
 }
 
 /// Returns the names of the anomalies listed in one checker's section of the results.
 pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
     let list_keys = ["anomaly-types", "bad-error-types"].into_iter();
-    let names = list_keys.filter_map(|key| section.get(key)?.as_seq());
-    let names = names.flatten().filter_map(Value::as_keyword);
-    names.map(str::to_owned)
+    list_keys
+        .filter_map(|key| section.get(key)?.as_seq())
+        .flatten()
+        .filter_map(Value::as_keyword)
+        .map(str::to_owned)
 }
 
 /// Lists the checkers whose verdict is not `valid`, each with the anomalies that it found. Returns `None` if all
@@ -39,24 +42,27 @@ pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
     let failed_sections =
         sections.filter(|(_, section)| Verdict::of_results(section) != Verdict::Valid);
-    let descriptions = failed_sections.filter_map(|(key, section)| {
-        let key = key.as_keyword().filter(|key| *key != "valid?")?;
-        let lost = section.get("lost-count").and_then(Value::as_int);
-        let lost = lost.filter(|count| *count > 0);
-        let lost = lost.map(|count| format!("{} lost", counted(count as usize, "value")));
-        let exception = exceptions(section).into_iter().next().map(|exception| {
-            format!(
-                "the checker threw {}",
-                cut_off(&exception, MAX_EXCEPTION_CHARS)
-            )
-        });
-        let problems: Vec<String> = anomalies(section).chain(lost).chain(exception).collect();
-        Some(if problems.is_empty() {
-            key.to_owned()
-        } else {
-            format!("{key}: {}", problems.join(", "))
+    let descriptions: Vec<String> = failed_sections
+        .filter_map(|(key, section)| {
+            let key = key.as_keyword().filter(|key| *key != "valid?")?;
+            let lost = section
+                .get("lost-count")
+                .and_then(Value::as_int)
+                .filter(|count| *count > 0)
+                .map(|count| format!("{} lost", counted(count as usize, "value")));
+            let exception = exceptions(section).into_iter().next().map(|exception| {
+                format!(
+                    "the checker threw {}",
+                    cut_off(&exception, MAX_EXCEPTION_CHARS)
+                )
+            });
+            let problems: Vec<String> = anomalies(section).chain(lost).chain(exception).collect();
+            Some(if problems.is_empty() {
+                key.to_owned()
+            } else {
+                format!("{key}: {}", problems.join(", "))
+            })
         })
-    });
-    let descriptions: Vec<String> = descriptions.collect();
+        .collect();
     (!descriptions.is_empty()).then(|| descriptions.join("; "))
 }

@@ -216,8 +216,9 @@ impl RunDirectory {
     /// Returns the number of operations according to the stored results. A history with fewer operations than this has
     /// been truncated, for example by a full disk.
     pub fn operation_count(&self) -> Option<u64> {
-        let from_json =
-            (self.results_json()).and_then(|results| results["stats"]["count"].as_u64());
+        let from_json = self
+            .results_json()
+            .and_then(|results| results["stats"]["count"].as_u64());
         from_json
             .or_else(|| Some(value_at(&self.results_edn()?, "stats count")?.as_number()? as u64))
     }

@@ -98,7 +98,7 @@ pub(super) fn read_record(log: &Path) -> Option<RunRecord> {
         time_limit_s: test_options.number("time-limit").unwrap_or_default(),
         latency_ms: latency_ms.unwrap_or_default(),
         latency_dist,
-        fault_interval_s: interval.filter(|_| !faults.is_empty()),
+        fault_interval_s: if faults.is_empty() { None } else { interval },
         faults,
         availability: test_options.text("availability"),
         options: workload_options.chain(models).collect(),
@@ -217,8 +217,8 @@ impl Options {
     fn read(text: &str) -> Options {
         let is_map_line = |line: &&str| line.starts_with(['{', ' ']);
         let lines: Vec<&str> = text.lines().take_while(is_map_line).collect();
-        let text = lines.join("\n");
-        let text = text.strip_prefix('{').unwrap_or(&text);
+        let joined = lines.join("\n");
+        let text = joined.strip_prefix('{').unwrap_or(&joined);
         let text = text.strip_suffix('}').unwrap_or(text);
         // Each entry is indented by one space. If an entry spans several lines, the later lines are indented further.
         let entries = text.split("\n :").filter_map(|entry| {
@@ -257,9 +257,13 @@ fn parse_faults(arguments: &[String]) -> Vec<String> {
         "--nemesis" => arguments.get(index + 1).map(String::as_str),
         word => word.strip_prefix("--nemesis="),
     });
-    let names = names.unwrap_or_default().split(',').map(str::trim);
-    let names = names.filter(|fault| !fault.is_empty());
-    names.map(str::to_owned).collect()
+    names
+        .unwrap_or_default()
+        .split(',')
+        .map(str::trim)
+        .filter(|fault| !fault.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Extracts the command line from the text of a log, in a form that the user can run again.

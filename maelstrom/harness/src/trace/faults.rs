@@ -212,8 +212,12 @@ impl Faults {
     fn end_for_nodes(&mut self, name: &str, nodes: &[String], entry: &Operation) {
         let mut ended_intervals = Vec::new();
         self.changeable.retain_mut(|fault| {
-            let repaired = fault.nodes.iter().filter(|node| nodes.contains(node));
-            let repaired: Vec<String> = repaired.cloned().collect();
+            let repaired: Vec<String> = fault
+                .nodes
+                .iter()
+                .filter(|node| nodes.contains(node))
+                .cloned()
+                .collect();
             if fault.name != name || fault.repair.is_some() || repaired.is_empty() {
                 return true;
             }
@@ -264,8 +268,12 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
 /// Returns the nodes that a fault affects. `record` is the value of the fault's history entry. That value maps each
 /// node to its new state, as in `{"n1" :killed}`.
 fn affected_nodes(record: &Value) -> Vec<String> {
-    let names = record.as_map().into_iter().flatten();
-    let names: Vec<String> = names.filter_map(|(node, _)| node_name(node)).collect();
+    let names: Vec<String> = record
+        .as_map()
+        .into_iter()
+        .flatten()
+        .filter_map(|(node, _)| node_name(node))
+        .collect();
     sorted_names(&names)
 }
 
@@ -276,16 +284,21 @@ fn node_list(nodes: &[String]) -> String {
 /// Maps each node to the nodes that it cannot receive messages from. `record` is the value of a partition's history
 /// entry, such as `[:isolated {"n1" #{"n2"}}]`.
 fn blocked_senders(record: &Value) -> BTreeMap<String, BTreeSet<String>> {
-    let isolated = record.as_seq().and_then(|record| record.last()?.as_map());
-    let isolated = isolated.into_iter().flatten();
-    let blocked = isolated.filter_map(|(receiver, senders)| {
-        let senders: BTreeSet<String> = match senders {
-            Value::Set(senders) => senders.iter().filter_map(node_name).collect(),
-            other => other.as_seq()?.iter().filter_map(node_name).collect(),
-        };
-        Some((node_name(receiver)?, senders)).filter(|(_, senders)| !senders.is_empty())
-    });
-    blocked.collect()
+    let isolated = record
+        .as_seq()
+        .and_then(|record| record.last()?.as_map())
+        .into_iter()
+        .flatten();
+    isolated
+        .filter_map(|(receiver, senders)| {
+            let senders: BTreeSet<String> = match senders {
+                Value::Set(senders) => senders.iter().filter_map(node_name).collect(),
+                other => other.as_seq()?.iter().filter_map(node_name).collect(),
+            };
+            let receiver = node_name(receiver)?;
+            (!senders.is_empty()).then_some((receiver, senders))
+        })
+        .collect()
 }
 
 fn node_name(value: &Value) -> Option<String> {
@@ -308,9 +321,10 @@ fn describe_partition(blocked: &BTreeMap<String, BTreeSet<String>>) -> String {
         let group = groups.entry(sorted_names(senders)).or_default();
         group.push(receiver.clone());
     }
-    let groups = groups.iter();
-    let groups = groups.map(|(senders, receivers)| (senders, sorted_names(receivers)));
-    let groups: Vec<_> = groups.collect();
+    let groups: Vec<_> = groups
+        .iter()
+        .map(|(senders, receivers)| (senders, sorted_names(receivers)))
+        .collect();
     let text = match &groups[..] {
         [(senders_a, group_a), (senders_b, group_b)]
             if **senders_a == *group_b && *group_a == **senders_b =>

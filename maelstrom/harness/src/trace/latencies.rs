@@ -54,7 +54,8 @@ pub fn latencies(
         let ok_completion =
             completion.filter(|op| op.kind == Kind::Ok && f.is_none_or(|f| op.f == f));
         if let Some(ok_completion) = ok_completion {
-            let (from, to) = (invocation.time, ok_completion.time);
+            let from = invocation.time;
+            let to = ok_completion.time;
             let overlaps_fault = faults.iter().any(|fault| fault.overlaps(from, to));
             let latency_ms = to.saturating_sub(from).as_secs_f64() * 1000.0;
             groups[usize::from(overlaps_fault)].samples.push(latency_ms);

@@ -166,7 +166,8 @@ impl MessageTable {
             ..MessageTable::default()
         };
         for event in journal.events() {
-            let (at, message) = (micros(event.time), &event.message);
+            let at = micros(event.time);
+            let message = &event.message;
             match event.kind {
                 EventKind::Send => {
                     let endpoint_names =
@@ -315,8 +316,9 @@ impl MessageTable {
 
     fn add_fate(&mut self, at: i64, id: u64, fate: Fate) {
         let at = at - self.origin_us;
-        let row = id.checked_sub(self.first_id);
-        let row = row.and_then(|row| self.rows.get_mut(row as usize));
+        let row = id
+            .checked_sub(self.first_id)
+            .and_then(|row| self.rows.get_mut(row as usize));
         let Some(row) = row.filter(|row| row.id == id) else {
             return;
         };
@@ -387,8 +389,12 @@ impl MessageTable {
     /// endpoint name, such as `c3`. The second map gives the last node that the process contacted.
     pub fn endpoints_by_process(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
-        let (mut endpoints_by_process, rows) = (BTreeMap::new(), self.rows.iter());
-        for row in rows.filter(|row| roles[row.src] == EndpointRole::Client) {
+        let mut endpoints_by_process = BTreeMap::new();
+        for row in self
+            .rows
+            .iter()
+            .filter(|row| roles[row.src] == EndpointRole::Client)
+        {
             let operation = row.operation.and_then(|index| history.get(index));
             if let Some(Process::Client(process)) = operation.map(|op| op.process) {
                 endpoints_by_process.insert(process, self.ends(row));
@@ -518,8 +524,11 @@ mod tests {
             ]
         );
         assert_eq!(table.body(&table.rows[3]), r#"{"type":7}"#);
-        let order = table.order().into_iter();
-        let order: Vec<_> = order.map(|i| table.endpoints[i].as_str()).collect();
+        let order: Vec<_> = table
+            .order()
+            .into_iter()
+            .map(|i| table.endpoints[i].as_str())
+            .collect();
         assert_eq!(order, ["n1", "n10", "lin-kv", "c0", "c3"]);
     }
 

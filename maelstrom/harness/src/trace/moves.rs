@@ -29,8 +29,10 @@ pub fn adversary_moves(history: &History) -> Vec<AdversaryMove<'_>> {
         .iter()
         .filter(|entry| entry.process == Process::Nemesis && entry.f == Adversary::NAME)
         .filter_map(|entry| {
-            let (at, text) = (entry.time, entry.value.as_str()?);
-            Some(AdversaryMove { at, text })
+            Some(AdversaryMove {
+                at: entry.time,
+                text: entry.value.as_str()?,
+            })
         })
         .collect()
 }

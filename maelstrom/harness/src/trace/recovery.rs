@@ -117,15 +117,18 @@ impl RecoveryRecord {
 
     /// Returns the phase in which a message was sent, or `None` if the message belongs to the history.
     pub fn phase_of(&self, message_id: u64) -> Option<&Phase> {
-        let mut phases = self.phases.iter();
-        phases.rfind(|phase| phase.next_message <= message_id)
+        self.phases
+            .iter()
+            .rfind(|phase| phase.next_message <= message_id)
     }
 
     /// Returns `history`, followed by the faults of the outages and by an entry that marks the end of the record.
     pub fn continue_history(&self, history: &History) -> History {
         let mut history = history.clone();
-        let faults = self.faults.iter();
-        let faults = faults.map(|fault| (fault.at_us, &*fault.f, Value::from_json(&fault.value)));
+        let faults = self
+            .faults
+            .iter()
+            .map(|fault| (fault.at_us, &*fault.f, Value::from_json(&fault.value)));
         for (at_us, f, value) in faults.chain([(self.ended_us, "end", Value::Nil)]) {
             let mut entry = Invocation::new("", value).to_entry(Process::Nemesis, Kind::Info);
             (entry.time, entry.f) = (Duration::from_micros(at_us), f.to_owned().into());

@@ -55,7 +55,8 @@ impl<'a> Field<'a> {
     /// Returns `None` if a node lacks the field, or if the field is each node's name.
     fn of(name: &'a str, states: &[(&'a String, Map<String, Json>)]) -> Option<Field<'a>> {
         let mut nodes_by_value: BTreeMap<String, Vec<&String>> = BTreeMap::new();
-        let (mut is_quantity, mut is_own_name) = (true, true);
+        let mut is_quantity = true;
+        let mut is_own_name = true;
         for (node, state) in states {
             let value = state.get(name)?;
             is_quantity &= matches!(value, Json::Number(_) | Json::Array(_) | Json::Object(_));

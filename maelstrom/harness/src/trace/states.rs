@@ -138,7 +138,8 @@ impl StateReport {
 
     /// Appends this report to `line` in the file's format, without a line break.
     pub fn write_line(&self, line: &mut String) {
-        let (at_us, node) = (self.at_us, Json::from(self.node.as_str()));
+        let at_us = self.at_us;
+        let node = Json::from(self.node.as_str());
         *line += &match &self.update {
             StateUpdate::Whole(state) => format!("[{at_us},{node},{state}]"),
             StateUpdate::Change(change) => format!("[{at_us},{node},\"{CHANGE_MARKER}\",{change}]"),
@@ -241,7 +242,8 @@ impl StateLog {
     /// Returns the lines of `states.jsonl` in format version 1, which has only full states.
     pub fn version_1_lines(&self) -> impl Iterator<Item = String> {
         let lines = self.states().map(|NodeState { at_us, node, state }| {
-            let (update, mut line) = (StateUpdate::Whole(state), String::new());
+            let update = StateUpdate::Whole(state);
+            let mut line = String::new();
             StateReport {
                 at_us,
                 node,

@@ -26,7 +26,8 @@ impl ValueFields<'_> {
         row: usize,
         is_wanted: impl Fn(&str) -> bool,
     ) -> Vec<(Field, String)> {
-        let (message, mut values) = (&self.table.rows[row], Vec::new());
+        let message = &self.table.rows[row];
+        let mut values = Vec::new();
         let data = Json::Object(self.table.data(message));
         self.visit_candidates(&data, "", &mut |path, text| {
             if is_wanted(text) {

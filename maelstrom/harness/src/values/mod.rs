@@ -245,19 +245,23 @@ impl<'a> ValueFields<'a> {
         server_rows: &[usize],
         fields: &BTreeSet<Field>,
     ) -> (BTreeSet<String>, BTreeSet<Field>) {
-        let (mut probes, mut refuted_fields) = (BTreeSet::new(), BTreeSet::new());
+        let mut probes = BTreeSet::new();
+        let mut refuted_fields = BTreeSet::new();
         let message_types: BTreeSet<usize> = fields
             .iter()
             .map(|(message_type, _)| *message_type)
             .collect();
         for message_type in message_types {
-            let rows_of_type = server_rows.iter().copied();
-            let rows_of_type =
-                rows_of_type.filter(|&row| self.table.rows[row].kind == message_type);
-            let rows_of_type: Vec<usize> = rows_of_type.collect();
+            let rows_of_type: Vec<usize> = server_rows
+                .iter()
+                .copied()
+                .filter(|&row| self.table.rows[row].kind == message_type)
+                .collect();
             let step = rows_of_type.len().div_ceil(SAMPLED_MESSAGES).max(1);
-            let values = rows_of_type.iter().step_by(step);
-            let values = values.flat_map(|&row| self.candidate_values(row, |_| true));
+            let values = rows_of_type
+                .iter()
+                .step_by(step)
+                .flat_map(|&row| self.candidate_values(row, |_| true));
             for (field, text) in values.filter(|(field, _)| fields.contains(field)) {
                 if !self.client_values.contains_key(&text) {
                     refuted_fields.insert(field);

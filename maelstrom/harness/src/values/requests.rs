@@ -58,7 +58,10 @@ pub(super) fn client_values(
     let mut client_values: BTreeMap<String, Origins> = BTreeMap::new();
     for row in &table.rows[..end] {
         let is_request = role(&table.endpoints[row.src]) == EndpointRole::Client;
-        let Some(received_us) = row.received_us.filter(|_| is_request) else {
+        if !is_request {
+            continue;
+        }
+        let Some(received_us) = row.received_us else {
             continue;
         };
         let values = match row.operation.and_then(|index| history.get(index)) {

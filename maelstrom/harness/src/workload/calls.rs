@@ -27,21 +27,19 @@ impl Call {
     /// Describes a write. The request carries the operation's value in `field`, and the reply is only an
     /// acknowledgement.
     pub const fn write(f: &'static str, field: &'static str) -> Call {
-        let (field, parse_result) = (Some(field), None);
         Call {
             f,
-            field,
-            parse_result,
+            field: Some(field),
+            parse_result: None,
         }
     }
 
     /// Describes a read. The request has no fields, and the reply carries the result.
     pub const fn read(f: &'static str, parse_result: ResultParser) -> Call {
-        let (field, parse_result) = (None, Some(parse_result));
         Call {
             f,
-            field,
-            parse_result,
+            field: None,
+            parse_result: Some(parse_result),
         }
     }
 
@@ -52,11 +50,10 @@ impl Call {
         field: &'static str,
         parse_result: ResultParser,
     ) -> Call {
-        let (field, parse_result) = (Some(field), Some(parse_result));
         Call {
             f,
-            field,
-            parse_result,
+            field: Some(field),
+            parse_result: Some(parse_result),
         }
     }
 }
@@ -89,8 +86,11 @@ impl<P: Fn(&str, &mut Fields<'_>) -> ResultFields> Client for MapClient<P> {
         fields.end()?;
         let mut value = invocation.value.clone();
         if let Value::Map(entries) = &mut value {
-            let result_fields = result_fields.into_iter();
-            entries.extend(result_fields.map(|(name, value)| (Value::keyword(name), value)));
+            entries.extend(
+                result_fields
+                    .into_iter()
+                    .map(|(name, value)| (Value::keyword(name), value)),
+            );
         }
         Ok(Step::Ok(value))
     }

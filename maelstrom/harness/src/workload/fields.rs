@@ -60,8 +60,11 @@ impl<'a> Fields<'a> {
     pub fn take(&mut self, name: &'static str) -> Result<&'a Json, Malformed> {
         self.taken_fields.push(name);
         self.body.get(name).ok_or_else(|| {
-            let remaining_keys = self.body.keys().map(String::as_str);
-            let remaining_keys = remaining_keys.filter(|key| !self.is_taken(key));
+            let remaining_keys = self
+                .body
+                .keys()
+                .map(String::as_str)
+                .filter(|key| !self.is_taken(key));
             Malformed(match similar(name, remaining_keys).first() {
                 Some(misspelling) => {
                     format!("field {misspelling} must be called {name}")
@@ -120,9 +123,9 @@ impl<'a> Fields<'a> {
 
     /// Returns the whole reply as an EDN map whose keys are keywords.
     pub(super) fn to_keyword_map(&self) -> Value {
-        let fields = self.body.iter();
         Value::Map(
-            fields
+            self.body
+                .iter()
                 .map(|(key, value)| (Value::keyword(key), Value::from_json(value)))
                 .collect(),
         )

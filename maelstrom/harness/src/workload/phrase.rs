@@ -35,8 +35,8 @@ pub enum Phrase {
 /// Returns the value of a completion if the operation succeeded.
 pub(super) fn ok_value(completion: Option<&Operation>) -> Option<&Value> {
     completion
-        .filter(|it| it.kind == Kind::Ok)
-        .map(|it| &it.value)
+        .filter(|completion| completion.kind == Kind::Ok)
+        .map(|completion| &completion.value)
 }
 
 /// Returns a field of a map in words, or an empty string if it is missing.

@@ -58,7 +58,8 @@ impl Settings {
         reason: &str,
         suggested_threads: usize,
     ) -> Result<(), String> {
-        let (threads, nodes) = (self.concurrency, self.nodes.len());
+        let threads = self.concurrency;
+        let nodes = self.nodes.len();
         if threads >= nodes {
             Ok(())
         } else {

@@ -65,11 +65,18 @@ impl Exchanges {
 
     fn record_delivery(&mut self, delivered: Transit<'_>) {
         let Transit { at, body, .. } = delivered;
-        let Some([from, to]) = delivered.peers().filter(|_| !is_reply_body(body)) else {
+        let Some([from, to]) = delivered.peers() else {
             return;
         };
+        if is_reply_body(body) {
+            return;
+        }
         // The reply to a relayed request does not return over this link.
-        let id = IdField::find(body, &MSG_ID).filter(|_| !delivered.is_relayed());
+        let id = if delivered.is_relayed() {
+            None
+        } else {
+            IdField::find(body, &MSG_ID)
+        };
         let delivery_count = self
             .retries
             .record_delivery(at, [from, to], id.as_ref(), body);
@@ -117,7 +124,8 @@ impl<'a> IdField<'a> {
     /// can happen if the body wraps another message.
     fn find(body: &'a str, name: &Finder<'_>) -> Option<IdField<'a>> {
         let start = name.find(body.as_bytes())?;
-        let (before, rest) = (&body[..start], &body[start + name.needle().len()..]);
+        let before = &body[..start];
+        let rest = &body[start + name.needle().len()..];
         let rest = rest.trim_start().strip_prefix(':')?.trim_start();
         let (digits, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
         let value = digits.parse().ok()?;

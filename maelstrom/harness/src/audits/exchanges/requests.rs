@@ -128,7 +128,8 @@ impl Requests {
         let Some(IdField { value: msg_id, .. }) = IdField::find(delivered.body, &MSG_ID) else {
             return;
         };
-        let (client, node) = (delivered.named_src.name, delivered.dest.id.index());
+        let client = delivered.named_src.name;
+        let node = delivered.dest.id.index();
         let open = match self.by_client.get_mut(client) {
             Some(open) => open,
             None => self.by_client.entry(client.to_owned()).or_default(),
@@ -142,7 +143,7 @@ impl Requests {
                 body: delivered.body.clone(),
                 problem: WarningKind::UnansweredRequest,
             });
-        } else if let Some(request) = open.iter_mut().rfind(|it| it.msg_id == msg_id) {
+        } else if let Some(request) = open.iter_mut().rfind(|request| request.msg_id == msg_id) {
             request.holder = Some(node);
         }
     }

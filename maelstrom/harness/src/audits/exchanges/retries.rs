@@ -105,7 +105,10 @@ impl RetryCheck {
         let count = deliveries.count;
         if count > 1 {
             deliveries.body.get_or_insert_with(|| body.clone());
-            if let Some(id) = id.filter(|_| !deliveries.is_answered && link != FROM_CLIENTS) {
+            if let Some(id) = id
+                && !deliveries.is_answered
+                && link != FROM_CLIENTS
+            {
                 self.awaiting_reply.insert((link, id.value), key);
             }
         }
@@ -160,34 +163,39 @@ impl RetryCheck {
                 by_link.entry(*link).or_default().push(deliveries);
             }
         }
-        let findings = by_link.into_iter().filter_map(|([from, to], mut retries)| {
-            if retries.len() < MIN_RETRY_BACKLOG {
-                let expects_replies = !self.nodes_with_ids_in_replies.contains(&from);
-                retries.retain(|message| expects_replies && message.has_id && !message.is_answered);
-            }
-            let oldest = retries
-                .iter()
-                .min_by_key(|message| (message.first_at, &message.body))?;
-            let (sender, receiver) = (&nodes[from], &nodes[to]);
-            let outcome = match (oldest.has_id, oldest.is_answered) {
-                (true, true) => format!(", although {receiver} replied"),
-                (true, false) => ", without a reply".to_owned(),
-                (false, _) => String::new(),
-            };
-            Some(Warning {
-                kind: WarningKind::EndlessRetry,
-                node: Some(sender.clone()),
-                count: retries.len() as u64,
-                first: format!(
-                    "{sender} delivered {} to {receiver} {} times from {} to {}{outcome}",
-                    short_excerpt(oldest.body.as_deref()?),
-                    oldest.count,
-                    format_seconds(oldest.first_at),
-                    format_seconds(oldest.last_at)
-                ),
+        by_link
+            .into_iter()
+            .filter_map(|([from, to], mut retries)| {
+                if retries.len() < MIN_RETRY_BACKLOG {
+                    let expects_replies = !self.nodes_with_ids_in_replies.contains(&from);
+                    retries.retain(|message| {
+                        expects_replies && message.has_id && !message.is_answered
+                    });
+                }
+                let oldest = retries
+                    .iter()
+                    .min_by_key(|message| (message.first_at, &message.body))?;
+                let sender = &nodes[from];
+                let receiver = &nodes[to];
+                let outcome = match (oldest.has_id, oldest.is_answered) {
+                    (true, true) => format!(", although {receiver} replied"),
+                    (true, false) => ", without a reply".to_owned(),
+                    (false, _) => String::new(),
+                };
+                Some(Warning {
+                    kind: WarningKind::EndlessRetry,
+                    node: Some(sender.clone()),
+                    count: retries.len() as u64,
+                    first: format!(
+                        "{sender} delivered {} to {receiver} {} times from {} to {}{outcome}",
+                        short_excerpt(oldest.body.as_deref()?),
+                        oldest.count,
+                        format_seconds(oldest.first_at),
+                        format_seconds(oldest.last_at)
+                    ),
+                })
             })
-        });
-        findings.collect()
+            .collect()
     }
 }
 

@@ -58,9 +58,10 @@ impl Results {
         let names = self.workload_failures();
         let results = self.workload.to_edn();
         let total = TOTALS.iter().find_map(|total| {
-            let value = results
-                .get(total.key)
-                .filter(|_| names.contains(total.anomaly))?;
+            if !names.contains(total.anomaly) {
+                return None;
+            }
+            let value = results.get(total.key)?;
             let count = match value.as_seq() {
                 Some(occurrences) => occurrences.len(),
                 None => value.as_int()? as usize,
@@ -78,7 +79,10 @@ impl Results {
 
     fn summarize_failed_operations(&self) -> Option<String> {
         if self.stats.verdict() == Verdict::Invalid {
-            let never_ok = (self.stats.by_f.iter())
+            let never_ok = self
+                .stats
+                .by_f
+                .iter()
                 .filter(|(f, counts)| counts.ok == 0 && !NEVER_OK.contains(&f.as_str()))
                 .map(|(f, counts)| counted(counts.total(), &format!("{f} operation")));
             return Some(format!("The run had {} without a success.", list(never_ok)));

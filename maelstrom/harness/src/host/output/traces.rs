@@ -325,18 +325,35 @@ mod tests {
         assert_eq!(latest.place.unwrap().location(), "n.py:7");
     }
 
+    /// Asserts that `log` has one trace with this summary, and that each repetition is counted.
+    #[track_caller]
+    fn assert_summary(log: &str, first_summary: &str) {
+        assert_eq!(detect_traces(log), Some((1, first_summary.to_owned())));
+        assert_eq!(
+            detect_traces(&log.repeat(3)),
+            Some((3, first_summary.to_owned()))
+        );
+    }
+
     #[test]
-    fn traces_are_counted_and_summarized_in_each_language() {
+    fn python_traceback_is_summarized_by_its_exceptions() {
         let python = "Exception in thread Thread-1:\nTraceback (most recent call last):\n  File \"n.py\", line 3, in f\n    x[1]\n\
                       KeyError: 'message'\n";
-        let rust =
-            "thread 'main' (7) panicked at src/main.rs:3:5:\nalready borrowed\nnote: run with\n";
-        let java = "WARNING: failed\njava.lang.IllegalStateException: no\n\tat Node.main(Node.java:3)\n\
-                    \tat java.base/Thread.run(Thread.java:1)\n";
-        let javascript =
-            "TypeError: x is undefined\n    at read (/n.js:1:2)\n    at main (/n.js:9:2)\n";
-        let go =
-            "panic: runtime error: index out of range\n\ngoroutine 1 [running]:\nmain.main()\n";
+        assert_summary(
+            python,
+            "Traceback (most recent call last): KeyError: 'message'",
+        );
+        assert_summary(
+            &format!(
+                "{python}\nDuring handling of the above exception, another exception occurred:\n\n\
+                     Traceback (most recent call last):\n  File \"n.py\", line 5, in f\nValueError: 2\n"
+            ),
+            "Traceback (most recent call last): KeyError: 'message' then ValueError: 2",
+        );
+    }
+
+    #[test]
+    fn python_exception_group_is_summarized_by_its_first_leaf() {
         let python_group = concat!(
             "ready\n",
             "  + Exception Group Traceback (most recent call last):\n",
@@ -354,62 +371,63 @@ mod tests {
             "      | ValueError: 2\n",
             "      +------------------------------------\n",
         );
-        for (log, first_summary) in [
-            (
-                python_group,
-                "Exception Group Traceback (most recent call last): KeyError: 1",
+        assert_summary(
+            python_group,
+            "Exception Group Traceback (most recent call last): KeyError: 1",
+        );
+    }
+
+    #[test]
+    fn rust_panic_is_summarized_by_its_location_and_message() {
+        let rust =
+            "thread 'main' (7) panicked at src/main.rs:3:5:\nalready borrowed\nnote: run with\n";
+        assert_summary(
+            rust,
+            "thread 'main' (7) panicked at src/main.rs:3:5: already borrowed",
+        );
+        assert_summary(
+            "thread 'main' panicked at a.rs:3:5:\nno\nstack backtrace:\n   0: main\n      at ./a.rs:3:5\n",
+            "thread 'main' panicked at a.rs:3:5: no",
+        );
+    }
+
+    #[test]
+    fn java_trace_is_summarized_by_its_outermost_exception() {
+        let java = "WARNING: failed\njava.lang.IllegalStateException: no\n\tat Node.main(Node.java:3)\n\
+                    \tat java.base/Thread.run(Thread.java:1)\n";
+        assert_summary(java, "java.lang.IllegalStateException: no");
+        assert_summary(
+            &format!(
+                "{java}Caused by: java.io.IOException: closed\n\tat Node.read(Node.java:9)\n\t... 2 more\n"
             ),
-            (
-                "terminate called after throwing an instance of 'std::out_of_range'\n  what():  map::at\n",
-                "terminate called after throwing an instance of 'std::out_of_range' map::at",
-            ),
-            (
-                "libc++abi: terminating due to uncaught exception of type E: no\n",
-                "libc++abi: terminating due to uncaught exception of type E: no",
-            ),
-            (
-                "n.rb:1:in `f': no (KeyError)\n\tfrom n.rb:2:in `<main>'\n",
-                "n.rb:1:in `f': no (KeyError)",
-            ),
-            (
-                "thread 'main' panicked at a.rs:3:5:\nno\nstack backtrace:\n   0: main\n      at ./a.rs:3:5\n",
-                "thread 'main' panicked at a.rs:3:5: no",
-            ),
-            (
-                "Unhandled exception:\nBad state: no\n#0 main\n",
-                "Unhandled exception: Bad state: no",
-            ),
-            (
-                python,
-                "Traceback (most recent call last): KeyError: 'message'",
-            ),
-            (
-                rust,
-                "thread 'main' (7) panicked at src/main.rs:3:5: already borrowed",
-            ),
-            (
-                &format!(
-                    "{java}Caused by: java.io.IOException: closed\n\tat Node.read(Node.java:9)\n\t... 2 more\n"
-                ),
-                "java.lang.IllegalStateException: no",
-            ),
-            (
-                &format!(
-                    "{python}\nDuring handling of the above exception, another exception occurred:\n\n\
-                     Traceback (most recent call last):\n  File \"n.py\", line 5, in f\nValueError: 2\n"
-                ),
-                "Traceback (most recent call last): KeyError: 'message' then ValueError: 2",
-            ),
-            (java, "java.lang.IllegalStateException: no"),
-            (javascript, "TypeError: x is undefined"),
-            (go, "panic: runtime error: index out of range"),
-        ] {
-            assert_eq!(detect_traces(log), Some((1, first_summary.to_owned())));
-            assert_eq!(
-                detect_traces(&log.repeat(3)),
-                Some((3, first_summary.to_owned()))
-            );
-        }
+            "java.lang.IllegalStateException: no",
+        );
+    }
+
+    #[test]
+    fn cpp_termination_is_summarized_with_its_message() {
+        assert_summary(
+            "terminate called after throwing an instance of 'std::out_of_range'\n  what():  map::at\n",
+            "terminate called after throwing an instance of 'std::out_of_range' map::at",
+        );
+        assert_summary(
+            "libc++abi: terminating due to uncaught exception of type E: no\n",
+            "libc++abi: terminating due to uncaught exception of type E: no",
+        );
+    }
+
+    #[test]
+    fn traces_of_other_languages_are_summarized_by_their_errors() {
+        let javascript =
+            "TypeError: x is undefined\n    at read (/n.js:1:2)\n    at main (/n.js:9:2)\n";
+        let go =
+            "panic: runtime error: index out of range\n\ngoroutine 1 [running]:\nmain.main()\n";
+        let ruby = "n.rb:1:in `f': no (KeyError)\n\tfrom n.rb:2:in `<main>'\n";
+        let dart = "Unhandled exception:\nBad state: no\n#0 main\n";
+        assert_summary(javascript, "TypeError: x is undefined");
+        assert_summary(go, "panic: runtime error: index out of range");
+        assert_summary(ruby, "n.rb:1:in `f': no (KeyError)");
+        assert_summary(dart, "Unhandled exception: Bad state: no");
     }
 
     #[test]

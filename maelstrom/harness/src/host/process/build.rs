@@ -68,9 +68,14 @@ impl Build {
         reason: CancelReason,
     ) -> Build {
         let may_continue = reason == CancelReason::ProgramChanged;
+        let original = if may_continue {
+            File::open(&command.program).ok()
+        } else {
+            None
+        };
         Build {
             state: Arc::new(State {
-                original: File::open(&command.program).ok().filter(|_| may_continue),
+                original,
                 files: files.iter().cloned().map(Snapshot::take).collect(),
                 cancellation,
                 reason,

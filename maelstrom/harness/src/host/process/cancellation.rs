@@ -79,7 +79,8 @@ mod tests {
     #[test]
     fn part_stops_alone_and_yields_to_the_reason_of_the_whole() {
         let whole = Cancellation::default();
-        let (part, other_part) = (whole.child(), whole.child());
+        let part = whole.child();
+        let other_part = whole.child();
         assert!(part.cancel(CancelReason::EnoughFailures));
         assert!(!part.cancel(CancelReason::EnoughFailures));
         assert_eq!((whole.reason(), other_part.reason()), (None, None));

@@ -158,8 +158,10 @@ fn shebang_interpreter(program: &Path) -> Option<String> {
     BufReader::new(file.take(MAX_FIRST_LINE_BYTES))
         .read_until(b'\n', &mut line)
         .ok()?;
-    let line = String::from_utf8_lossy(line.strip_prefix(b"#!")?).into_owned();
-    let line = line.trim_end_matches('\n').trim_start_matches([' ', '\t']);
+    let shebang = String::from_utf8_lossy(line.strip_prefix(b"#!")?).into_owned();
+    let line = shebang
+        .trim_end_matches('\n')
+        .trim_start_matches([' ', '\t']);
     let end = line.find([' ', '\t']).unwrap_or(line.len());
     Some(line[..end].to_owned())
 }

@@ -102,7 +102,8 @@ struct Gdb {
 
 impl Gdb {
     fn start(program: &Path, target: &Target) -> io::Result<Gdb> {
-        let (stdout, stderr) = (tempfile::tempfile()?, tempfile::tempfile()?);
+        let stdout = tempfile::tempfile()?;
+        let stderr = tempfile::tempfile()?;
         let child = super::spawn(
             Command::new(program)
                 .args(["-nx", "-batch"])
@@ -187,7 +188,11 @@ fn failure(reason: impl ToString) -> Obstacle {
 
 /// On macOS, a debugger asks for a password before it attaches.
 fn find_gdb() -> Option<PathBuf> {
-    on_path(Path::new("gdb")).filter(|_| cfg!(target_os = "linux"))
+    if cfg!(target_os = "linux") {
+        on_path(Path::new("gdb"))
+    } else {
+        None
+    }
 }
 
 /// Lets Eddy's children trace a node, where Yama allows only the node's ancestors to, as on Ubuntu. The node's own

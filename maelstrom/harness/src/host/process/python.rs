@@ -25,7 +25,9 @@ pub fn write_python_hook() -> Result<TempDir> {
 /// Puts the module's directory first on a node's `PYTHONPATH`.
 pub fn use_python_hook(node: &mut Command, directory: &Path) {
     let mut path = directory.as_os_str().to_owned();
-    if let Some(inherited) = std::env::var_os("PYTHONPATH").filter(|it| !it.is_empty()) {
+    if let Some(inherited) = std::env::var_os("PYTHONPATH")
+        && !inherited.is_empty()
+    {
         path.push(":");
         path.push(inherited);
     }

@@ -129,8 +129,10 @@ impl Handlers {
         // that the thread does not mistake the signal for one that arrived without a guard.
         state.requested_at.get_or_insert_with(Instant::now);
         // If the latest request has been handled, ignore any further signals within its debounce window.
-        let handled_request_time = state.requested_at.filter(|_| state.is_handled);
-        handled_request_time.is_none_or(|time| time.elapsed() >= DEBOUNCE_WINDOW)
+        !state.is_handled
+            || state
+                .requested_at
+                .is_none_or(|time| time.elapsed() >= DEBOUNCE_WINDOW)
     }
 
     #[expect(clippy::disallowed_methods, reason = "signals come in real time")]

@@ -20,7 +20,8 @@ pub struct Snapshot {
 impl Snapshot {
     /// Reads the file.
     pub fn take(path: PathBuf) -> Snapshot {
-        let (stamp, checksum) = (file_stamp(&path), checksum(&path));
+        let stamp = file_stamp(&path);
+        let checksum = checksum(&path);
         Snapshot {
             latest: Mutex::new((stamp.clone(), checksum)),
             path,
@@ -48,7 +49,8 @@ impl Snapshot {
 /// Returns the *stamp* of a file, which holds its size and its modification time, or `None` if there is no such file.
 pub fn file_stamp(path: &Path) -> Option<String> {
     let metadata = path.metadata().ok().filter(Metadata::is_file)?;
-    let (seconds, nanoseconds) = (metadata.mtime(), metadata.mtime_nsec());
+    let seconds = metadata.mtime();
+    let nanoseconds = metadata.mtime_nsec();
     Some(format!("{}@{seconds}.{nanoseconds:09}", metadata.len()))
 }
 

@@ -143,7 +143,7 @@ fn recognize(executable: &Path) -> Option<Runtime> {
     let has = |marker: &[u8]| memmem::find(&bytes, marker).is_some();
     let is_system_tool = SYSTEM_DIRECTORIES
         .iter()
-        .any(|it| executable.starts_with(it));
+        .any(|directory| executable.starts_with(directory));
     // A program that links this crate has all markers, so the order matters.
     if has(glomers::LIST_TASKS.as_bytes()) {
         Some(Runtime::Glomers)

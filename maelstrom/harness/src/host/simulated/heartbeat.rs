@@ -95,7 +95,8 @@ impl Heartbeat {
 
     fn report_stuck_node(&self) {
         let node = self.node.load(Ordering::Relaxed) as usize;
-        let (seed, node) = (self.seed, &self.names[node]);
+        let seed = self.seed;
+        let node = &self.names[node];
         let text = format!(
             "\nseed {seed}: node {node} has run for {} s without yielding: it is in an endless \
              loop, or blocks its thread\n",

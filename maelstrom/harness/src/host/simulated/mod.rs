@@ -336,13 +336,16 @@ impl Host for SimulatedHost {
             inbound,
             outbound: Box::new(outbound),
         };
-        let (origin, clock_offset_ms) = (self.origin, self.clock_offsets_ms[node].clone());
-        let (name, verbose) = (self.names[node].clone(), self.verbose);
+        let origin = self.origin;
+        let clock_offset_ms = self.clock_offsets_ms[node].clone();
+        let name = self.names[node].clone();
+        let verbose = self.verbose;
         let pending_log_lines = self.pending_log_lines.clone();
         // Give the node a simulated wall clock, a random seed and a log.
         let seams = Seams {
             wall_clock: Rc::new(move || {
-                let (true_time, offset_ms) = (EPOCH + origin.elapsed(), clock_offset_ms.get());
+                let true_time = EPOCH + origin.elapsed();
+                let offset_ms = clock_offset_ms.get();
                 let offset = Duration::from_millis(offset_ms.unsigned_abs());
                 if offset_ms < 0 {
                     true_time.saturating_sub(offset)
@@ -417,9 +420,9 @@ impl Host for SimulatedHost {
     }
 
     fn kill(&mut self, node: usize) -> Result<()> {
-        let running_node = self.nodes[node].take();
-        let running_node =
-            running_node.with_context(|| format!("{} is not running", self.names[node]))?;
+        let running_node = self.nodes[node]
+            .take()
+            .with_context(|| format!("{} is not running", self.names[node]))?;
         // Freeze the task, but do not drop it until the run is over. Dropping it now would run destructors, which could
         // save the node's in-memory state. A killed process gets no such chance.
         running_node.gate.close();

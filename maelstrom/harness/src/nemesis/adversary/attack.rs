@@ -201,7 +201,9 @@ impl Attack {
             return;
         }
         let trickle = Trickle::sample(self.seed, self.probabilities, number);
-        if let Some(plan) = trickle.filter(|_| self.has_failed_over && self.try_move(Move::Trickle))
+        if let Some(plan) = trickle
+            && self.has_failed_over
+            && self.try_move(Move::Trickle)
         {
             self.round = self.round.undisturbed();
             return self.start_trickle(plan, cx);
@@ -321,11 +323,14 @@ impl Attack {
             return;
         }
         self.probes.stop();
-        let end_delay = self
-            .round
-            .end_delay
-            .filter(|_| self.try_move(Move::EndDelay));
-        let delay = self.failover_multiple(end_delay.unwrap_or(0.0));
+        let end_delay = if let Some(end_delay) = self.round.end_delay
+            && self.try_move(Move::EndDelay)
+        {
+            end_delay
+        } else {
+            0.0
+        };
+        let delay = self.failover_multiple(end_delay);
         self.schedule(delay, Task::EndRound(self.round.number));
     }
 
@@ -387,7 +392,8 @@ impl Attack {
 impl Attacker for Attack {
     fn on_message_sent(&mut self, now: Duration, message: &Message) {
         self.now = now;
-        let (from, observation) = (message.src.index(), self.traffic.observe(now, message));
+        let from = message.src.index();
+        let observation = self.traffic.observe(now, message);
         if observation == Observation::Candidacy && self.round.has_late_messages_at_candidacy {
             self.schedule(Duration::ZERO, Task::CandidacySeen(from));
         }

@@ -38,7 +38,8 @@ impl Shape {
     fn add_fields(&mut self, object: &str, path: &str, depth: usize) {
         let fields: BTreeMap<&str, &RawValue> = serde_json::from_str(object).unwrap_or_default();
         for (name, value) in fields {
-            let (path, value) = (format!("{path}.{name}"), value.get());
+            let path = format!("{path}.{name}");
+            let value = value.get();
             if name.eq_ignore_ascii_case("type") {
                 self.0.insert(format!("{path}={value}"));
             } else if depth > 1 && value.starts_with('{') {
@@ -128,7 +129,8 @@ impl TrafficAnalyzer {
         if is_reply(&message.body) {
             return None;
         }
-        let (from, to) = (message.src.index(), message.dest.index());
+        let from = message.src.index();
+        let to = message.dest.index();
         let new_start = BroadcastStart {
             at,
             id: message.id,

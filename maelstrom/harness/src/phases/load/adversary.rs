@@ -79,7 +79,9 @@ impl Observer for CurrentAttack {
 impl CurrentAttack {
     /// If `request` is a write, tells the adversary that the write was acknowledged.
     fn acknowledge_write(&mut self, now: Duration, request: Request) {
-        if let Some(attack) = self.0.as_mut().filter(|_| request.is_write) {
+        if request.is_write
+            && let Some(attack) = self.0.as_mut()
+        {
             attack.on_write_acknowledged(now, request);
         }
     }

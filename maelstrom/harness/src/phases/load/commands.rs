@@ -97,9 +97,12 @@ impl Commands {
             return;
         };
         self.check_named_messages(runner);
-        let Some(first_due_at) = source.next_at().filter(|_| !self.is_stopped) else {
+        let Some(first_due_at) = source.next_at() else {
             return;
         };
+        if self.is_stopped {
+            return;
+        }
         let remaining_commands = std::iter::from_fn(|| source.next(Duration::MAX));
         let count = remaining_commands
             .filter(|scheduled| scheduled.command != Command::Stop)
@@ -167,10 +170,11 @@ impl Commands {
             let Some(IssuedCommand { command, answer_to }) = source.next(now) else {
                 return Ok(source.next_at());
             };
-            let command = self.make_replayable(runner, command);
-            let command = command.and_then(|command| match refusal_reason(runner, &command) {
-                Some(reason) => Err(reason),
-                None => Ok(command),
+            let command = self.make_replayable(runner, command).and_then(|command| {
+                match refusal_reason(runner, &command) {
+                    Some(reason) => Err(reason),
+                    None => Ok(command),
+                }
             });
             match command {
                 Ok(command) => {
@@ -276,7 +280,9 @@ impl Commands {
     /// Delivers all held messages, and lets time run at full speed. Returns whether any message was held.
     pub fn release_messages(&self, runner: &mut Runner<'_>) -> bool {
         self.set_pace(runner, 1.0);
-        (self.messages.as_ref()).is_some_and(|messages| messages.borrow_mut().release_all())
+        self.messages
+            .as_ref()
+            .is_some_and(|messages| messages.borrow_mut().release_all())
     }
 
     fn set_pace(&self, runner: &mut Runner<'_>, pace: f64) {
@@ -344,7 +350,10 @@ fn refusal_reason(runner: &Runner<'_>, command: &Command) -> Option<String> {
 }
 
 fn node_index(runner: &Runner<'_>, name: &str) -> usize {
-    let mut nodes = runner.settings.nodes.iter();
-    let index = nodes.position(|node| node == name);
-    index.expect("node names were validated with the command")
+    runner
+        .settings
+        .nodes
+        .iter()
+        .position(|node| node == name)
+        .expect("node names were validated with the command")
 }

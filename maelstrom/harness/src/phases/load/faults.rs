@@ -31,7 +31,8 @@ impl FaultInjector<'_> {
 
     fn run_nemesis(&mut self, runner: &mut Runner<'_>) -> Result<Option<Duration>> {
         loop {
-            let (now, end) = (runner.now(), self.end);
+            let now = runner.now();
+            let end = self.end;
             let should_apply = |at: &Duration| *at < end && now < end + BACKLOG_TIMEOUT;
             match self.nemesis.next_at().filter(should_apply) {
                 Some(at) if at > now => return Ok(Some(at)),

@@ -51,7 +51,8 @@ pub(super) fn send(
 /// Returns the workload operation that would send this request body. Returns `None` if there is no such operation.
 /// A near match causes a warning.
 fn matching_operation(runner: &Runner<'_>, node: usize, body: &Json) -> Option<Invocation> {
-    let (workload, settings) = (&runner.workload, &runner.settings);
+    let workload = &runner.workload;
+    let settings = &runner.settings;
     let invocation = workload.operation(&settings.nodes[node], body)?;
     let step = workload.client(settings).invoke(&invocation);
     let is_exact_match = matches!(step, Step::Call(request) if request == *body);

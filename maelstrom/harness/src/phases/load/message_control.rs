@@ -99,10 +99,10 @@ impl MessageControl {
     pub(super) fn link_position_of(&self, id: u64) -> Option<LinkPosition> {
         let messages = self.in_flight.list();
         let is_in_flight = messages.iter().any(|(_, message)| message.id == id);
-        self.link_positions
-            .get(&id)
-            .copied()
-            .filter(|_| is_in_flight)
+        if !is_in_flight {
+            return None;
+        }
+        self.link_positions.get(&id).copied()
     }
 
     /// Returns the link position of the oldest message in flight.

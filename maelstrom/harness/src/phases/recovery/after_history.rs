@@ -27,7 +27,8 @@ impl RecoveryCheck<'_, '_> {
         let Some(healed_at) = self.last_fault_end else {
             return Duration::ZERO;
         };
-        let (mut last_failures, mut downtimes) = (BTreeMap::new(), BTreeMap::new());
+        let mut last_failures = BTreeMap::new();
+        let mut downtimes = BTreeMap::new();
         for (node, invocation, completion) in self.requests() {
             let Some(elapsed) = invocation.time.checked_sub(healed_at) else {
                 continue;
@@ -56,10 +57,11 @@ impl RecoveryCheck<'_, '_> {
         let when = self.after_the_run();
         let last_success = self.history.clients().rfind(|op| op.kind == Kind::Ok);
         let last_event = last_success.map(|op| op.time).max(self.last_fault_end);
-        let healed_at = self
-            .earlier
-            .healed_at
-            .filter(|_| self.model.has_final_reads());
+        let healed_at = if self.model.has_final_reads() {
+            self.earlier.healed_at
+        } else {
+            None
+        };
         let period = RecoveryPeriod::new(healed_at.or(last_event).unwrap_or_default(), when);
 
         let mut queries = self.queries(0)?;
@@ -121,10 +123,8 @@ impl RecoveryCheck<'_, '_> {
         let Some(started_at) = self.earlier.healed_at else {
             return false;
         };
-        let (traffic_counts, final_reads_at_secs) = (
-            self.earlier.traffic.borrow(),
-            (started_at + RECOVERY_PERIOD).as_secs(),
-        );
+        let traffic_counts = self.earlier.traffic.borrow();
+        let final_reads_at_secs = (started_at + RECOVERY_PERIOD).as_secs();
         let final_reads = || self.history.clients().filter(|op| op.is_final());
         self.model != DataModel::Logs
             && final_reads().all(|op| matches!(op.kind, Kind::Invoke | Kind::Ok))

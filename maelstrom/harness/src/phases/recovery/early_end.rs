@@ -44,7 +44,8 @@ impl RecoveryCheck<'_, '_> {
     /// must once it has found late writes, which may excuse the verdict.
     pub(super) fn stop_unless_history_is_valid(&self, reason: &'static str) -> Result<()> {
         let is_valid = || {
-            let (workload, settings) = (&*self.plan.workload, &self.plan.settings);
+            let workload = &*self.plan.workload;
+            let settings = &self.plan.settings;
             check::check(self.history, workload, settings, None).verdict() == Verdict::Valid
         };
         ensure!(

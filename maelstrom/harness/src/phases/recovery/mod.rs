@@ -198,7 +198,9 @@ pub(super) async fn run(
     });
     outcome.recovery_record = record;
     if has_seen_cluster_work || has_late_writes {
-        (outcome.warnings).retain(|warning| warning.kind.weight() != Weight::Suspicion);
+        outcome
+            .warnings
+            .retain(|warning| warning.kind.weight() != Weight::Suspicion);
     }
     outcome.warnings.extend(warnings);
     // If the check ended early, for example after an interruption or a crash, store the reason instead of a result.
@@ -215,7 +217,8 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
         earlier: EarlierPhases<'h>,
         outcome: &'h Outcome,
     ) -> RecoveryCheck<'h, 'a> {
-        let (history, settings) = (&outcome.history, &plan.settings);
+        let history = &outcome.history;
+        let settings = &plan.settings;
         // Only a full wait can confirm a suspicion.
         let is_patient = plan.is_patient
             || !runner.host.is_real_time()
@@ -360,8 +363,10 @@ impl<'h, 'a> RecoveryCheck<'h, 'a> {
     }
 
     fn names_of(&self, nodes: &[usize]) -> Vec<String> {
-        let nodes = nodes.iter();
-        nodes.map(|node| self.node_names()[*node].clone()).collect()
+        nodes
+            .iter()
+            .map(|node| self.node_names()[*node].clone())
+            .collect()
     }
 
     /// Returns the index of the node that received a client's operation.

@@ -252,7 +252,7 @@ impl RecoveryCheck<'_, '_> {
             let minority = self.consecutive_nodes(first_node, (node_count - 1) / 2);
             self.inject(Outage::EachMinority, &minority).await?;
             let last_failover = self.recovery.failovers.last();
-            if !self.is_healthy() || last_failover.is_some_and(|it| it.time.is_none()) {
+            if !self.is_healthy() || last_failover.is_some_and(|failover| failover.time.is_none()) {
                 break;
             }
         }
@@ -300,7 +300,8 @@ impl RecoveryCheck<'_, '_> {
                 .iter()
                 .partition(|node| is_blocked(member, **node));
             let is_cleanly_split = majority.iter().all(|&a| {
-                (self.nodes.iter())
+                self.nodes
+                    .iter()
                     .all(|&b| [is_blocked(a, b), is_blocked(b, a)] == [minority.contains(&b); 2])
             });
             (is_cleanly_split && (1..majority.len()).contains(&minority.len())).then_some(minority)
@@ -348,7 +349,8 @@ impl RecoveryCheck<'_, '_> {
         minority: &[usize],
         partition_duration: Duration,
     ) -> Result<()> {
-        let (started_at, first_key) = (self.runner.now(), self.ledger.next_key());
+        let started_at = self.runner.now();
+        let first_key = self.ledger.next_key();
         let majority = self.other_nodes(minority);
         let mut partition = Partition::of_links(outage.blocked_links(minority, &majority));
         self.runner.update_faults(|cx| vec![partition.start(cx)])?;
@@ -393,7 +395,8 @@ impl RecoveryCheck<'_, '_> {
     /// Waits until the majority accepts writes, and records how long that took. Adds a warning if the majority never
     /// accepts a write.
     async fn await_failover(&mut self, outage: Outage, minority: &[usize]) -> Result<()> {
-        let (started_at, majority) = (self.runner.now(), self.other_nodes(minority));
+        let started_at = self.runner.now();
+        let majority = self.other_nodes(minority);
         if majority.len() <= minority.len() {
             return Ok(());
         }
@@ -435,7 +438,8 @@ impl RecoveryCheck<'_, '_> {
     }
 
     async fn inject_lag(&mut self) -> Result<()> {
-        let (started_at, first_key) = (self.runner.now(), self.ledger.next_key());
+        let started_at = self.runner.now();
+        let first_key = self.ledger.next_key();
         self.runner.net.set_extra_latency(LAG);
         for _ in 0..LAG_WRITE_COUNT {
             self.write_and_pause(&[0]).await?;
@@ -445,15 +449,19 @@ impl RecoveryCheck<'_, '_> {
             .await?;
         self.runner.net.set_extra_latency(Duration::ZERO);
 
-        let (now, description) = (self.runner.now(), Outage::Lag.describe(&[]));
+        let now = self.runner.now();
+        let description = Outage::Lag.describe(&[]);
         let fault_counts = self.runner.net.faults().borrow().counts();
-        let (workload, settings) = (&*self.plan.workload, &self.plan.settings);
+        let workload = &*self.plan.workload;
+        let settings = &self.plan.settings;
         let run = CompletedRun::new(workload, settings, self.history, fault_counts, now);
         let omissions = self.earlier.audits.borrow().omissions(&run);
         let retry = omissions
             .iter()
             .find(|warning| warning.kind == WarningKind::EndlessRetry);
-        if let Some(retry) = retry.filter(|_| !self.had_endless_retries) {
+        if !self.had_endless_retries
+            && let Some(retry) = retry
+        {
             let text = format!("while {description} after the run, {}", retry.first);
             self.report(WarningKind::EndlessRetry, retry.count, &text);
         }

@@ -146,8 +146,11 @@ impl RecoveryCheck<'_, '_> {
                 wait.record_progress(self.runner.now());
             }
         }
-        let mut failures = state.failed_requests.values();
-        if failures.any(|result| result.reply.is_some() && !result.is_error()) {
+        if state
+            .failed_requests
+            .values()
+            .any(|result| result.reply.is_some() && !result.is_error())
+        {
             self.stop_unless_history_is_valid("a node sent a malformed reply")?;
         }
         Ok(duration.unwrap_or_default())

@@ -162,7 +162,10 @@ impl<'h> RecoveryCheck<'h, '_> {
             .pairs()
             .filter_map(move |(invocation, completion)| {
                 let is_request = invocation.time < end && !NEVER_OK.contains(&&*invocation.f);
-                let node = self.node_of(invocation).filter(|_| is_request)?;
+                if !is_request {
+                    return None;
+                }
+                let node = self.node_of(invocation)?;
                 Some((node, invocation, completion?))
             })
     }
@@ -244,7 +247,8 @@ impl<'h> RecoveryCheck<'h, '_> {
         self.runner
             .idle_until(self.runner.now() + RECOVERY_PERIOD)
             .await?;
-        let (nodes, mut tally) = (self.nodes.clone(), Tally::default());
+        let nodes = self.nodes.clone();
+        let mut tally = Tally::default();
         for _ in 0..IDLE_REQUESTS_PER_KIND {
             let mut wait = self
                 .begin_wait(self.stall_timeout)

@@ -233,25 +233,28 @@ impl Wait {
         let middle = self.last_progress_at + self.stall_timeout / 2;
         self.attempts
             .iter()
-            .any(|it| it.node == node && it.is_served && it.sent_at > middle)
+            .any(|attempt| attempt.node == node && attempt.is_served && attempt.sent_at > middle)
     }
 
     /// Counts the requests after `since` that have the node and the type of one of the `last` failures.
     pub fn failure(&self, last: &[RequestResult], since: Duration) -> Failure {
-        let request_type = last.first().map_or("request", |it| &it.request_type);
-        let attempts = self.attempts.iter().filter(|it| {
-            it.request_type == request_type
+        let request_type = last
+            .first()
+            .map_or("request", |result| &result.request_type);
+        let attempts = self.attempts.iter().filter(|attempt| {
+            attempt.request_type == request_type
                 && last.iter().any(|last| {
-                    it.node == last.node && (it.sent_at > since || it.sent_at == last.sent_at)
+                    attempt.node == last.node
+                        && (attempt.sent_at > since || attempt.sent_at == last.sent_at)
                 })
         });
-        let failed = Vec::from_iter(attempts.clone().filter(|it| !it.is_served));
+        let failed = Vec::from_iter(attempts.clone().filter(|attempt| !attempt.is_served));
         let silence = if self.last_late_reply_at > Some(since) {
             "timed out on"
         } else {
             "ignored"
         };
-        let verb = match failed.iter().filter(|it| it.has_reply).count() {
+        let verb = match failed.iter().filter(|attempt| attempt.has_reply).count() {
             0 => silence,
             refused if refused == failed.len() => "refused",
             _ => &format!("refused or {silence}"),
@@ -263,9 +266,9 @@ impl Wait {
                 failed.len()
             ),
         };
-        let reply = last.iter().rev().find_map(|it| it.reply.as_ref());
+        let reply = last.iter().rev().find_map(|result| result.reply.as_ref());
         Failure::RequestsFailed {
-            nodes: last.iter().map(|it| it.node).collect(),
+            nodes: last.iter().map(|result| result.node).collect(),
             tally,
             reason: reply.map(format_reason).unwrap_or_default(),
         }

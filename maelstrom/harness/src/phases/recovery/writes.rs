@@ -72,8 +72,8 @@ impl RecoveryCheck<'_, '_> {
             } else if let Some(first) = first_redirect_timing.replace(timing) {
                 return Ok(Ok(first));
             }
-            if let Some(stall_time) = (wait.stalled_for(now).or(wait.exhausted_after(now)))
-                .filter(|_| first_redirect_timing.is_none())
+            if let Some(stall_time) = wait.stalled_for(now).or(wait.exhausted_after(now))
+                && first_redirect_timing.is_none()
             {
                 let failure = wait.failure(&round.failed, now - stall_time);
                 return Ok(Err(Stalled(stall_time, failure)));
@@ -109,9 +109,11 @@ impl RecoveryCheck<'_, '_> {
     ) -> Result<WriteRound> {
         let workload = self.plan.workload.clone();
         let key = self.ledger.reserve_key();
-        let (mut requests, mut operations) = (Vec::new(), Vec::new());
+        let mut requests = Vec::new();
+        let mut operations = Vec::new();
         for &node in nodes {
-            let (access, settings) = (self.ledger.new_write(key), &self.plan.settings);
+            let access = self.ledger.new_write(key);
+            let settings = &self.plan.settings;
             // A *probe* is a list of the workload's operations that perform this write.
             let probe = workload.probe(access, &settings.nodes[node], settings);
             let invocation = probe
@@ -141,7 +143,11 @@ impl RecoveryCheck<'_, '_> {
                 .unwrap_or_default(),
         };
         for (result, (mut client, invocation)) in results.into_iter().zip(operations) {
-            let reply = result.reply.as_ref().filter(|_| !result.is_error());
+            let reply = if result.is_error() {
+                None
+            } else {
+                result.reply.as_ref()
+            };
             let (kind, value) = match reply.map(|reply| client.reply(&invocation, reply)) {
                 None => (Kind::Info, invocation.value.clone()),
                 Some(Ok(Step::Ok(value))) => (Kind::Ok, value),

@@ -68,11 +68,9 @@ type Entries = BTreeMap<String, (u64, Json)>;
 
 impl Service for NaiveLwwKv {
     fn handle(&mut self, _: &str, body: &Json, rng: &mut ChaCha8Rng) -> Option<Json> {
-        let (source, destination, serving_replica) = (
-            rng.random_range(0..2),
-            rng.random_range(0..2),
-            rng.random_range(0..2),
-        );
+        let source = rng.random_range(0..2);
+        let destination = rng.random_range(0..2);
+        let serving_replica = rng.random_range(0..2);
         let pre_merge_replicas = self.replicas.clone();
         let (mut clock, mut entries) = pre_merge_replicas[serving_replica].clone();
         let (source_clock, source_entries) = pre_merge_replicas[source].clone();
@@ -140,11 +138,9 @@ fn apply_to_store(store: &BTreeMap<String, Json>, body: &Json) -> (Json, BTreeMa
 /// conflict.
 fn random_request(rng: &mut ChaCha8Rng) -> (String, Json) {
     let requester = format!("n{}", rng.random_range(0..4));
-    let (key, from, to) = (
-        rng.random_range(0..3),
-        rng.random_range(0..3),
-        rng.random_range(0..3),
-    );
+    let key = rng.random_range(0..3);
+    let from = rng.random_range(0..3);
+    let to = rng.random_range(0..3);
     let body = match rng.random_range(0..4) {
         0 => json!({ "type": "read", "key": key }),
         1 => json!({ "type": "write", "key": key, "value": to }),

@@ -162,7 +162,8 @@ fn describe_step(step: Step, step_input: &str, node_count: usize) -> String {
         Some(service) => service::NAMES[service.min(service::NAMES.len() - 1)].to_owned(),
     };
     let describe_message = |packet: PacketId| {
-        let (src, dest) = (endpoint_name(packet.src), endpoint_name(packet.dest));
+        let src = endpoint_name(packet.src);
+        let dest = endpoint_name(packet.dest);
         format!("{src} → {dest}: {}", describe_body(step_input))
     };
     match step {
@@ -206,8 +207,8 @@ fn describe_body(step_input: &str) -> String {
     let body = step_input.split_once(' ').map_or("", |(_, body)| body);
     let text = match serde_json::from_str::<serde_json::Map<String, Json>>(body) {
         Ok(mut body) => {
-            let kind = body.remove("type");
-            let kind = kind
+            let kind = body
+                .remove("type")
                 .as_ref()
                 .and_then(Json::as_str)
                 .unwrap_or("?")

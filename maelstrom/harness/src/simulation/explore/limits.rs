@@ -109,10 +109,10 @@ impl Limits {
         if count_executed(|step| matches!(step, Step::Crash(_))) < self.crashes {
             branches.extend(nodes.iter().copied().map(Step::Crash));
         }
-        let packets = next_steps
+        let packets: Vec<PacketId> = next_steps
             .iter()
-            .filter_map(|step| step.packet_between_nodes(self.node_count));
-        let packets: Vec<PacketId> = packets.collect();
+            .filter_map(|step| step.packet_between_nodes(self.node_count))
+            .collect();
         if count_executed(|step| matches!(step, Step::Drop(_))) < self.losses {
             branches.extend(packets.iter().copied().map(Step::Drop));
         }

@@ -305,20 +305,27 @@ impl Order {
 
 /// Runs a simulation that follows the schedule `order`.
 pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order) -> Run {
-    let (scope, replay_command) = (&order.0.scope, &order.0.replay_command);
-    let strategy = order.0.strategy.take();
-    let strategy = strategy.expect("a scenario must run exactly one simulation per order");
+    let scope = &order.0.scope;
+    let replay_command = &order.0.replay_command;
+    let strategy = order
+        .0
+        .strategy
+        .take()
+        .expect("a scenario must run exactly one simulation per order");
     let script = load
         .build_script(simulation.node_count)
         .expect("exhaustive search needs scripted clients: use Load::client");
     // Set a time limit that no schedule can reach.
     load.settings.time_limit = secs(86_400);
     let names = simulation.node_names();
-    let (factory, verbose) = (simulation.node_factory.as_ref(), simulation.verbose);
-    let factory = factory.expect("a simulation needs nodes");
+    let factory = simulation
+        .node_factory
+        .as_ref()
+        .expect("a simulation needs nodes");
+    let verbose = simulation.verbose;
     let has_shared_clock = scope.limits.has_shared_clock;
-    let clocks = Clocks::new(factory, &names, simulation.seed, has_shared_clock, verbose);
-    let clocks = clocks.expect("a runtime without I/O can be built");
+    let clocks = Clocks::new(factory, &names, simulation.seed, has_shared_clock, verbose)
+        .expect("a runtime without I/O can be built");
     let in_flight = InFlight::default();
     let simulation = match replay_command {
         Some(_) => simulation.record_all_messages(),

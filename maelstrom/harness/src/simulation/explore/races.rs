@@ -107,8 +107,8 @@ pub(super) fn causally_grouped(run: &[ExecutedStep]) -> Vec<Step> {
         let next_step = remaining_steps
             .iter()
             .filter(is_ready)
-            .find(is_enabled_by_last);
-        let next_step = next_step.or_else(|| remaining_steps.iter().find(is_ready));
+            .find(is_enabled_by_last)
+            .or_else(|| remaining_steps.iter().find(is_ready));
         let next_step = *next_step.expect("the first remaining step has no remaining predecessor");
         remaining_steps.retain(|&step| step != next_step);
         steps.push(run[next_step].effect.step);

@@ -201,10 +201,10 @@ impl Sampler {
             };
             return Some(Step::Timeout(clock));
         }
-        let packets = enabled_steps
+        let packets: Vec<_> = enabled_steps
             .iter()
-            .filter_map(|(step, _)| step.packet_between_nodes(node_count));
-        let packets: Vec<_> = packets.collect();
+            .filter_map(|(step, _)| step.packet_between_nodes(node_count))
+            .collect();
         let packet = *packets.choose(&mut self.rng)?;
         if self.try_spend_budget(|limits| &mut limits.losses) {
             return Some(Step::Drop(packet));

@@ -59,8 +59,10 @@ pub fn sample(
     let count = number_from_env("EDDY_SCHEDULES").unwrap_or(count);
     let name = ScenarioReporter::current().name;
     let seeds = Shard::from_env().seeds(&name, count);
-    let jobs = seeds.rev();
-    let jobs = jobs.map(|seed| Job::Sampled(sampling, seed)).collect();
+    let jobs = seeds
+        .rev()
+        .map(|seed| Job::Sampled(sampling, seed))
+        .collect();
     search(&scope.clone().schedules_max(u64::MAX), jobs, scenario)
 }
 

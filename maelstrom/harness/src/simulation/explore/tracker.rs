@@ -86,7 +86,8 @@ impl StepTracker {
         let last_step = self.trace.executed_steps.len().checked_sub(1);
         for (number, message) in self.in_flight.list_from(self.next_message_number) {
             self.next_message_number = number + 1;
-            let (src, dest) = (message.src.index(), message.dest.index());
+            let src = message.src.index();
+            let dest = message.dest.index();
             let nth = self.sent_counts.entry((src, dest)).or_default();
             let packet = PacketId {
                 src,
@@ -101,7 +102,10 @@ impl StepTracker {
             };
             self.pending_messages.insert(number, message_entry);
         }
-        let last_step = last_step.filter(|_| std::mem::take(&mut self.is_step_open))?;
+        let last_step = last_step?;
+        if !std::mem::take(&mut self.is_step_open) {
+            return None;
+        }
         let operations = self.script.take_new_entries();
         for operation in &operations {
             let Process::Client(process) = operation.process else {
@@ -132,10 +136,11 @@ impl StepTracker {
     /// Returns the enabled deliveries and invocations, each with the index of the step that enabled it. These steps
     /// must happen eventually. Faults are optional, so they are not included.
     pub(super) fn enabled_steps(&self) -> Vec<EnabledStep> {
-        let deliveries = self.pending_messages.values();
-        let deliveries = deliveries.map(|entry| (Step::Deliver(entry.packet), entry.sending_step));
-        let invocations = self.script.ready_threads().into_iter();
-        let invocations = invocations.map(|thread| {
+        let deliveries = self
+            .pending_messages
+            .values()
+            .map(|entry| (Step::Deliver(entry.packet), entry.sending_step));
+        let invocations = self.script.ready_threads().into_iter().map(|thread| {
             (
                 Step::Invoke(thread),
                 self.last_completion_steps.get(&thread).copied(),

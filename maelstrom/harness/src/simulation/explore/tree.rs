@@ -143,8 +143,8 @@ pub(super) fn extend_tree(
     for depth in first_new_depth.saturating_sub(1)..states.len() {
         let enabled_steps = depth
             .checked_sub(first_new_depth)
-            .and_then(|depth| trace.enabled_steps.get(depth));
-        let enabled_steps = enabled_steps.map_or(&[][..], Vec::as_slice);
+            .and_then(|depth| trace.enabled_steps.get(depth))
+            .map_or(&[][..], Vec::as_slice);
         for step in limits.branches(trace, depth, enabled_steps, idle_states) {
             add_task(depth, step);
         }
@@ -181,8 +181,7 @@ fn build_states(task: Option<&Task>, trace: &Trace) -> Vec<Arc<State>> {
     }
     let mut sleep_sets = trace.sleep_sets.iter().cloned();
     for depth in states.len()..=trace.executed_steps.len() {
-        let parent = depth.checked_sub(1);
-        let parent = parent.map(|parent| {
+        let parent = depth.checked_sub(1).map(|parent| {
             (
                 states[parent].clone(),
                 trace.executed_steps[parent].effect.step,

@@ -191,12 +191,10 @@ impl Search<'_> {
     /// timing, so this method makes several trials, each with different random numbers for the nodes.
     fn remove_workload_requests(&mut self) {
         let has_workload_requests = self.best_summary.decision_counts.operations > 0;
-        let Some(attack) = self
-            .best_summary
-            .attack
-            .clone()
-            .filter(|_| has_workload_requests)
-        else {
+        if !has_workload_requests {
+            return;
+        }
+        let Some(attack) = self.best_summary.attack.clone() else {
             return;
         };
         (0..TRIALS_WITHOUT_WORKLOAD_MAX).any(|variation| {

@@ -82,10 +82,11 @@ impl MaelstromFailure {
         let only_plots_failed = failed_sections
             .iter()
             .all(|(name, _)| PLOT_CHECKERS.contains(name));
-        let exception = exceptions
-            .iter()
-            .find(is_environment_error)
-            .or(exceptions.first().filter(|_| only_plots_failed))?;
+        let exception = match exceptions.iter().find(is_environment_error) {
+            Some(exception) => exception,
+            None if only_plots_failed => exceptions.first()?,
+            None => return None,
+        };
         Some(MaelstromFailure::of_exception(exception))
     }
 

@@ -83,28 +83,30 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
         if let Some(node) = node
             && ignored
                 .iter()
-                .all(|it| it.warning.node.as_deref() != Some(node))
+                .all(|earlier| earlier.warning.node.as_deref() != Some(node))
         {
             let error = strip_class_name(&line).trim_start_matches("Assert failed: ");
-            let late_endpoint =
-                unregistered_destination(error, nodes).filter(|_| start_line.is_none());
+            let late_endpoint = if start_line.is_none() {
+                unregistered_destination(error, nodes)
+            } else {
+                None
+            };
             let since = start_line
                 .as_ref()
                 .and_then(|start| time_between(start, &previous_line));
             let period = since.map_or_else(String::new, |since| {
                 format!(" from {} on", format_seconds(since))
             });
-            let kind = match error {
-                _ if late_endpoint.is_some() => WarningKind::LostStartRace,
-                _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
-                // The destination passed Maelstrom's validation, and then disappeared. Only a client can do that.
-                _ if error.starts_with("No such node in network") => WarningKind::ReplyToGoneClient,
-                _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
-                _ if error.contains("\"init_ok\"") => WarningKind::RepeatedInitOk,
-                _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
-                _ => WarningKind::UnknownDestination,
+            let kind = if late_endpoint.is_some() {
+                WarningKind::LostStartRace
+            } else {
+                kind_of_error(error)
             };
-            let gone_client = client_in(error).filter(|_| kind == WarningKind::ReplyToGoneClient);
+            let gone_client = if kind == WarningKind::ReplyToGoneClient {
+                client_in(error)
+            } else {
+                None
+            };
             let mut first = match (late_endpoint, gone_client) {
                 (Some(dest), _) => format!(
                     "{node} wrote to {dest} before Maelstrom had started it, so Maelstrom ignored {node} from then on. \
@@ -145,6 +147,19 @@ fn from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Igno
     ignored
 }
 
+/// Classifies an error that Maelstrom logged about a line of a node's output.
+fn kind_of_error(error: &str) -> WarningKind {
+    match error {
+        _ if error.starts_with("Invalid source") => WarningKind::UnknownSource,
+        // The destination passed Maelstrom's validation, and then disappeared. Only a client can do that.
+        _ if error.starts_with("No such node in network") => WarningKind::ReplyToGoneClient,
+        _ if !error.starts_with("Invalid dest") => WarningKind::MalformedLine,
+        _ if error.contains("\"init_ok\"") => WarningKind::RepeatedInitOk,
+        _ if error.contains(":dest \"c") => WarningKind::ReplyToGoneClient,
+        _ => WarningKind::UnknownDestination,
+    }
+}
+
 /// Returns the client that an error names as the destination.
 fn client_in(error: &str) -> Option<&str> {
     let (_, rest) = error
@@ -176,7 +191,10 @@ mod tests {
     use super::*;
 
     fn warnings_from_lines(lines: impl Iterator<Item = String>, nodes: &[String]) -> Vec<Warning> {
-        Vec::from_iter(from_lines(lines, nodes).into_iter().map(|it| it.warning))
+        from_lines(lines, nodes)
+            .into_iter()
+            .map(|ignored| ignored.warning)
+            .collect()
     }
 
     #[test]

@@ -27,21 +27,23 @@ impl Audit for UnansweredEchoes {
             return Vec::new();
         }
         let unanswered = run.history.clients().filter(|op| op.kind == Kind::Info);
-        let warnings = unanswered.filter_map(|completion| {
-            let problem = if is_timeout(completion) {
-                "timed out".to_owned()
-            } else {
-                let message = (completion.exception.as_ref())
-                    .and_then(|exception| exception.get("via")?.as_seq()?.first()?.get("message"));
-                let error = message.or(completion.error.as_deref())?;
-                format!("failed with {}", short_excerpt(&error.to_prose()))
-            };
-            let first = format!(
-                "{} {problem}, although there was no fault",
-                run.cite(completion)
-            );
-            Some(Warning::of_cluster(WarningKind::UnansweredEcho, 1, first))
-        });
-        warnings.collect()
+        unanswered
+            .filter_map(|completion| {
+                let problem = if is_timeout(completion) {
+                    "timed out".to_owned()
+                } else {
+                    let message = completion.exception.as_ref().and_then(|exception| {
+                        exception.get("via")?.as_seq()?.first()?.get("message")
+                    });
+                    let error = message.or(completion.error.as_deref())?;
+                    format!("failed with {}", short_excerpt(&error.to_prose()))
+                };
+                let first = format!(
+                    "{} {problem}, although there was no fault",
+                    run.cite(completion)
+                );
+                Some(Warning::of_cluster(WarningKind::UnansweredEcho, 1, first))
+            })
+            .collect()
     }
 }

@@ -35,8 +35,8 @@ pub struct Capacity {
 impl Capacity {
     /// Returns the full capacity of a node, as configured in `settings`. Faults that slow the node down are ignored.
     pub fn of_node(node_index: usize, settings: &Settings) -> Capacity {
-        let slots = Capacity::parse_slots(settings.options.text("capacities"));
-        let slots = slots.expect("the option was validated");
+        let slots = Capacity::parse_slots(settings.options.text("capacities"))
+            .expect("the option was validated");
         Capacity {
             slots: slots[node_index % slots.len()],
             ms_per_unit: settings.options.get("ms-per-unit"),
@@ -49,8 +49,9 @@ impl Capacity {
     ///
     /// Returns an error if the list is empty, or if an item is not an integer between 1 and the limit `SLOTS`.
     pub(super) fn parse_slots(text: &str) -> Result<Vec<u64>, String> {
-        let slots = text.split(',').map(|slots| slots.trim().parse().ok());
-        let slots: Option<Vec<u64>> = slots
+        let slots: Option<Vec<u64>> = text
+            .split(',')
+            .map(|slots| slots.trim().parse().ok())
             .map(|slots| slots.filter(|n| (1..=SLOTS.get()).contains(n)))
             .collect();
         slots.ok_or_else(|| {
@@ -226,7 +227,8 @@ mod tests {
     #[test]
     fn backlog_is_bounded() {
         let settings = Settings::new(&crate::workload::Jobs, vec!["n0".to_owned()]);
-        let (mut arrivals, mut rng) = (Arrivals::new(&settings), Seed(7).stream("jobs"));
+        let mut arrivals = Arrivals::new(&settings);
+        let mut rng = Seed(7).stream("jobs");
         assert!(arrivals.sample_until(Duration::ZERO, &mut rng).is_some());
         let century = Duration::from_secs(100 * 365 * 86_400);
         assert_eq!(arrivals.sample_until(century, &mut rng), None);

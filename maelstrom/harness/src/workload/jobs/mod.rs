@@ -142,7 +142,8 @@ impl Workload for Jobs {
     /// final phase of a run.
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
         let field = |name| request.get(name).map(Value::from_json);
-        let (job, units) = (field("job")?, field("units")?);
+        let job = field("job")?;
+        let units = field("units")?;
         let value = Value::map([("job", job), ("units", units), ("node", node.into())]);
         (request["type"] == "job").then(|| Invocation::new("job", value))
     }

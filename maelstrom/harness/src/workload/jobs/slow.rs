@@ -44,8 +44,9 @@ impl Slow {
 
 impl Fault for Slow {
     fn start(&mut self, context: &mut FaultContext<'_>) -> FaultRecord {
-        let node = (0..context.nodes.len()).choose(context.rng);
-        let node = node.expect("a cluster has nodes");
+        let node = (0..context.nodes.len())
+            .choose(context.rng)
+            .expect("a cluster has nodes");
         self.slow_node = Some(node);
         FaultRecord {
             f: "slow",

@@ -95,8 +95,9 @@ impl Tracker for JobTracker {
             self.workers[index].pending_count = self.workers[index].pending_count.saturating_sub(1);
         }
         let worker_name = completion.value.get("worker").and_then(Value::as_str);
-        let worker_name = worker_name.filter(|_| completion.kind == Kind::Ok);
-        if let Some(worker) = worker_name.and_then(|name| self.index_of(name)) {
+        if completion.kind == Kind::Ok
+            && let Some(worker) = worker_name.and_then(|name| self.index_of(name))
+        {
             // `units` is the amount of work in the job.
             let units = invocation.value.get("units").and_then(Value::as_int);
             let units = u64::try_from(units.unwrap_or_default()).unwrap_or_default();

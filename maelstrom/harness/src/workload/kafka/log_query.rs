@@ -121,8 +121,9 @@ impl Query for LogQuery {
         let first @ (offset, message) = missing.first()?;
         let mut all_progress = self.progress_by_node.iter();
         // Look for another node that did return the message.
-        let holder = all_progress.find(|(_, progress)| !progress.missing.contains(first));
-        let holder = holder.map(|(holder, _)| &node_names[*holder]);
+        let holder = all_progress
+            .find(|(_, progress)| !progress.missing.contains(first))
+            .map(|(holder, _)| &node_names[*holder]);
         let (kind, _) = describe_holder(holder);
         // An earlier poll may have returned the message, and any poll may have returned it at another offset.
         let others = match holder {

@@ -210,7 +210,8 @@ impl Observer for LostCommits {
     fn observe(&mut self, event: Event<'_>) {
         match event {
             Event::Sent(sent) => {
-                let (src, dest) = (sent.src.id.index(), sent.dest.id.index());
+                let src = sent.src.id.index();
+                let dest = sent.dest.id.index();
                 match sent.roles() {
                     (Role::Client, Role::Node) => {
                         self.record_request(sent.at, src, dest, sent.body);
@@ -232,7 +233,8 @@ impl Audit for LostCommits {
     /// commit and the list request. During a fault, the node may get the offset from a stale replica or a deposed
     /// leader. The check tolerates this, because the only consequence is that consumers read some messages again.
     fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
-        let (nodes, faults) = (&run.settings.nodes, &run.faults);
+        let nodes = &run.settings.nodes;
+        let faults = &run.faults;
         let is_explained_by_fault = move |Regression { commit, at, .. }: &Regression| {
             let overlaps = |fault: &FaultInterval| fault.overlaps(commit.requested_at, *at);
             nodes.len() > 1 && faults.iter().any(overlaps)

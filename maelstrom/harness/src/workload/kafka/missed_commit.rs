@@ -27,14 +27,12 @@ impl MissedCommit {
         let mut audit = LostCommits::new(settings);
         let mut kills = faults
             .iter()
-            .filter(|it| it.name == "kill" && it.affects(&table.endpoints[node]))
+            .filter(|fault| fault.name == "kill" && fault.affects(&table.endpoints[node]))
             .peekable();
         let mut rows = BTreeMap::new();
         for (index, row) in table.rows.iter().enumerate() {
-            let (at, body) = (
-                Duration::from_micros(row.sent_us.max(0) as u64),
-                table.body(row),
-            );
+            let at = Duration::from_micros(row.sent_us.max(0) as u64);
+            let body = table.body(row);
             while kills.next_if(|kill| kill.from <= at).is_some() {
                 audit.forget_node(node);
             }
@@ -56,7 +54,8 @@ impl MissedCommit {
 
     /// Returns the recovery check's first commit that the last listing on the endpoint `node` lacks.
     pub fn unreplicated_to(node: usize, table: &MessageTable) -> Option<MissedCommit> {
-        let (mut commits, mut listings) = (Vec::new(), BTreeMap::new());
+        let mut commits = Vec::new();
+        let mut listings = BTreeMap::new();
         for (index, row) in table.rows.iter().enumerate() {
             let is_probe =
                 row.operation.is_none() && role(table.ends(row)[0]) == EndpointRole::Client;

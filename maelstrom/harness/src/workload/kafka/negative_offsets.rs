@@ -14,16 +14,17 @@ impl Audit for NegativeOffsets {
     fn violations(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
         let operations = run.history.clients();
         let sends = operations.filter(|op| op.kind == Kind::Ok && op.f == "send");
-        let warnings = sends.filter_map(|send| {
-            let offset = run.workload.effects(send).first()?.offset?;
-            (offset < 0).then(|| {
-                let first = format!(
-                    "{} got a send_ok with offset {offset}, but an offset must not be negative",
-                    run.cite(send)
-                );
-                Warning::of_cluster(WarningKind::UnusableReplies, 1, first)
+        sends
+            .filter_map(|send| {
+                let offset = run.workload.effects(send).first()?.offset?;
+                (offset < 0).then(|| {
+                    let first = format!(
+                        "{} got a send_ok with offset {offset}, but an offset must not be negative",
+                        run.cite(send)
+                    );
+                    Warning::of_cluster(WarningKind::UnusableReplies, 1, first)
+                })
             })
-        });
-        warnings.collect()
+            .collect()
     }
 }

@@ -95,8 +95,10 @@ pub(super) fn highest_offsets(operation: &Operation, operation_name: &str) -> Ve
 fn parse_key(name: &Value) -> Option<Key> {
     let text = name.as_str()?;
     let is_canonical = text == "0" || !text.starts_with(['0', '+']);
-    let number = text.parse::<u64>().ok().filter(|_| is_canonical);
-    Some(number.map_or_else(|| name.clone(), Value::from))
+    match text.parse::<u64>() {
+        Ok(number) if is_canonical => Some(Value::from(number)),
+        _ => Some(name.clone()),
+    }
 }
 
 #[cfg(test)]
@@ -121,20 +123,29 @@ mod tests {
     }
 
     fn extra_field<'a>(operation: &'a Operation, name: &str) -> Option<&'a Value> {
-        let mut extra = operation.extra.iter();
-        extra.find(|(key, _)| key == name).map(|(_, value)| value)
+        operation
+            .extra
+            .iter()
+            .find(|(key, _)| key == name)
+            .map(|(_, value)| value)
     }
 
     /// Maelstrom has a similar tracker, whose state is visible in the histories. Some `assign` operations list the
     /// unseen keys, and each `assign` at the end of a run lists all keys.
     #[test]
     fn tracked_keys_match_maelstrom_histories() {
-        let (mut checked_unseen_lists, mut checked_final_assigns) = (0, 0);
+        let mut checked_unseen_lists = 0;
+        let mut checked_final_assigns = 0;
         for (name, history) in golden_histories() {
             let mut offsets = OffsetTracker::default();
             for operation in history.iter() {
-                let invocation_field =
-                    |name| extra_field(operation, name).filter(|_| operation.kind == Kind::Invoke);
+                let invocation_field = |name| {
+                    if operation.kind == Kind::Invoke {
+                        extra_field(operation, name)
+                    } else {
+                        None
+                    }
+                };
                 if let Some(unseen) = invocation_field("unseen") {
                     let expected = offsets.unseen.iter().map(|(key, unseen)| {
                         let sent = ("sent", unseen.sent.into());

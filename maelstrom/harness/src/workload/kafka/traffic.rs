@@ -69,8 +69,10 @@ impl TrafficGenerator {
 
     /// Samples a `send` or a `poll`. Occasionally returns an `assign` instead, and postpones the sampled operation.
     fn sample_operation(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let access = self.postponed_access.take();
-        let access = access.unwrap_or_else(|| self.keys.draw(rng));
+        let access = self
+            .postponed_access
+            .take()
+            .unwrap_or_else(|| self.keys.draw(rng));
         if rng.random_ratio(1, OPERATIONS_PER_ASSIGN) {
             self.postponed_access = Some(access);
             return self.sample_assign(access.key(), rng);
@@ -85,7 +87,8 @@ impl TrafficGenerator {
     /// catch-ups, clients would rarely poll old keys again.
     fn sample_assign(&self, key: u64, rng: &mut ChaCha8Rng) -> Invocation {
         let offsets = self.offsets.borrow();
-        let (key, unseen) = (&Value::from(key), &offsets.unseen);
+        let key = &Value::from(key);
+        let unseen = &offsets.unseen;
         if unseen.is_empty() || !rng.random_ratio(1, ASSIGNS_PER_CATCH_UP) {
             return assign([key]);
         }

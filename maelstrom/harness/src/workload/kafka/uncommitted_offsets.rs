@@ -92,11 +92,13 @@ impl Audit for UncommittedOffsets {
             return Vec::new();
         }
         let logs = message_offsets(run.history, Decoder::of(run.workload));
-        let warnings = self.suspects.iter().filter_map(|listing| {
-            let skipped = listing.skipped_offset(&logs)?;
-            Some(listing.warning(&run.settings.nodes[listing.node], skipped))
-        });
-        warnings.collect()
+        self.suspects
+            .iter()
+            .filter_map(|listing| {
+                let skipped = listing.skipped_offset(&logs)?;
+                Some(listing.warning(&run.settings.nodes[listing.node], skipped))
+            })
+            .collect()
     }
 }
 
@@ -118,10 +120,8 @@ impl UncommittedListing {
         history: &History,
         workload: Decoder<'_>,
     ) -> Option<UncommittedListing> {
-        let (mut audit, logs) = (
-            UncommittedOffsets::default(),
-            message_offsets(history, workload),
-        );
+        let mut audit = UncommittedOffsets::default();
+        let logs = message_offsets(history, workload);
         let (reply, listing) = table.rows.iter().enumerate().find_map(|(index, row)| {
             match table.ends(row).map(role) {
                 [EndpointRole::Client, _] => audit.record_request(table.body(row)),
@@ -134,14 +134,14 @@ impl UncommittedListing {
             let listing = audit
                 .suspects
                 .drain(..)
-                .find(|it| it.skipped_offset(&logs).is_some())?;
+                .find(|suspect| suspect.skipped_offset(&logs).is_some())?;
             Some((index, listing))
         })?;
         let earlier_rows = &table.rows[..reply];
         let commit = earlier_rows.iter().position(|row| {
             role(table.ends(row)[0]) == EndpointRole::Client
                 && matches!(Message::parse(table.body(row)), Some(Message::CommitOffsets { offsets, .. })
-                    if offsets.get(&listing.key).is_some_and(|it| Some(*it) == listing.highest_commit))
+                    if offsets.get(&listing.key).is_some_and(|offset| Some(*offset) == listing.highest_commit))
         });
         Some(UncommittedListing {
             request: earlier_rows

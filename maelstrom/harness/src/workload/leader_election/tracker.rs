@@ -36,8 +36,11 @@ impl Tracker for LeaderTracker {
         let field = |name| completion.value.get(name);
         let leader = field("leader").and_then(Value::as_str);
         let term = field("term").and_then(Value::as_int);
-        let reported_leader = leader.zip(term);
-        let reported_leader = reported_leader.filter(|_| completion.kind == Kind::Ok);
+        let reported_leader = if completion.kind == Kind::Ok {
+            leader.zip(term)
+        } else {
+            None
+        };
         let reply = Reply {
             at: completion.time,
             reported_leader: reported_leader.map(|(leader, term)| (leader.to_owned(), term)),
@@ -57,21 +60,25 @@ impl Tracker for LeaderTracker {
     }
 
     fn table(&mut self, now: Duration) -> Option<Table> {
-        let recent_replies = self.last_replies.iter();
-        let recent_replies = recent_replies.filter(|(_, reply)| reply.at + REPLY_AGE_MAX >= now);
-        let claims = recent_replies.filter_map(|(node, reply)| {
-            let (leader, term) = reply.reported_leader.as_ref()?;
-            (leader == node).then_some((node, term))
-        });
-        let mut claims: Vec<(&String, &i64)> = claims.collect();
+        let recent_replies = self
+            .last_replies
+            .iter()
+            .filter(|(_, reply)| reply.at + REPLY_AGE_MAX >= now);
+        let mut claims: Vec<(&String, &i64)> = recent_replies
+            .filter_map(|(node, reply)| {
+                let (leader, term) = reply.reported_leader.as_ref()?;
+                (leader == node).then_some((node, term))
+            })
+            .collect();
         claims.sort_by_key(|(_, term)| **term);
         let title = match &claims[..] {
             [] => "No node leads".to_owned(),
             [(leader, term)] => format!("{leader} leads in term {term}"),
             claims => {
-                let names = claims.iter();
-                let names = names.map(|(leader, term)| format!("{leader} (term {term})"));
-                let names: Vec<String> = names.collect();
+                let names: Vec<String> = claims
+                    .iter()
+                    .map(|(leader, term)| format!("{leader} (term {term})"))
+                    .collect();
                 format!("{} claim to be the leader", names.join(" and "))
             }
         };

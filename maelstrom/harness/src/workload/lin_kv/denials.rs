@@ -29,8 +29,10 @@ impl Audit for Denials {
                 continue;
             };
             let register = registers.entry(first_effect.key).or_default();
-            let written_value = effects.iter().find(|effect| effect.is_write());
-            let written_value = written_value.map(|write| write.value);
+            let written_value = effects
+                .iter()
+                .find(|effect| effect.is_write())
+                .map(|write| write.value);
             let Some(invocation) = run.history.invocation(entry) else {
                 register.begin(entry, written_value);
                 continue;

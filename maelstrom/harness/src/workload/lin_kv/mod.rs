@@ -58,7 +58,8 @@ impl Workload for LinKv {
     }
 
     fn validate(&self, settings: &Settings) -> Result<(), String> {
-        let (threads, group_size) = (settings.concurrency, 2 * settings.nodes.len());
+        let threads = settings.concurrency;
+        let group_size = 2 * settings.nodes.len();
         if threads > 0 && threads.is_multiple_of(group_size) {
             Ok(())
         } else {
@@ -120,7 +121,8 @@ impl Workload for LinKv {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        let (nodes, threads) = (settings.nodes.len(), settings.concurrency);
+        let nodes = settings.nodes.len();
+        let threads = settings.concurrency;
         let group_size = 2 * nodes;
         let generator = RegisterGenerator {
             readers: 0..nodes,
@@ -199,8 +201,8 @@ impl Generator for RegisterGenerator {
         let candidates = if is_read { readers } else { writers };
         let thread = context
             .threads
-            .next_free_among(|thread| candidates.contains(&thread));
-        let thread = thread.expect("this range has a free thread");
+            .next_free_among(|thread| candidates.contains(&thread))
+            .expect("this range has a free thread");
 
         let key = group.current_key(context.threads, self.max_processes, &mut self.next_key);
         let invocation = if is_read {
@@ -242,7 +244,8 @@ fn read(key: u64) -> Invocation {
 /// Returns a write with probability 1/3, and otherwise a compare-and-set.
 fn write_or_cas(key: u64, rng: &mut ChaCha8Rng) -> Invocation {
     let mut value = || Value::from(rng.random_range(0..5));
-    let (first, second) = (value(), value());
+    let first = value();
+    let second = value();
     match rng.random_range(0..3) {
         0 => Invocation::new("write", key_value_pair(key.into(), first)),
         _ => Invocation::new(

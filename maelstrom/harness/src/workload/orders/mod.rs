@@ -83,10 +83,12 @@ impl Workload for Orders {
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
         let f = request["type"].as_str()?;
         let f = self.functions().iter().find(|function| **function == f)?;
-        let fields = request.as_object()?.iter();
-        let fields = fields.filter(|(name, _)| *name != "type");
-        let fields = fields.map(|(name, value)| (name.as_str(), Value::from_json(value)));
-        let fields = fields.chain([("node", node.into())]);
+        let fields = request
+            .as_object()?
+            .iter()
+            .filter(|(name, _)| *name != "type")
+            .map(|(name, value)| (name.as_str(), Value::from_json(value)))
+            .chain([("node", node.into())]);
         Some(Invocation::new((*f).to_owned(), Value::map(fields)))
     }
 

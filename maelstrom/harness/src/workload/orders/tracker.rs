@@ -68,8 +68,10 @@ impl Tracker for StockTracker {
             .take(DISPLAYED_PRODUCTS_MAX)
             .map(|(name, product)| {
                 let remaining = product.restocked - product.sold;
-                let last_read = product.last_read.as_ref();
-                let last_read = last_read.map(|(stock, node)| format!("{stock} at {node}"));
+                let last_read = product
+                    .last_read
+                    .as_ref()
+                    .map(|(stock, node)| format!("{stock} at {node}"));
                 Row {
                     is_wrong: remaining < 0,
                     ..Row::new([

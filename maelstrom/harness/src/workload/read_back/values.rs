@@ -45,7 +45,8 @@ impl ValuesQuery {
 
     /// Returns the positions of the writes that are missing from a completed read.
     fn missing_from(&self, read: &Operation) -> Vec<usize> {
-        let (mut keys, mut entries) = (BTreeSet::new(), BTreeSet::new());
+        let mut keys = BTreeSet::new();
+        let mut entries = BTreeSet::new();
         for result in self.reader.results(read) {
             for value in self.model.values_in(result.value) {
                 keys.extend(result.key_number());
@@ -109,10 +110,10 @@ impl Query for ValuesQuery {
         // A *holder* of a write is a node whose reply contained it. Prefer to report a write that has no holder,
         // because such a write is lost.
         let holder = |position: &usize| {
-            let mut missing_by_node = self.missing.iter();
-            let entry =
-                missing_by_node.find(|(_, missing)| missing.binary_search(position).is_err());
-            entry.map(|(holder, _)| &names[*holder])
+            self.missing
+                .iter()
+                .find(|(_, missing)| missing.binary_search(position).is_err())
+                .map(|(holder, _)| &names[*holder])
         };
         let lost_position = missing.iter().find(|position| holder(position).is_none());
         let position = lost_position.or(missing.first())?;

@@ -4,7 +4,10 @@ use super::*;
 
 #[test]
 fn g_set_has_equal_add_and_read_rates_and_ends_with_final_reads() {
-    let (nodes, threads, rate, seconds) = (2, 5, 1000.0, 10);
+    let nodes = 2;
+    let threads = 5;
+    let rate = 1000.0;
+    let seconds = 10;
     let history = run(&GSet, settings(nodes, threads, rate), seconds, reply_ok);
     let adds: Vec<_> = invocations(&history).filter(|op| op.f == "add").collect();
     let values = adds.iter().map(|op| op.value.clone());
@@ -31,7 +34,10 @@ fn g_set_has_equal_add_and_read_rates_and_ends_with_final_reads() {
 #[test]
 fn g_set_history_contains_the_results_of_reads() {
     let mut elements = Vec::new();
-    let (nodes, threads, rate, seconds) = (1, 1, 100.0, 2);
+    let nodes = 1;
+    let threads = 1;
+    let rate = 100.0;
+    let seconds = 2;
     let history = run(
         &GSet,
         settings(nodes, threads, rate),
@@ -57,7 +63,10 @@ fn g_set_history_contains_the_results_of_reads() {
 /// Runs a counter workload. Returns a map from each delta to the number of `add` operations with that delta. Also
 /// returns the number of reads, not counting the final reads.
 fn count_deltas_and_reads(counter: &dyn Workload) -> (BTreeMap<i64, usize>, usize) {
-    let (nodes, threads, rate, seconds) = (1, 3, 1000.0, 10);
+    let nodes = 1;
+    let threads = 3;
+    let rate = 1000.0;
+    let seconds = 10;
     let history = run(counter, settings(nodes, threads, rate), seconds, reply_ok);
     let mut deltas = BTreeMap::new();
     for op in invocations(&history).filter(|op| op.f == "add") {

@@ -105,11 +105,9 @@ fn count_ops(ops: &[&Operation], f: &str) -> usize {
 fn operation_mix_has_expected_ratios() {
     let (history, _) = run_with_correct_node(settings(1, 8, 1000.0), 40);
     let (main_phase, _) = split_phases(&history, 40);
-    let (sends, polls, assigns) = (
-        count_ops(&main_phase, "send"),
-        count_ops(&main_phase, "poll"),
-        count_ops(&main_phase, "assign"),
-    );
+    let sends = count_ops(&main_phase, "send");
+    let polls = count_ops(&main_phase, "poll");
+    let assigns = count_ops(&main_phase, "assign");
     assert_fraction(
         assigns,
         main_phase.len() - count_ops(&main_phase, "crash"),
@@ -210,8 +208,10 @@ fn every_thread_rereads_all_logs_in_final_phase() {
     let (history, stub) = run_with_correct_node(settings(1, 4, 200.0), 10);
     let (_, final_phase) = split_phases(&history, 10);
     for thread in 0..4 {
-        let thread_ops = final_phase.iter().filter(|op| thread_of(op, 4) == thread);
-        let thread_ops: Vec<_> = thread_ops.collect();
+        let thread_ops: Vec<_> = final_phase
+            .iter()
+            .filter(|op| thread_of(op, 4) == thread)
+            .collect();
         assert_eq!(
             thread_ops
                 .iter()
@@ -235,14 +235,17 @@ fn every_thread_rereads_all_logs_in_final_phase() {
             Some(&Value::Bool(true))
         );
         assert_eq!(extra_field(thread_ops[2], "poll-ms"), Some(&1000.into()));
-        let polled = history.completion(thread_ops[2]).expect("polls end");
-        let polled = polled
+        let polled = history
+            .completion(thread_ops[2])
+            .expect("polls end")
             .value
             .as_seq()
             .and_then(|micro_ops| micro_ops[0].as_seq())
             .expect("a micro-operation");
-        let messages = polled[1].as_map().expect("a map").values();
-        let messages: usize = messages
+        let messages: usize = polled[1]
+            .as_map()
+            .expect("a map")
+            .values()
             .map(|log| log.as_seq().expect("a list").len())
             .sum();
         assert_eq!(messages, stub.logs.values().map(Vec::len).sum::<usize>());

@@ -241,7 +241,8 @@ fn count_by_function(history: &History) -> BTreeMap<String, usize> {
 /// distribution.
 #[track_caller]
 fn assert_fraction(count: usize, total: usize, probability: f64) {
-    let (count, total) = (count as f64, total as f64);
+    let count = count as f64;
+    let total = total as f64;
     let standard_deviation = (total * probability * (1.0 - probability)).sqrt();
     let distance = (count - total * probability).abs();
     assert!(

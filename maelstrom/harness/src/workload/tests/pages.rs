@@ -83,7 +83,8 @@ fn page_examples_match_client_behavior() {
 #[test]
 fn page_has_a_title_and_covers_anomalies() {
     for workload in built_in() {
-        let (name, page) = (workload.name(), workload.protocol());
+        let name = workload.name();
+        let page = workload.protocol();
         assert!(page.starts_with(&format!("# {name}\n")), "{name}");
         assert!(
             page.contains("| anomaly | meaning |") || page.contains("`eddy anomalies`"),
@@ -108,8 +109,8 @@ fn request_specs_match_the_page_and_describe_every_field() {
         };
         let set_up = workload.set_up(&settings, "n0");
         for spec in requests {
-            let described_fields = spec.fields.iter().map(|field| &field.name);
-            let described_fields: BTreeSet<&String> = described_fields.collect();
+            let described_fields: BTreeSet<&String> =
+                spec.fields.iter().map(|field| &field.name).collect();
             let mut fields = field_names(&spec.request);
             fields.retain(|field| *field != "type");
             assert_eq!(described_fields, fields, "{name}: {}", spec.request);

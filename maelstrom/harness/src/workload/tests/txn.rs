@@ -17,16 +17,17 @@ fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
         ),
         _ => panic!("not a micro-operation: {micro_op}"),
     };
-    let transactions = invocations(&history).map(|op| {
-        assert_eq!(op.f, "txn");
-        op.value
-            .as_seq()
-            .expect("a list")
-            .iter()
-            .map(parse_micro_op)
-            .collect()
-    });
-    transactions.collect()
+    invocations(&history)
+        .map(|op| {
+            assert_eq!(op.f, "txn");
+            op.value
+                .as_seq()
+                .expect("a list")
+                .iter()
+                .map(parse_micro_op)
+                .collect()
+        })
+        .collect()
 }
 
 #[test]
@@ -46,7 +47,8 @@ fn transaction_length_is_uniform_from_1_to_4() {
 fn values_written_to_a_key_count_up_from_1_to_at_most_16() {
     let workloads: [(&dyn Workload, &str); 2] = [(&TxnListAppend, "append"), (&TxnRwRegister, "w")];
     for (workload, write_function) in workloads {
-        let (mut last_values, mut seen_keys) = (BTreeMap::<i64, i64>::new(), BTreeSet::new());
+        let mut last_values = BTreeMap::<i64, i64>::new();
+        let mut seen_keys = BTreeSet::new();
         for (f, key, value) in transactions(workload).into_iter().flatten() {
             seen_keys.insert(key);
             if f == "r" {

@@ -29,8 +29,9 @@ impl AgreementQuery {
     /// Returns each node's value for the key `keys[position]`, as `(node index, value)` pairs. Omits the nodes that
     /// have not replied.
     fn values_at(&self, position: usize) -> impl Iterator<Item = (usize, &Json)> {
-        let replies = self.values.iter();
-        replies.map(move |(node, values)| (*node, &values[position]))
+        self.values
+            .iter()
+            .map(move |(node, values)| (*node, &values[position]))
     }
 
     /// Returns the positions of the *disputed* keys. A key is disputed if some node lacks it, or if two nodes have

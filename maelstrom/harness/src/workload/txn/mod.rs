@@ -224,12 +224,15 @@ impl Workload for TxnRwRegister {
 /// Converts a request such as `{"type": "txn", "txn": [["r", 3, null]]}` into an invocation. Returns `None` if the
 /// request is not a well-formed transaction.
 fn invocation_from_request(request: &Json) -> Option<Invocation> {
-    let micro_ops = request.get("txn")?.as_array()?.iter();
-    let micro_ops = micro_ops.map(|micro_op| match micro_op.as_array()?.as_slice() {
-        [f, key, value] => Some(micro_op_to_edn(f.as_str()?, key, value)),
-        _ => None,
-    });
-    let micro_ops: Option<_> = micro_ops.collect();
+    let micro_ops: Option<_> = request
+        .get("txn")?
+        .as_array()?
+        .iter()
+        .map(|micro_op| match micro_op.as_array()?.as_slice() {
+            [f, key, value] => Some(micro_op_to_edn(f.as_str()?, key, value)),
+            _ => None,
+        })
+        .collect();
     (request["type"] == "txn").then_some(Invocation::new("txn", Value::Vector(micro_ops?)))
 }
 

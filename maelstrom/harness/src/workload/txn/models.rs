@@ -20,8 +20,7 @@ fn unknown_model_message(name: &str) -> String {
         );
     }
     let names = txn::model_names();
-    let nearest = nearest(&name.to_lowercase(), names.iter().copied());
-    let nearest = nearest.expect("there are models");
+    let nearest = nearest(&name.to_lowercase(), names.iter().copied()).expect("there are models");
     format!(
         "there is no model {name}; did you mean {nearest}? The models are {}",
         names.join(", ")

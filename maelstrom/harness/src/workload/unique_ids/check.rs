@@ -111,7 +111,8 @@ fn compare_ids(a: &Value, b: &Value) -> Option<Ordering> {
 fn explain(unordered: Option<&Unordered>, duplicate_groups: &[&[&Operation]]) -> Option<String> {
     let mut lines = Vec::new();
     let examples = duplicate_groups.iter().map(|ops| {
-        let (id, occurrences) = (&ops[0].value, ops.len());
+        let id = &ops[0].value;
+        let occurrences = ops.len();
         let citations: Vec<_> = ops.iter().take(3).map(|op| cite(op)).collect();
         let ellipsis = if occurrences > 3 { ", …" } else { "" };
         format!(
@@ -190,24 +191,27 @@ impl Analysis for UniqueIdsAnalysis {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let text = self.explanation().filter(|_| !self.duplicated.is_empty());
-        Vec::from_iter(
-            text.map(|text| Finding::new("duplicate-id", text, self.operation_indices.concat())),
-        )
+        if self.duplicated.is_empty() {
+            return Vec::new();
+        }
+        self.explanation()
+            .map(|text| Finding::new("duplicate-id", text, self.operation_indices.concat()))
+            .into_iter()
+            .collect()
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let duplicates = self
-            .duplicated
+        self.duplicated
             .iter()
             .zip(&self.operation_indices)
-            .take(MAX_EXAMPLES);
-        let duplicates = duplicates.map(|((id, count), operation_indices)| {
-            let text = format!("{} was handed out {count} times", id.to_prose());
-            let contradiction = Contradiction::new("duplicate-id", text, operation_indices.clone());
-            contradiction.about(Flaw::Duplicated, None, vec![id.clone()])
-        });
-        duplicates.collect()
+            .take(MAX_EXAMPLES)
+            .map(|((id, count), operation_indices)| {
+                let text = format!("{} was handed out {count} times", id.to_prose());
+                let contradiction =
+                    Contradiction::new("duplicate-id", text, operation_indices.clone());
+                contradiction.about(Flaw::Duplicated, None, vec![id.clone()])
+            })
+            .collect()
     }
 
     fn explanation(&self) -> Option<String> {

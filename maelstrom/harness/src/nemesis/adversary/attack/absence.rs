@@ -17,12 +17,12 @@ impl Attack {
     pub(super) fn start_absence_round(&mut self, cx: &mut FaultContext<'_>) -> bool {
         let elections_left = std::mem::take(&mut self.elections_left);
         let is_due = elections_left > 0 || (self.round.starts_absence && self.has_failed_over);
-        let Some(leader) = self
-            .last_broadcaster
-            .filter(|_| is_due && self.try_move(Move::Absence))
-        else {
+        let Some(leader) = self.last_broadcaster else {
             return false;
         };
+        if !is_due || !self.try_move(Move::Absence) {
+            return false;
+        }
         self.round = self.round.undisturbed();
         self.set_loss(false, cx);
         self.schedule_timeout();

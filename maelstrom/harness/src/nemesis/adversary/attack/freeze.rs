@@ -39,7 +39,9 @@ impl Attack {
     pub(super) fn plan_freeze(&mut self) {
         // A *move* is one action of the adversary. When a failing run is minimized, some moves are removed. `try_move`
         // returns false if this freeze is one of them.
-        self.round.freeze = self.round.freeze.filter(|_| self.try_move(Move::Freeze));
+        if self.round.freeze.is_some() && !self.try_move(Move::Freeze) {
+            self.round.freeze = None;
+        }
         self.freeze = match self.round.freeze {
             None => FreezeState::Inactive,
             Some(Freeze::AtCandidacy) => FreezeState::WaitingForCandidacy,

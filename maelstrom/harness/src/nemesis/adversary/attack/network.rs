@@ -65,8 +65,9 @@ impl Attack {
             .or_else(busiest_sender)
             .expect("a majority of the nodes is still connected");
         let max_minority_size = (cx.nodes.len() - 1) / 2;
-        let other_isolated_nodes = connected_nodes.into_iter().filter(|node| *node != victim);
-        let other_isolated_nodes: Vec<usize> = other_isolated_nodes
+        let other_isolated_nodes: Vec<usize> = connected_nodes
+            .into_iter()
+            .filter(|node| *node != victim)
             .take((minority_fraction * max_minority_size as f64) as usize)
             .collect();
 
@@ -108,12 +109,15 @@ impl Attack {
     }
 
     fn choose_random_links(&mut self, cx: &FaultContext<'_>) -> Blocked {
-        let (mut blocked, mut link_count) = (Blocked::new(), 0);
+        let mut blocked = Blocked::new();
+        let mut link_count = 0;
         for a in 0..cx.nodes.len() {
-            for b in (0..a).filter(|_| self.rng.random()) {
-                blocked.entry(a).or_default().insert(b);
-                blocked.entry(b).or_default().insert(a);
-                link_count += 1;
+            for b in 0..a {
+                if self.rng.random() {
+                    blocked.entry(a).or_default().insert(b);
+                    blocked.entry(b).or_default().insert(a);
+                    link_count += 1;
+                }
             }
         }
         if link_count > 0 {

@@ -81,7 +81,7 @@ impl Attack {
         let Some(state) = &mut self.trickle else {
             return;
         };
-        if let Some((_, end)) = state.old.as_mut().filter(|_| is_candidacy) {
+        if is_candidacy && let Some((_, end)) = state.old.as_mut() {
             *end = self.now.min(*end);
         }
         state.messages_left = state.messages_left.and_then(|left| left.checked_sub(1));
@@ -157,8 +157,9 @@ impl Attack {
             ..state
         });
         let others = self.connected_nodes(cx);
-        let isolated = self.isolated_nodes.iter();
-        let blocked: Blocked = isolated
+        let blocked: Blocked = self
+            .isolated_nodes
+            .iter()
             .map(|node| (*node, others.iter().copied().collect()))
             .collect();
         self.set_partition(&blocked, cx);
@@ -243,7 +244,9 @@ impl Attack {
         ids.shuffle(&mut self.rng);
         ids.truncate(LAST_MESSAGES_MAX);
         self.deliver(&ids, cx);
-        if let Some(victim) = self.isolated_nodes.first().filter(|_| !ids.is_empty()) {
+        if let Some(victim) = self.isolated_nodes.first()
+            && !ids.is_empty()
+        {
             let messages = counted(ids.len(), "old message");
             let text = format!(
                 "Delivered {messages} to and from the isolated {}, one at a time.",

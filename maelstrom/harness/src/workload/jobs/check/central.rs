@@ -91,7 +91,11 @@ fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
         let arrival = jobs.get(next_job).map(|job| job.arrival);
         // A worker's speed can change during a run. Such a change counts as an event only if a job is waiting, because
         // that job may be able to start when a slow worker recovers.
-        let speed_change = pool.next_speed_change().filter(|_| !waiting.is_empty());
+        let speed_change = if waiting.is_empty() {
+            None
+        } else {
+            pool.next_speed_change()
+        };
         let Some(now) = earliest(end_times.chain([arrival, speed_change])) else {
             return slowdowns;
         };
@@ -128,8 +132,11 @@ fn choose_slot(job: Job, now: f64, running: &[RunningJob], pool: &Pool) -> Optio
     for running_job in running {
         free_at[running_job.slot] = running_job.end;
     }
-    let end_times = free_at.iter().zip(&pool.slots).enumerate();
-    let end_times = end_times.map(|(i, (start, slot))| (i, start + job.work_secs * slot.slowness));
+    let end_times = free_at
+        .iter()
+        .zip(&pool.slots)
+        .enumerate()
+        .map(|(i, (start, slot))| (i, start + job.work_secs * slot.slowness));
     let (slot, end) = end_times.min_by(|(_, a), (_, b)| a.total_cmp(b))?;
     (free_at[slot] <= now).then_some((slot, end))
 }
@@ -164,8 +171,11 @@ impl WaitQueue {
     /// Returns the job to start next, and whether it is long. If `allows_long_job` is false, considers only short jobs.
     fn peek(&self, allows_long_job: bool) -> Option<(Job, bool)> {
         let short = self.short.last().map(|entry| (entry, false));
-        let long = self.long.last().filter(|_| allows_long_job);
-        let long = long.map(|entry| (entry, true));
+        let long = if allows_long_job {
+            self.long.last().map(|entry| (entry, true))
+        } else {
+            None
+        };
         let candidates = short.into_iter().chain(long);
         let best = candidates.min_by(|((a, _), _), ((b, _), _)| a.total_cmp(b));
         best.map(|((_, job), is_long)| (*job, is_long))

@@ -175,14 +175,21 @@ impl Faults {
 
 /// Returns the nodes that a fault slows down, with their slowness factors.
 fn slowed_nodes(fault: &FaultInterval) -> impl Iterator<Item = (&str, f64)> {
-    let entries = fault.effect.as_map().filter(|_| fault.name == "slow nodes");
-    let entries = entries.into_iter().flatten();
-    entries.filter_map(|(node, factor)| Some((node.as_str()?, factor.as_int()? as f64)))
+    let factors = if fault.name == "slow nodes" {
+        fault.effect.as_map()
+    } else {
+        None
+    };
+    factors
+        .into_iter()
+        .flatten()
+        .filter_map(|(node, factor)| Some((node.as_str()?, factor.as_int()? as f64)))
 }
 
 /// Reports each acknowledged job that never ran, or that ran on a different worker than its reply claims.
 pub(super) fn report_lost_jobs(findings: &mut Findings, log: &JobLog<'_>, faults: &Faults) {
-    let (mut lost, mut wrong_worker) = (Vec::new(), Vec::new());
+    let mut lost = Vec::new();
+    let mut wrong_worker = Vec::new();
     for job in log.jobs.values() {
         let (Some(worker), Some(completion)) = (job.worker(), job.completion) else {
             continue;
@@ -193,7 +200,9 @@ pub(super) fn report_lost_jobs(findings: &mut Findings, log: &JobLog<'_>, faults
         if !is_verifiable || executors.is_some_and(|executors| executors.contains_key(worker)) {
             continue;
         }
-        let (id, units, location) = (job.id, job.units, cite_without_process(completion));
+        let id = job.id;
+        let units = job.units;
+        let location = cite_without_process(completion);
         let acknowledgement = format!("acknowledged as run by {worker} ({location})");
         let (examples, text) = match executors {
             None => (
@@ -222,7 +231,10 @@ pub(super) fn report_repeated_jobs(findings: &mut Findings, log: &JobLog<'_>, fa
     let mut examples = Vec::new();
     for (id, executors) in &log.execution_counts {
         let count: u64 = executors.values().sum();
-        let Some(job) = log.jobs.get(id).filter(|_| count > 1) else {
+        if count <= 1 {
+            continue;
+        }
+        let Some(job) = log.jobs.get(id) else {
             continue;
         };
         // A job whose client has given up may still be in a queue when a later fault hits.
@@ -230,14 +242,18 @@ pub(super) fn report_repeated_jobs(findings: &mut Findings, log: &JobLog<'_>, fa
             .completion
             .filter(|completion| completion.kind != Kind::Info)
             .map_or(Duration::MAX, |completion| completion.time);
-        let mut workers = executors.keys();
-        if !workers.any(|worker| faults.affected_between(worker, job.invocation.time, end)) {
-            let descriptions = executors.iter();
-            let descriptions = descriptions.map(|(worker, count)| match count {
-                1 => format!("by {worker}"),
-                _ => format!("{count} times by {worker}"),
-            });
-            let descriptions = descriptions.collect::<Vec<_>>().join(" and ");
+        if !executors
+            .keys()
+            .any(|worker| faults.affected_between(worker, job.invocation.time, end))
+        {
+            let descriptions = executors
+                .iter()
+                .map(|(worker, count)| match count {
+                    1 => format!("by {worker}"),
+                    _ => format!("{count} times by {worker}"),
+                })
+                .collect::<Vec<_>>()
+                .join(" and ");
             examples.push(single_operation_example(
                 job.invocation,
                 &format!("job {id} was run {descriptions}"),

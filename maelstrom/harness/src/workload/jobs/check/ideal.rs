@@ -43,7 +43,8 @@ fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
     let mut active_jobs: Vec<ActiveJob> = Vec::new();
     let mut initial_slowness: Vec<Option<f64>> = vec![None; jobs.len()];
     let mut slowdowns = Vec::with_capacity(jobs.len());
-    let (mut now, mut next_job) = (0.0, 0);
+    let mut now = 0.0;
+    let mut next_job = 0;
     loop {
         pool.slots.sort_by(|a, b| a.slowness.total_cmp(&b.slowness));
         for (active_job, slot) in active_jobs.iter().zip(&pool.slots) {

@@ -72,8 +72,9 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     evidence::report_repeated_jobs(&mut findings, &log, &faults);
     evidence::report_refused_but_executed_jobs(&mut findings, &log);
     evidence::report_missing_final_reports(&mut findings, history);
-    let executions = log.jobs.values();
-    let executions: Vec<Execution<'_>> = executions
+    let executions: Vec<Execution<'_>> = log
+        .jobs
+        .values()
         .filter_map(|job| Execution::from_job(job, &capacities))
         .collect();
     slots::report_capacity_violations(&mut findings, &executions);
@@ -85,8 +86,9 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
     let any_job_confirmed = answered_jobs.iter().any(|job| log.is_confirmed(job));
     let run_end = log.jobs.values().map(Job::end).max().unwrap_or_default();
     let sorted_slowdowns = |jobs: &mut dyn Iterator<Item = &Job<'_>>| {
-        let slowdowns = jobs.filter_map(|job| slowdown(job, run_end, &capacities, &faults));
-        let mut slowdowns: Vec<f64> = slowdowns.collect();
+        let mut slowdowns: Vec<f64> = jobs
+            .filter_map(|job| slowdown(job, run_end, &capacities, &faults))
+            .collect();
         slowdowns.sort_by(f64::total_cmp);
         slowdowns
     };
@@ -110,8 +112,9 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
         slowdowns,
         answered_slowdowns,
     };
-    let utilization = analysis.utilization.iter();
-    let utilization = utilization
+    let utilization = analysis
+        .utilization
+        .iter()
         .map(|(node, utilization)| (Value::from(node.as_str()), Value::from(*utilization)));
     analysis.report.extra_entries =
         vec![(Value::keyword("used"), Value::Map(utilization.collect()))];
@@ -195,7 +198,8 @@ fn charts(executions: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
     let bucket_ms = CHART_BUCKET.as_millis();
     for execution in executions {
         let start = execution.end.saturating_sub(execution.service_time);
-        let (mut time_ms, end) = (start.as_millis(), execution.end.as_millis());
+        let mut time_ms = start.as_millis();
+        let end = execution.end.as_millis();
         while time_ms < end {
             let segment_end = ((time_ms / bucket_ms + 1) * bucket_ms).min(end);
             let busy_fraction = (segment_end - time_ms) as f64 / bucket_ms as f64;

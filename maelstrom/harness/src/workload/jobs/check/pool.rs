@@ -49,23 +49,27 @@ pub(super) struct Pool {
 
 impl Pool {
     pub fn new(capacities: &BTreeMap<String, Capacity>, faults: &Faults) -> Pool {
-        let slots = capacities.values().enumerate();
-        let slots = slots.flat_map(|(worker, capacity)| {
-            let slot = Slot {
-                worker,
-                slowness: 1.0,
-            };
-            (0..capacity.slots).map(move |_| slot)
-        });
-        let changes = faults.speed_changes().filter_map(|(time, node, slowness)| {
-            let worker = capacities.keys().position(|name| name == node)?;
-            Some(SpeedChange {
-                time: time.as_secs_f64(),
-                worker,
-                slowness,
+        let slots = capacities
+            .values()
+            .enumerate()
+            .flat_map(|(worker, capacity)| {
+                let slot = Slot {
+                    worker,
+                    slowness: 1.0,
+                };
+                (0..capacity.slots).map(move |_| slot)
+            });
+        let mut changes: Vec<SpeedChange> = faults
+            .speed_changes()
+            .filter_map(|(time, node, slowness)| {
+                let worker = capacities.keys().position(|name| name == node)?;
+                Some(SpeedChange {
+                    time: time.as_secs_f64(),
+                    worker,
+                    slowness,
+                })
             })
-        });
-        let mut changes: Vec<SpeedChange> = changes.collect();
+            .collect();
         changes.sort_by(|a, b| b.time.total_cmp(&a.time));
         Pool {
             slots: slots.collect(),
@@ -81,9 +85,13 @@ impl Pool {
     /// Applies the speed changes that are due.
     pub fn advance_to(&mut self, now: f64) {
         while let Some(change) = self.changes.pop_if(|change| change.time <= now) {
-            let slots = self.slots.iter_mut();
-            let worker_slots = slots.filter(|slot| slot.worker == change.worker);
-            worker_slots.for_each(|slot| slot.slowness = change.slowness);
+            let worker_slots = self
+                .slots
+                .iter_mut()
+                .filter(|slot| slot.worker == change.worker);
+            for slot in worker_slots {
+                slot.slowness = change.slowness;
+            }
         }
     }
 
@@ -116,14 +124,17 @@ impl Pool {
 pub(super) fn arrivals(log: &JobLog<'_>, capacities: &BTreeMap<String, Capacity>) -> Vec<Job> {
     // Any worker's capacity will do, because a unit of work takes the same time on all workers at full speed.
     let capacity = capacities.values().next();
-    let jobs = log.jobs.values().filter_map(|job| {
-        Some(Job {
-            arrival: job.invocation.time.as_secs_f64(),
-            work_secs: capacity?.service_time(job.units).as_secs_f64(),
-            units: job.units,
+    let mut jobs: Vec<Job> = log
+        .jobs
+        .values()
+        .filter_map(|job| {
+            Some(Job {
+                arrival: job.invocation.time.as_secs_f64(),
+                work_secs: capacity?.service_time(job.units).as_secs_f64(),
+                units: job.units,
+            })
         })
-    });
-    let mut jobs: Vec<Job> = jobs.collect();
+        .collect();
     jobs.sort_by(|a, b| {
         (a.arrival, a.work_secs)
             .partial_cmp(&(b.arrival, b.work_secs))

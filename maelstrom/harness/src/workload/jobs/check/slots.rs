@@ -27,7 +27,9 @@ pub(super) fn report_capacity_violations(findings: &mut Findings, executions: &[
     let mut by_worker: BTreeMap<&str, Vec<&Execution<'_>>> = BTreeMap::new();
     let mut examples = Vec::new();
     for execution in executions {
-        let (job, worker, service_time) = (execution.job, execution.worker, execution.service_time);
+        let job = execution.job;
+        let worker = execution.worker;
+        let service_time = execution.service_time;
         let latency = execution.end.saturating_sub(execution.arrival);
         if latency + TOLERANCE < service_time {
             let text = format!(

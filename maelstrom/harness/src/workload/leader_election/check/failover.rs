@@ -23,8 +23,9 @@ pub(super) fn failover_times(
 ) -> Vec<Duration> {
     // Ignore claims in the run's final phase. Before that phase, the clients wait for the cluster to recover. This wait
     // would inflate the failover time.
-    let claims = replies.iter().filter(|reply| reply.is_claim());
-    let mut claims: Vec<&Reply<'_>> = claims
+    let mut claims: Vec<&Reply<'_>> = replies
+        .iter()
+        .filter(|reply| reply.is_claim())
         .filter(|claim| !claim.invocation.is_final())
         .collect();
     claims.sort_by_key(|claim| claim.completion.index);
@@ -70,8 +71,8 @@ fn nodes_affected_by(fault: &FaultInterval, node_count: usize) -> Vec<&str> {
     let isolated_nodes = fault
         .blocked
         .iter()
-        .filter(|(_, blocked_senders)| 2 * blocked_senders.len() >= node_count);
-    let isolated_nodes = isolated_nodes.map(|(node, _)| node.as_str());
+        .filter(|(_, blocked_senders)| 2 * blocked_senders.len() >= node_count)
+        .map(|(node, _)| node.as_str());
     match &*fault.name {
         "kill" | "pause" => fault.nodes.iter().map(String::as_str).collect(),
         _ => isolated_nodes.collect(),

@@ -20,19 +20,21 @@ pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &
     }
     let examples = leaders_by_term
         .iter()
-        .filter(|(_, leaders)| leaders.len() > 1);
-    let examples = examples.map(|(term, leaders)| {
-        let descriptions = leaders.iter().map(|(leader, reply)| {
-            let location = cite_without_process(reply.completion);
-            format!("{leader} according to {} ({location})", reply.node)
+        .filter(|(_, leaders)| leaders.len() > 1)
+        .map(|(term, leaders)| {
+            let descriptions: Vec<String> = leaders
+                .iter()
+                .map(|(leader, reply)| {
+                    let location = cite_without_process(reply.completion);
+                    format!("{leader} according to {} ({location})", reply.node)
+                })
+                .collect();
+            let operations = leaders.values().map(|reply| reply.completion.index);
+            Example::new(
+                format!("in term {term}: {}", descriptions.join(", and ")),
+                operations.collect::<Vec<_>>(),
+            )
         });
-        let descriptions: Vec<String> = descriptions.collect();
-        let operations = leaders.values().map(|reply| reply.completion.index);
-        Example::new(
-            format!("in term {term}: {}", descriptions.join(", and ")),
-            operations.collect::<Vec<_>>(),
-        )
-    });
     CATALOG.report(findings, "two-leaders-in-a-term", examples.collect());
 }
 
@@ -51,20 +53,16 @@ pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], hi
                         .map(cite_without_process)
                         .unwrap_or_default()
                 };
-                let (first, last) = (
-                    cite_claim(tenure.first_claim),
-                    cite_claim(tenure.last_claim),
-                );
+                let first = cite_claim(tenure.first_claim);
+                let last = cite_claim(tenure.last_claim);
                 let Tenure { leader, term, .. } = tenure;
                 format!(
                     "{leader} (term {term}) claimed to lead first by {first} and last by {last}"
                 )
             };
-            let (duration_ms, start, end) = (
-                as_millis_f64(end - start),
-                start.as_secs_f64(),
-                end.as_secs_f64(),
-            );
+            let duration_ms = as_millis_f64(end - start);
+            let start = start.as_secs_f64();
+            let end = end.as_secs_f64();
             let text = format!(
                 "both led for at least {duration_ms:.0} ms, from {start:.3} s to {end:.3} s: {}; {}",
                 describe_tenure(a),
@@ -137,8 +135,9 @@ pub(super) fn report_final_disagreement(
         let node = op.value.as_str().unwrap_or_default();
         if !final_replies.contains_key(node) {
             let completion = history.completion(op);
-            let error = completion.and_then(|completion| completion.error.as_deref());
-            let error = error.map_or("no answer".to_owned(), Value::to_prose);
+            let error = completion
+                .and_then(|completion| completion.error.as_deref())
+                .map_or("no answer".to_owned(), Value::to_prose);
             examples.push(single_operation_example(
                 op,
                 &format!("{node} reported no leader: {error}"),

@@ -152,8 +152,9 @@ fn as_millis_f64(duration: Duration) -> f64 {
 /// Returns a chart of the tenures over time, in which overlapping tenures are marked as errors.
 fn chart(tenures: &[Tenure]) -> Chart {
     let overlaps_another = |tenure: &Tenure| {
-        let mut others = tenures.iter();
-        others.any(|other| tenures::overlap(tenure, other).is_some())
+        tenures
+            .iter()
+            .any(|other| tenures::overlap(tenure, other).is_some())
     };
     let spans = tenures.iter().map(|tenure| Span {
         row: tenure.leader.clone(),

@@ -34,7 +34,8 @@ pub struct Tenure {
 pub(super) fn from_replies(replies: &[Reply<'_>]) -> Vec<Tenure> {
     let mut tenures: BTreeMap<(&str, &Value), Tenure> = BTreeMap::new();
     for claim in replies.iter().filter(|reply| reply.is_claim()) {
-        let (invocation, completion) = (claim.invocation, claim.completion);
+        let invocation = claim.invocation;
+        let completion = claim.completion;
         let tenure = tenures
             .entry((claim.leader, claim.term))
             .or_insert_with(|| Tenure {
@@ -60,7 +61,8 @@ pub(super) fn from_replies(replies: &[Reply<'_>]) -> Vec<Tenure> {
 /// Returns the interval that both tenures are proven to cover. Returns `None` if there is no such interval, or if both
 /// tenures belong to the same node.
 pub(super) fn overlap(a: &Tenure, b: &Tenure) -> Option<(Duration, Duration)> {
-    let (from, to) = (a.from.max(b.from), a.to.min(b.to));
+    let from = a.from.max(b.from);
+    let to = a.to.min(b.to);
     (a.leader != b.leader && from < to).then_some((from, to))
 }
 
@@ -76,10 +78,10 @@ pub(super) fn time_with_two_leaders(tenures: &[Tenure]) -> Duration {
 /// Returns the total time during which no node is proven to have been the leader. Only the main phase of the run
 /// counts, from its first query to its last. Queries that are marked as final come after that phase.
 pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Duration {
-    let queries = history
+    let mut queries = history
         .clients()
-        .filter(|op| op.kind == Kind::Invoke && !op.is_final());
-    let mut queries = queries.map(|op| op.time);
+        .filter(|op| op.kind == Kind::Invoke && !op.is_final())
+        .map(|op| op.time);
     let Some(start) = queries.next() else {
         return Duration::ZERO;
     };
@@ -93,7 +95,8 @@ pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Dura
 /// Returns the length of the union of the intervals.
 fn union_length(mut intervals: Vec<(Duration, Duration)>) -> Duration {
     intervals.sort();
-    let (mut total, mut covered_until) = (Duration::ZERO, Duration::ZERO);
+    let mut total = Duration::ZERO;
+    let mut covered_until = Duration::ZERO;
     for (from, to) in intervals {
         total += to.saturating_sub(from.max(covered_until));
         covered_until = covered_until.max(to);

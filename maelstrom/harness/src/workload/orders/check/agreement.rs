@@ -18,8 +18,8 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
         (&ledger.statistics_reads, "sold", "statistics"),
     ] {
         for (product, reads) in reads {
-            let final_reads = reads.iter();
-            let final_reads: Vec<_> = final_reads
+            let final_reads: Vec<_> = reads
+                .iter()
                 .filter(|read| read.invocation.is_final())
                 .collect();
             let values = || final_reads.iter().map(|read| read.integer_field(field));
@@ -40,16 +40,18 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
         {
             continue;
         }
-        let final_reads = order.status_reads.iter();
-        let final_reads = final_reads.filter(|read| read.invocation.is_final());
+        let final_reads = order
+            .status_reads
+            .iter()
+            .filter(|read| read.invocation.is_final());
         let replies: Vec<&Operation> = final_reads.map(|read| read.completion).collect();
         let outcome = |reply: &Operation| {
             let payment = string_field(&reply.value, "payment").to_owned();
             (reply_status(reply).to_owned(), payment)
         };
-        let mut all_replies = replies.iter();
-        if let Some(differing_reply) =
-            all_replies.find(|reply| outcome(reply) != outcome(replies[0]))
+        if let Some(differing_reply) = replies
+            .iter()
+            .find(|reply| outcome(reply) != outcome(replies[0]))
         {
             let [a, b] = [replies[0], differing_reply].map(describe_status);
             examples.push(Example::new(
@@ -66,7 +68,8 @@ pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<
 fn report_unanswered_reads(findings: &mut Findings, history: &History) {
     let final_requests = history.pairs().filter(|(op, _)| op.is_final());
     let examples = unanswered_requests(final_requests).map(|read| {
-        let (f, value) = (&read.f, &read.value);
+        let f = &read.f;
+        let value = &read.value;
         let [node, order, product] =
             ["node", "order", "product"].map(|name| string_field(value, name));
         // Exactly one of `order` and `product` is nonempty.
@@ -84,8 +87,9 @@ fn quantity_with_unknown_outcome(ledger: &Ledger<'_>, product: &str) -> i64 {
         .filter(|order| order.attempts.has_unknown_outcome());
     let lines = orders.flat_map(|order| &order.lines);
     let product_lines = lines.filter(|line| line.product == product);
-    let restocks = ledger.restocks.values();
-    let restocks = restocks
+    let restocks = ledger
+        .restocks
+        .values()
         .filter(|restock| restock.product == product && restock.attempts.has_unknown_outcome());
     product_lines.map(|line| line.quantity).sum::<i64>()
         + restocks.map(|restock| restock.quantity).sum::<i64>()
@@ -98,14 +102,17 @@ fn has_payment_with_unknown_outcome(ledger: &Ledger<'_>, payments: &[&str]) -> b
 
 /// Describes a disagreement about `subject` by listing each node's final read.
 fn disagreement_example(subject: &str, final_reads: &[&CompletedRead<'_>]) -> Example {
-    let replies = final_reads.iter().map(|read| {
-        let reply = read.completion.value.to_json();
-        let fields = ["stock", "orders", "sold"].into_iter();
-        let fields = fields.filter_map(|name| Some(format!("{} {name}", reply.get(name)?)));
-        let fields: Vec<String> = fields.collect();
-        format!("{} reported {}", read.node(), fields.join(", "))
-    });
-    let replies: Vec<String> = replies.collect();
+    let replies: Vec<String> = final_reads
+        .iter()
+        .map(|read| {
+            let reply = read.completion.value.to_json();
+            let fields: Vec<String> = ["stock", "orders", "sold"]
+                .into_iter()
+                .filter_map(|name| Some(format!("{} {name}", reply.get(name)?)))
+                .collect();
+            format!("{} reported {}", read.node(), fields.join(", "))
+        })
+        .collect();
     let operations = final_reads.iter().map(|read| read.completion.index);
     Example::new(
         format!("{subject}: {}", replies.join("; ")),
@@ -114,7 +121,8 @@ fn disagreement_example(subject: &str, final_reads: &[&CompletedRead<'_>]) -> Ex
 }
 
 fn describe_status(reply: &Operation) -> String {
-    let (node, status) = (string_field(&reply.value, "node"), reply_status(reply));
+    let node = string_field(&reply.value, "node");
+    let status = reply_status(reply);
     match string_field(&reply.value, "payment") {
         "" => format!("{node} reported {status}"),
         payment => format!("{node} reported {status} by {payment}"),

@@ -31,8 +31,10 @@ impl OrderAnomalies {
     pub fn find(ledger: &Ledger<'_>) -> OrderAnomalies {
         let mut anomalies = OrderAnomalies::default();
         for (id, order) in &ledger.orders {
-            let payments = order.payments.iter();
-            let payments = payments.filter_map(|&id| Some((id, ledger.payments.get(id)?)));
+            let payments = order
+                .payments
+                .iter()
+                .filter_map(|&id| Some((id, ledger.payments.get(id)?)));
             let order_payments = OrderPayments {
                 id,
                 order,
@@ -63,7 +65,8 @@ impl OrderAnomalies {
         explain: impl FnOnce([String; N]) -> String,
     ) {
         let descriptions = replies.map(|reply| {
-            let (node, status) = (string_field(&reply.value, "node"), reply_status(reply));
+            let node = string_field(&reply.value, "node");
+            let status = reply_status(reply);
             format!("{node} reported {status}, {}", cite_without_process(reply))
         });
         let example = Example::new(explain(descriptions), replies.map(|reply| reply.index));
@@ -71,7 +74,8 @@ impl OrderAnomalies {
     }
 
     fn check_decision(&mut self, order_payments: &OrderPayments<'_, '_>) {
-        let (id, order) = (order_payments.id, order_payments.order);
+        let id = order_payments.id;
+        let order = order_payments.order;
         let [accepted, rejected] =
             [Decision::Accepted, Decision::Rejected].map(|decision| order.evidence_for(decision));
         if let (Some(accepted), Some(rejected)) = (accepted, rejected) {
@@ -97,9 +101,11 @@ impl OrderAnomalies {
     }
 
     fn check_status_reads(&mut self, order_payments: &OrderPayments<'_, '_>) {
-        let (id, order) = (order_payments.id, order_payments.order);
+        let id = order_payments.id;
+        let order = order_payments.order;
         for read in &order.status_reads {
-            let (invocation_index, reply) = (read.invocation.index, read.completion);
+            let invocation_index = read.invocation.index;
+            let reply = read.completion;
             let reported_status = reply_status(reply);
             // If one of the final reads at the end of the run misses data, the data counts as lost. If an earlier read
             // misses data, that read is only stale.
@@ -110,9 +116,11 @@ impl OrderAnomalies {
                     "stale-status"
                 }
             };
-            let earlier_reply = order.evidence.first().map(|first| first.completion);
-            let earlier_reply =
-                earlier_reply.filter(|candidate| candidate.index < invocation_index);
+            let earlier_reply = order
+                .evidence
+                .first()
+                .map(|first| first.completion)
+                .filter(|candidate| candidate.index < invocation_index);
             if let (Some(earlier_reply), "unknown") = (earlier_reply, reported_status) {
                 self.add_example(
                     anomaly_for("lost-order"),
@@ -162,14 +170,18 @@ impl OrderAnomalies {
         payment: &str,
         payment_record: &Payment<'_>,
     ) {
-        let (id, order) = (order_payments.id, order_payments.order);
-        let attempts = payment_record.attempts.0.iter();
-        let replies = attempts
-            .filter_map(|attempt| Some((attempt.invocation_index(), attempt.ok_completion()?)));
-        let replies: Vec<(HistoryIndex, &Operation)> = replies.collect();
+        let id = order_payments.id;
+        let order = order_payments.order;
+        let replies: Vec<(HistoryIndex, &Operation)> = payment_record
+            .attempts
+            .0
+            .iter()
+            .filter_map(|attempt| Some((attempt.invocation_index(), attempt.ok_completion()?)))
+            .collect();
         let first_with_status = |wanted_status: &str| {
-            let mut replies = replies.iter();
-            replies.find(|(_, reply)| reply_status(reply) == wanted_status)
+            replies
+                .iter()
+                .find(|(_, reply)| reply_status(reply) == wanted_status)
         };
         if let (Some((_, paid)), Some((_, refunded))) =
             (first_with_status("paid"), first_with_status("refunded"))
@@ -257,8 +269,12 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
                 .filter_map(Attempt::ok_completion);
             replies.map(move |reply| (payment, reply))
         });
-        let statuses = self.order.status_reads.iter().map(|read| read.completion);
-        let statuses = statuses.map(|reply| (string_field(&reply.value, "payment"), reply));
+        let statuses = self
+            .order
+            .status_reads
+            .iter()
+            .map(|read| read.completion)
+            .map(|reply| (string_field(&reply.value, "payment"), reply));
         let mut paid_payments: Vec<(&str, &Operation)> = Vec::new();
         for (payment, reply) in payments.chain(statuses) {
             if reply_status(reply) == "paid"
@@ -274,9 +290,10 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
 
     /// Returns whether `payment` may have taken effect on this order before the history index `index`.
     fn may_have_taken_effect(&self, payment: &str, index: HistoryIndex) -> bool {
-        let mut payments = self.payments.iter();
-        let payment_record =
-            payments.find(|(id, payment_record)| *id == payment && payment_record.order == self.id);
+        let payment_record = self
+            .payments
+            .iter()
+            .find(|(id, payment_record)| *id == payment && payment_record.order == self.id);
         payment_record.is_some_and(|(_, payment_record)| {
             let earliest_index = payment_record.attempts.earliest_effect_index();
             earliest_index.is_some_and(|earliest_index| earliest_index < index)

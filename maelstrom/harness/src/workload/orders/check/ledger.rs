@@ -59,8 +59,9 @@ impl<'a> Attempts<'a> {
     /// Returns the attempts that may have taken effect, that is, all attempts except definite failures.
     pub fn possibly_applied(&self) -> impl Iterator<Item = &Attempt<'a>> {
         let is_failure = |completion: &Operation| completion.kind == Kind::Fail;
-        let attempts = self.0.iter();
-        attempts.filter(move |attempt| !attempt.completion.is_some_and(is_failure))
+        self.0
+            .iter()
+            .filter(move |attempt| !attempt.completion.is_some_and(is_failure))
     }
 
     /// Returns the invocation index of the earliest attempt that may have taken effect.
@@ -247,7 +248,8 @@ impl<'a> Ledger<'a> {
 
     fn record_payment(&mut self, attempt: Attempt<'a>) {
         let value = &attempt.invocation.value;
-        let (id, order_id) = (string_field(value, "payment"), string_field(value, "order"));
+        let id = string_field(value, "payment");
+        let order_id = string_field(value, "order");
         let payment = self.payments.entry(id).or_insert_with(|| Payment {
             order: order_id,
             attempts: Attempts::default(),
@@ -301,9 +303,11 @@ pub(super) fn reply_status(reply: &Operation) -> &str {
 }
 
 fn parse_lines(value: &Value) -> Vec<Line<'_>> {
-    let lines = value.get("lines").and_then(Value::as_seq);
-    let lines = lines.unwrap_or_default().iter();
-    lines
+    value
+        .get("lines")
+        .and_then(Value::as_seq)
+        .unwrap_or_default()
+        .iter()
         .filter_map(|line| match line.as_seq() {
             Some([product, quantity]) => Some(Line {
                 product: product.as_str()?,

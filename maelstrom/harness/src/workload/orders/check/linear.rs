@@ -200,8 +200,8 @@ impl<'a> Model for OrderModel<'a> {
                     Some(decision) => vec![decision],
                     None => vec![Decision::Accepted, Decision::Rejected],
                 };
-                let candidates = decisions.into_iter();
-                candidates
+                decisions
+                    .into_iter()
                     .filter(|decision| reply.is_none_or(|reply| reply == *decision))
                     .flat_map(|decision| state.clone().decide(decision))
                     .collect()
@@ -278,7 +278,8 @@ pub(super) fn check_orders(findings: &mut Findings, ledger: &Ledger<'_>) {
         if let Outcome::Stuck(stuck_index) = linearize(&model, &calls, MAX_CONFIGURATIONS)
             && let Some(reply) = replies[stuck_index]
         {
-            let (node, status) = (string_field(&reply.value, "node"), reply_status(reply));
+            let node = string_field(&reply.value, "node");
+            let status = reply_status(reply);
             let text = format!(
                 "no order of the operations on order {id} explains that {node} reported {status}"
             );
@@ -296,7 +297,8 @@ pub(super) fn check_orders(findings: &mut Findings, ledger: &Ledger<'_>) {
 type OrderCalls<'a> = (Vec<Call<OrderOp<'a>>>, Vec<Option<&'a Operation>>);
 
 fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
-    let (mut calls, mut replies) = (Vec::new(), Vec::new());
+    let mut calls = Vec::new();
+    let mut replies = Vec::new();
     let mut add_call = |invoked, reply: Option<&'a Operation>, op| {
         let returned = reply.map(|reply| reply.index);
         calls.push(Call {
@@ -316,7 +318,8 @@ fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
     }
     for payment in &order.payments {
         for attempt in ledger.payments[payment].attempts.possibly_applied() {
-            let (invoked, reply) = (attempt.invocation_index(), attempt.ok_completion());
+            let invoked = attempt.invocation_index();
+            let reply = attempt.ok_completion();
             add_call(
                 invoked,
                 reply,
@@ -330,7 +333,8 @@ fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
         }
     }
     for read in &order.status_reads {
-        let (invocation_index, reply) = (read.invocation.index, read.completion);
+        let invocation_index = read.invocation.index;
+        let reply = read.completion;
         let payment = string_field(&reply.value, "payment");
         add_call(
             invocation_index,

@@ -72,15 +72,14 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
         linear::check_products(&mut findings, &ledger);
     }
     let count_orders = |decision| {
-        let orders = ledger.orders.values();
-        orders
+        ledger
+            .orders
+            .values()
             .filter(|order| order.evidence_for(decision).is_some())
             .count()
     };
-    let (accepted_count, rejected_count) = (
-        count_orders(Decision::Accepted),
-        count_orders(Decision::Rejected),
-    );
+    let accepted_count = count_orders(Decision::Accepted);
+    let rejected_count = count_orders(Decision::Rejected);
     // If nothing was sold, the absence of overselling proves nothing.
     let untested_reason = (accepted_count == 0).then(|| {
         format!("no order was accepted ({rejected_count} were rejected): nothing was sold, so nothing was tested")

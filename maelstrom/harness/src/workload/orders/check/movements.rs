@@ -62,11 +62,10 @@ impl StockTotals {
             changes[kind as usize].extend(position.map(|position| (position, change)));
         };
         for restock in ledger.restocks.values() {
-            let (product, quantity) = (restock.product, restock.quantity);
-            let (first_invocation, first_reply) = (
-                restock.attempts.earliest_effect_index(),
-                restock.attempts.first_reply_index(),
-            );
+            let product = restock.product;
+            let quantity = restock.quantity;
+            let first_invocation = restock.attempts.earliest_effect_index();
+            let first_reply = restock.attempts.first_reply_index();
             add_change(
                 product,
                 TotalKind::PossibleRestocks,
@@ -77,11 +76,17 @@ impl StockTotals {
         }
         for order in ledger.orders.values() {
             let first_invocation = order.attempts.earliest_effect_index();
-            let possible_since = first_invocation.filter(|_| order.may_be_accepted());
+            let possible_since = if order.may_be_accepted() {
+                first_invocation
+            } else {
+                None
+            };
             let certain_since = order.decision_index(Decision::Accepted);
-            let rejected_since = order
-                .decision_index(Decision::Rejected)
-                .filter(|_| first_invocation.is_some());
+            let rejected_since = if first_invocation.is_some() {
+                order.decision_index(Decision::Rejected)
+            } else {
+                None
+            };
             for &Line { product, quantity } in &order.lines {
                 add_change(product, TotalKind::PossibleSales, possible_since, quantity);
                 add_change(product, TotalKind::CertainSales, certain_since, quantity);
@@ -91,8 +96,8 @@ impl StockTotals {
                 add_change(product, TotalKind::RejectedDemand, rejected_since, quantity);
             }
         }
-        let totals = changes.into_iter();
-        totals
+        changes
+            .into_iter()
             .map(|(product, changes)| {
                 (
                     product,
@@ -109,7 +114,8 @@ impl StockTotals {
 
     /// Returns the minimum and maximum stock that a read can return.
     fn stock_bounds(&self, read: &CompletedRead<'_>) -> (i64, i64) {
-        let (start, end) = (read.invocation.index, read.completion.index);
+        let start = read.invocation.index;
+        let end = read.completion.index;
         let min = self.total_before(start, TotalKind::CertainRestocks)
             - self.total_before(end, TotalKind::PossibleSales);
         let max = self.total_before(end, TotalKind::PossibleRestocks)
@@ -135,7 +141,8 @@ impl StockTotals {
     /// Returns the bounds on a product's statistics, which clients read at the end of a run. There are two counters:
     /// the number of accepted orders and the number of units sold. Each is returned as `(name, min, max)`.
     pub fn statistics_bounds(&self, read: &CompletedRead<'_>) -> [(&'static str, i64, i64); 2] {
-        let (start, end) = (read.invocation.index, read.completion.index);
+        let start = read.invocation.index;
+        let end = read.completion.index;
         let bounds = |name, certain, possible| {
             (
                 name,
@@ -161,7 +168,8 @@ pub(super) fn find_bounds_violation(
     product: &str,
     read: &CompletedRead<'_>,
 ) -> Option<(i64, String, (i64, i64))> {
-    let (product_totals, stock) = (totals_by_product.get(product), read.integer_field("stock"));
+    let product_totals = totals_by_product.get(product);
+    let stock = read.integer_field("stock");
     let (min, max) = product_totals.map_or((0, 0), |totals| totals.stock_bounds(read));
     let description = match (min == max, min > max) {
         (true, _) => format!("it must be {min}"),

@@ -27,7 +27,8 @@ pub(super) fn check_stock_reads(
             else {
                 continue;
             };
-            let (node, location) = (read.node(), cite_without_process(read.completion));
+            let node = read.node();
+            let location = cite_without_process(read.completion);
             let description =
                 format!("{node} reported a stock of {stock} for {product}, but {bounds_text}");
             let (anomaly, text) = if read.invocation.is_final() {
@@ -62,8 +63,10 @@ fn diagnose_final_stock(
     (min, max): (i64, i64),
 ) -> (&'static str, String) {
     let restocks = || {
-        let restocks = ledger.restocks.iter();
-        restocks.filter(|(_, restock)| restock.product == product)
+        ledger
+            .restocks
+            .iter()
+            .filter(|(_, restock)| restock.product == product)
     };
     if stock > max {
         let surplus = stock - max;
@@ -79,8 +82,10 @@ fn diagnose_final_stock(
     }
     let deficit = min - stock;
     let matches_deficit = |order: &Order<'_>| {
-        let mut lines = order.lines.iter();
-        lines.any(|line| line.product == product && line.quantity == deficit)
+        order
+            .lines
+            .iter()
+            .any(|line| line.product == product && line.quantity == deficit)
     };
     let retried_order = ledger.orders.iter().find(|(_, order)| {
         order.attempts.has_retries()
@@ -114,12 +119,12 @@ pub(super) fn check_final_statistics(
     let mut examples = Vec::new();
     for (product, reads) in &ledger.statistics_reads {
         let product_totals = totals_by_product.get(product).unwrap_or(&empty_totals);
-        let reads = reads.iter();
-        for read in reads.filter(|read| read.invocation.is_final()) {
+        for read in reads.iter().filter(|read| read.invocation.is_final()) {
             for (name, min, max) in product_totals.statistics_bounds(read) {
                 let count = read.integer_field(name);
                 if !(min..=max).contains(&count) {
-                    let (node, location) = (read.node(), cite_without_process(read.completion));
+                    let node = read.node();
+                    let location = cite_without_process(read.completion);
                     let expected = if min == max {
                         min.to_string()
                     } else {

@@ -37,15 +37,17 @@ pub struct Movement {
 impl Oversold {
     /// Collects the stock movements of a product, up to and including the history index `end`.
     fn from_ledger(end: HistoryIndex, product: &str, ledger: &Ledger<'_>) -> Oversold {
-        let restocks = ledger.restocks.values();
-        let restocks = restocks.filter(|restock| restock.product == product);
-        let restocks = restocks.filter_map(|restock| {
-            Some(Movement {
-                operation: restock.attempts.earliest_effect_index()?,
-                change: restock.quantity,
-                order: None,
-            })
-        });
+        let restocks = ledger
+            .restocks
+            .values()
+            .filter(|restock| restock.product == product)
+            .filter_map(|restock| {
+                Some(Movement {
+                    operation: restock.attempts.earliest_effect_index()?,
+                    change: restock.quantity,
+                    order: None,
+                })
+            });
         let orders = ledger.orders.iter().filter_map(|(id, order)| {
             let lines = order.lines.iter().filter(|line| line.product == product);
             Some(Movement {
@@ -88,10 +90,8 @@ pub(super) fn report_oversold(
     for (product, id, order, index) in acceptances {
         let product_totals = &totals_by_product[product];
         // Use `index + 1` so that `sold` includes this order.
-        let (sold, restocked) = (
-            product_totals.total_before(index + 1, TotalKind::CertainSales),
-            product_totals.total_before(index, TotalKind::PossibleRestocks),
-        );
+        let sold = product_totals.total_before(index + 1, TotalKind::CertainSales);
+        let restocked = product_totals.total_before(index, TotalKind::PossibleRestocks);
         if sold > restocked && !examples.contains_key(product) {
             let mut text = format!(
                 "{product} had been restocked with at most {restocked} units when {sold} were sold: {}",
@@ -151,11 +151,16 @@ pub(super) fn report_unjustified_rejections(
                 .iter()
                 .all(|line| min_stock(line) >= line.quantity)
         {
-            let lines = order.lines.iter().map(|line| {
-                let (Line { product, quantity }, min) = (line, min_stock(line));
-                format!("{quantity} of {product} (at least {min} in stock)")
-            });
-            let lines = lines.collect::<Vec<_>>().join(" and ");
+            let lines = order
+                .lines
+                .iter()
+                .map(|line| {
+                    let Line { product, quantity } = line;
+                    let min = min_stock(line);
+                    format!("{quantity} of {product} (at least {min} in stock)")
+                })
+                .collect::<Vec<_>>()
+                .join(" and ");
             let location = cite_without_process(rejection.completion);
             examples.push(Example::new(
                 format!("order {id} was rejected, although there was always enough stock for {lines} ({location})"),

@@ -32,7 +32,8 @@ fn history_entries(line: &str) -> String {
         None => (line, None),
     };
     let words: Vec<&str> = request.split(' ').collect();
-    let (process, f) = (words[0], words[1]);
+    let process = words[0];
+    let f = words[1];
     let node = process.parse::<usize>().unwrap() % 3;
     let fields = match (f, &words[2..]) {
         ("restock", [id, product, quantity]) => {
