@@ -50,9 +50,11 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
     let mut accesses_by_key: BTreeMap<(usize, String), Vec<Access>> = BTreeMap::new();
     for (request, row) in table.rows.iter().enumerate() {
         let [_, receiver] = table.ends(row);
-        let is_sent_to_service = role(receiver) == EndpointRole::Service;
+        if role(receiver) != EndpointRole::Service {
+            continue;
+        }
         // `answer` is the row index of the reply, if there is one.
-        let Some(reply) = row.answer.filter(|_| is_sent_to_service) else {
+        let Some(reply) = row.answer else {
             continue;
         };
         // With a gap in a key's accesses, a correct read could look stale.
@@ -60,7 +62,8 @@ pub(super) fn group_by_key(table: &MessageTable) -> Vec<Vec<Access>> {
             return Vec::new();
         }
         let body = |row| Json::Object(table.body(row).parse().unwrap_or_default());
-        let (mut request_body, mut reply_body) = (body(row), body(&table.rows[reply]));
+        let mut request_body = body(row);
+        let mut reply_body = body(&table.rows[reply]);
         let is_read = table.kinds[row.kind] == "read";
         let is_noop_cas =
             table.kinds[row.kind] == "cas" && request_body["from"] == request_body["to"];
@@ -95,10 +98,11 @@ fn mark_write_backs(table: &MessageTable, accesses: &mut [Access]) {
     let mut previous_by_node: BTreeMap<usize, usize> = BTreeMap::new();
     let mut latest_write: Option<usize> = None;
     for index in 0..accesses.len() {
-        let (access, later) = (&accesses[index], &accesses[index + 1..]);
+        let access = &accesses[index];
+        let later = &accesses[index + 1..];
         let previous = previous_by_node
             .insert(access.node, index)
-            .map(|it| &accesses[it]);
+            .map(|earlier| &accesses[earlier]);
         if access.is_read {
             continue;
         }

@@ -3,8 +3,8 @@
 
 use super::Tone;
 use super::access::Access;
+use super::attribution::Attribution;
 use super::draft::{Diagnosis, Draft};
-use super::finding::Finding;
 use super::loss::{Loss, Lost};
 use super::records::Records;
 use super::story::add_access;
@@ -17,7 +17,7 @@ use crate::workload::{MissedCommit, UncommittedListing};
 pub(super) fn explain_lost(records: &Records<'_>, warnings: &[Warning]) -> Option<Diagnosis> {
     let warning = warnings
         .iter()
-        .find(|it| it.kind == WarningKind::CommittedOffsetLost)?;
+        .find(|warning| warning.kind == WarningKind::CommittedOffsetLost)?;
     let node = records.endpoint_index(warning.node.as_ref()?)?;
     let commit = MissedCommit::lost_on(
         node,
@@ -36,11 +36,9 @@ pub(super) fn explain_uncommitted(
 ) -> Option<Diagnosis> {
     let warning = warnings
         .iter()
-        .find(|it| it.kind == WarningKind::UncommittedOffset)?;
-    let (table, node) = (
-        records.table,
-        records.endpoint_index(warning.node.as_ref()?)?,
-    );
+        .find(|warning| warning.kind == WarningKind::UncommittedOffset)?;
+    let table = records.table;
+    let node = records.endpoint_index(warning.node.as_ref()?)?;
     let listing = UncommittedListing::first_on(node, table, records.history, records.workload)?;
     let key: Value = listing.key.as_str().into();
     let mut draft = Draft::new(records);
@@ -51,7 +49,8 @@ pub(super) fn explain_uncommitted(
     draft.add_client_request(&table.rows[listing.request], Tone::Wrong);
 
     let is_source = |access: &Access| {
-        let holds_offset = |part| scalars(part).any(|it| it.as_i64() == Some(listing.offset));
+        let holds_offset =
+            |part| scalars(part).any(|scalar| scalar.as_i64() == Some(listing.offset));
         access.is_read
             && records.is_open(listing.request, access.request)
             && records
@@ -64,7 +63,7 @@ pub(super) fn explain_uncommitted(
         let read = &accesses[position];
         let write = accesses[..position]
             .iter()
-            .rfind(|it| !it.is_read && it.value == read.value)?;
+            .rfind(|earlier| !earlier.is_read && earlier.value == read.value)?;
         Some((write, read))
     });
     if let Some((write, read)) = source {
@@ -86,10 +85,10 @@ pub(super) fn follow_unreplicated<'a>(
     draft: &Draft<'a>,
     stall: &Stall,
     warnings: &[Warning],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     warnings
         .iter()
-        .find(|it| it.kind == WarningKind::UnreplicatedOffset)?;
+        .find(|warning| warning.kind == WarningKind::UnreplicatedOffset)?;
     let node = draft.records.endpoint_index(stall.nodes.first()?)?;
     follow(
         draft,
@@ -97,7 +96,7 @@ pub(super) fn follow_unreplicated<'a>(
     )
 }
 
-fn follow<'a>(draft: &Draft<'a>, commit: MissedCommit) -> Option<Finding<'a>> {
+fn follow<'a>(draft: &Draft<'a>, commit: MissedCommit) -> Option<Attribution<'a>> {
     let key = commit.key.as_str().into();
     Loss::new(
         draft.records,

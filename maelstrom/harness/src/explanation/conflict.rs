@@ -38,7 +38,8 @@ pub(super) fn explain(records: &Records<'_>, states: &StateLog) -> Option<Diagno
 
 /// Adds the last messages that the node received from other servers before its report. Returns the event of the last one.
 fn add_report(draft: &mut Draft<'_>, report: &Report) -> Option<usize> {
-    let (records, table) = (draft.records, draft.records.table);
+    let records = draft.records;
+    let table = records.table;
     let node = &records.results.settings().nodes[report.node];
     let endpoint = records.endpoint_index(node)?;
     let mut received: Vec<&MessageRow> = table

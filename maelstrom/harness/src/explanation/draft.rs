@@ -85,7 +85,8 @@ impl<'a> Draft<'a> {
         nodes: [&str; 2],
         (from, to): (Duration, Option<Duration>),
     ) {
-        let (lanes, label) = (nodes.map(|node| self.ensure_lane(node)), label.to_owned());
+        let lanes = nodes.map(|node| self.ensure_lane(node));
+        let label = label.to_owned();
         let annotations = Vec::new();
         self.timeline.marks.push(Mark {
             event,
@@ -130,10 +131,8 @@ impl<'a> Draft<'a> {
         text: String,
     ) -> usize {
         let [from, to] = self.records.table.ends(message);
-        let (sent_at, received_at) = (
-            to_history_time(message.sent_us),
-            message.received_us.map(to_history_time),
-        );
+        let sent_at = to_history_time(message.sent_us);
+        let received_at = message.received_us.map(to_history_time);
         let (at, place) = received_at.map_or((sent_at, from), |at| (at, to));
         let event = self.add_event(at, place, text, Record::Message(message.id));
         self.add_mark(
@@ -165,10 +164,13 @@ impl<'a> Draft<'a> {
     /// Adds a client's request with its reply, and returns the index of its event. If the request or its operation already
     /// has an event, returns that one.
     pub fn add_client_request(&mut self, request: &MessageRow, tone: Tone) -> usize {
-        let (records, table) = (self.records, self.records.table);
+        let records = self.records;
+        let table = records.table;
         let rows = [Some(records.row_of(request)), request.answer];
         let is_about_request = |event: &Event| {
-            (records.message_row(event.record)).is_some_and(|row| rows.contains(&Some(row)))
+            records
+                .message_row(event.record)
+                .is_some_and(|row| rows.contains(&Some(row)))
         };
         if let Some(event) = self.events.iter().position(is_about_request) {
             return event;
@@ -217,7 +219,9 @@ impl<'a> Draft<'a> {
     /// Returns the rows of the messages that the events cite. An operation stands for its request.
     pub fn cited_rows(&self) -> impl Iterator<Item = Row> {
         let records = self.records;
-        (self.events.iter()).filter_map(|event| records.message_row(event.record))
+        self.events
+            .iter()
+            .filter_map(|event| records.message_row(event.record))
     }
 
     /// Adds a message between servers with its body, and the fault that dropped it, if any.
@@ -273,7 +277,8 @@ impl<'a> Draft<'a> {
         [label, text]: [String; 2],
     ) -> usize {
         let (invocation, completion) = self.records.invocation_and_completion(operation);
-        let (client, node) = (self.records.client(operation), self.records.node(operation));
+        let client = self.records.client(operation);
+        let node = self.records.node(operation);
         let record = Record::Operation(completion.unwrap_or(invocation).index);
         let event = self.add_event(at, &node, text, record);
         self.add_mark(
@@ -282,7 +287,9 @@ impl<'a> Draft<'a> {
             [&node; 2],
             (at, None),
         );
-        if let Some(mark) = self.timeline.marks.last_mut().filter(|_| client != node) {
+        if client != node
+            && let Some(mark) = self.timeline.marks.last_mut()
+        {
             // Show the client's name beside the mark.
             mark.beside.push(client);
         }
@@ -318,7 +325,7 @@ impl<'a> Draft<'a> {
 
     /// Adds the faults that hit the nodes of the events, as far as they fit.
     pub fn add_faults_on_its_nodes(&mut self) {
-        let places = Vec::from_iter(self.events.iter().map(|it| (&*it.place, it.at)));
+        let places = Vec::from_iter(self.events.iter().map(|event| (&*event.place, event.at)));
         for fault in self.records.faults_that_hit(&places) {
             if self.has_room_for(1) && !matches!(self.picture, Some(Picture::Cycle(_))) {
                 self.add_fault(fault, None);
@@ -384,8 +391,10 @@ impl<'a> Draft<'a> {
             };
             let operation = records.operation(index);
             let server = records.serving_node(operation);
-            let last_hop = execution_on_last_node(records, operation).map(|it| it.request);
-            if server == records.node(operation) || self.cited_rows().any(|it| Some(it) == last_hop)
+            let last_hop =
+                execution_on_last_node(records, operation).map(|execution| execution.request);
+            if server == records.node(operation)
+                || self.cited_rows().any(|row| Some(row) == last_hop)
             {
                 continue;
             }
@@ -443,7 +452,11 @@ impl<'a> Draft<'a> {
                     let message = &records.table.rows[row];
                     let is_to_service =
                         role(records.table.ends(message)[1]) == EndpointRole::Service;
-                    message.answer.filter(|_| is_to_service).unwrap_or(row)
+                    if is_to_service {
+                        message.answer.unwrap_or(row)
+                    } else {
+                        row
+                    }
                 });
                 (at.as_micros(), row)
             });

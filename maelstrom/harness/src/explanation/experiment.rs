@@ -150,10 +150,14 @@ fn compare(
         Some(Symptom::WrongSum { read }) => {
             let analysis = replay.results.workload_as::<CounterAnalysis>()?;
             let node = original.node(read);
-            let Some(new_read) = analysis.errors.iter().find(|it| replay.node(it) == node) else {
+            let Some(new_read) = analysis
+                .errors
+                .iter()
+                .find(|error| replay.node(error) == node)
+            else {
                 let mut final_reads = analysis.final_reads.iter();
                 return final_reads
-                    .any(|it| replay.node(it) == node)
+                    .any(|final_read| replay.node(final_read) == node)
                     .then_some(Evidence::ReplayCures(intervention));
             };
             // `certain` is the sum of the acknowledged additions.
@@ -169,10 +173,15 @@ fn compare(
                     && a.time.abs_diff(b.time) <= SHIFT_MAX
             };
             // The checker reports only some examples, so it may not mention operations that did recur.
-            let have_all_recurred = involved
+            let have_all_recurred = involved.iter().all(|op| {
+                replay
+                    .history
+                    .clients()
+                    .any(|replayed| is_same(op, replayed))
+            });
+            let is_still_rejected = replay
+                .contradictions
                 .iter()
-                .all(|op| replay.history.clients().any(|it| is_same(op, it)));
-            let is_still_rejected = (replay.contradictions.iter())
                 .filter_map(|contradiction| replay.history.get(*contradiction.operations.last()?))
                 .any(|rejected| involved.iter().any(|op| is_same(op, rejected)));
             (!have_all_recurred && !is_still_rejected)

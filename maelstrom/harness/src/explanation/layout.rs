@@ -48,7 +48,10 @@ impl Records<'_> {
     /// such as `log/7/12`, which holds a single item.
     pub fn copies(&self, payload: &Payload, [key, value]: [&Value; 2]) -> usize {
         let is_one_value = self.has_registers()
-            || (payload.name.as_ref()).is_none_or(|name| self.numbers_in(name).count() > 1);
+            || payload
+                .name
+                .as_ref()
+                .is_none_or(|name| self.numbers_in(name).count() > 1);
         let value = value.to_plain_json();
         self.parts(payload, key)
             .iter()
@@ -59,7 +62,7 @@ impl Records<'_> {
                     members(part)
                 }
             })
-            .filter(|it| **it == value)
+            .filter(|member| **member == value)
             .count()
     }
 
@@ -69,7 +72,10 @@ impl Records<'_> {
         let decoded: Option<Json> = payload.data.as_str().and_then(|text| text.parse().ok());
         let data = decoded.as_ref().unwrap_or(&payload.data);
         let text = key_text(&key.to_plain_json());
-        let number = (payload.name.as_ref()).and_then(|name| self.numbers_in(name).next());
+        let number = payload
+            .name
+            .as_ref()
+            .and_then(|name| self.numbers_in(name).next());
         if key == Effect::NO_KEY || number == Some(&text) {
             vec![data.clone()]
         } else {

@@ -88,13 +88,15 @@ impl Records<'_> {
     /// Returns whether the sender of `message` had received `request`, and had not answered it yet. A client's request
     /// without an answer is open until the client gives up. A node's message without an answer is not a request.
     pub fn is_open(&self, request: Row, message: Row) -> bool {
-        let (asked, sent) = (&self.table.rows[request], &self.table.rows[message]);
+        let asked = &self.table.rows[request];
+        let sent = &self.table.rows[message];
         let is_awaited = || {
             let completion = asked
                 .operation
                 .and_then(|index| self.history.completion(self.history.get(index)?));
             role(self.table.ends(asked)[0]) == EndpointRole::Client
-                && completion.is_none_or(|it| to_history_time(sent.sent_us) <= it.time)
+                && completion
+                    .is_none_or(|completion| to_history_time(sent.sent_us) <= completion.time)
         };
         asked.dest == sent.src
             && request < message

@@ -2,8 +2,8 @@
 
 use super::Tone;
 use super::access::Access;
+use super::attribution::Attribution;
 use super::draft::Draft;
-use super::finding::Finding;
 use super::layout::Payload;
 use super::phrases::Subject;
 use super::records::{Records, Row};
@@ -43,12 +43,11 @@ impl<'a> Loss<'a> {
     ) -> Option<Loss<'a>> {
         let [write, read] = requests.map(|row| {
             let request = &records.table.rows[row];
-            Some([
-                row,
-                request.answer.filter(|_| !records.is_refused(request))?,
-            ])
+            let reply = request.answer?;
+            (!records.is_refused(request)).then_some([row, reply])
         });
-        let (write, read) = (write?, read?);
+        let write = write?;
+        let read = read?;
         (write[0] < read[1]).then_some(Loss {
             records,
             write,
@@ -59,8 +58,9 @@ impl<'a> Loss<'a> {
     }
 
     /// Adds the two requests to a copy of `draft`, and what happened to the value in between.
-    pub fn follow<'d>(&self, draft: &Draft<'d>) -> Option<Finding<'d>> {
-        let (records, rows) = (self.records, &self.records.table.rows);
+    pub fn follow<'d>(&self, draft: &Draft<'d>) -> Option<Attribution<'d>> {
+        let records = self.records;
+        let rows = &records.table.rows;
         let mut draft = if draft.has_room_for(ADDED_EVENTS_MAX) {
             draft.clone()
         } else {
@@ -106,7 +106,8 @@ impl<'a> Loss<'a> {
 
     /// Returns whether `message`, which holds the value, got it from the client's write.
     fn is_linked(&self, message: Row) -> bool {
-        let (records, request) = (self.records, self.write[0]);
+        let records = self.records;
+        let request = self.write[0];
         match self.value {
             Lost::Element(element) => records.is_linked(message, request, [self.key, element]),
             // Sends and other commits have the same number.
@@ -116,9 +117,13 @@ impl<'a> Loss<'a> {
 
     /// Returns the story of a service's key, if the client's write was stored there.
     fn story(&self, accesses: &'a [Access]) -> Option<Story<'a>> {
-        let read = accesses.iter().rfind(|it| self.is_during_read(it));
+        let read = accesses.iter().rfind(|access| self.is_during_read(access));
         let end = read.map_or(self.read[1], |read| read.reply);
-        let writes = Vec::from_iter(accesses.iter().filter(|it| !it.is_read && it.reply < end));
+        let writes = Vec::from_iter(
+            accesses
+                .iter()
+                .filter(|access| !access.is_read && access.reply < end),
+        );
         // A log of pairs may already hold an offset that equals the message.
         let first = (0..writes.len()).find(|&index| {
             let copies = |index: usize| self.copies(&writes[index].payload());
@@ -128,7 +133,7 @@ impl<'a> Loss<'a> {
         })?;
         let last = writes
             .iter()
-            .rposition(|it| self.keeps(it, writes[first]))?;
+            .rposition(|write| self.keeps(write, writes[first]))?;
         let overwrite = writes.get(last + 1).copied();
         let stored = writes[if overwrite.is_some() { last } else { first }];
         // A register is meant to be replaced.
@@ -159,7 +164,8 @@ impl<'a> Loss<'a> {
 
     /// Returns the writer's last refused attempt to store the value before its reply. Prefers a linked one.
     fn refused_attempt(&self) -> Option<Row> {
-        let (records, table) = (self.records, self.records.table);
+        let records = self.records;
+        let table = records.table;
         (self.write[0]..self.write[1])
             .filter(|&row| {
                 let message = &table.rows[row];
@@ -173,7 +179,8 @@ impl<'a> Loss<'a> {
 
     /// Returns whether the writer replied without reading that key of the service again, or writing the client's key.
     fn is_last_attempt(&self, attempt: Row) -> bool {
-        let (records, rows) = (self.records, &self.records.table.rows);
+        let records = self.records;
+        let rows = &records.table.rows;
         let target = |row: &MessageRow| (row.src, row.dest, records.payload(row).name);
         rows[attempt + 1..self.write[1]]
             .iter()
@@ -187,7 +194,10 @@ impl<'a> Loss<'a> {
     fn copies(&self, payload: &Payload) -> usize {
         match self.value {
             Lost::Element(element) => self.records.copies(payload, [self.key, element]),
-            Lost::Offset(offset) => self.numbers(payload).filter(|&it| it == offset).count(),
+            Lost::Offset(offset) => self
+                .numbers(payload)
+                .filter(|&number| number == offset)
+                .count(),
         }
     }
 
@@ -195,13 +205,15 @@ impl<'a> Loss<'a> {
     fn keeps(&self, later: &Access, stored: &Access) -> bool {
         match self.value {
             Lost::Element(_) => self.copies(&later.payload()) >= self.copies(&stored.payload()),
-            Lost::Offset(offset) => self.numbers(&later.payload()).any(|it| it >= offset),
+            Lost::Offset(offset) => self
+                .numbers(&later.payload())
+                .any(|number| number >= offset),
         }
     }
 
     /// Returns the integers that a payload holds for the client's key.
     fn numbers(&self, payload: &Payload) -> impl Iterator<Item = i64> {
         let parts = self.records.parts(payload, self.key).into_iter();
-        parts.flat_map(|part| Vec::from_iter(scalars(&part).filter_map(|it| it.as_i64())))
+        parts.flat_map(|part| Vec::from_iter(scalars(&part).filter_map(|scalar| scalar.as_i64())))
     }
 }

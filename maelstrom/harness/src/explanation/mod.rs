@@ -17,7 +17,8 @@
 //! - A story starts from the first thing that went wrong, in whichever phase (module `onset`).
 //! - It shows every event that its headline names, and what tells those events apart: the client and the `msg_id` of a
 //!   request, the node that served it, and the times that the headline compares (module `draft`).
-//! - It states a cause alone only if that cause accounts for the whole anomaly (module `finding`).
+//! - It states a cause alone only if that cause accounts for the whole anomaly
+//!   (module `attribution`).
 //!
 //! `tests/audit/` checks the counts, the links and that rule against stored runs, with code of its own.
 //!
@@ -27,6 +28,7 @@
 
 mod access;
 mod anomaly;
+mod attribution;
 mod cause;
 mod commit;
 mod conflict;
@@ -34,7 +36,6 @@ mod crash;
 mod draft;
 mod exchange;
 mod experiment;
-mod finding;
 mod layout;
 mod link;
 mod loss;
@@ -69,9 +70,9 @@ pub(crate) use results::{WholeRun, has_problem};
 pub use spread::{Receipt, Spread};
 pub use stall::MISSING_VALUE_ANOMALIES;
 
+use self::attribution::{Attribution, Cause};
 use self::draft::Diagnosis;
 use self::experiment::Experiments;
-use self::finding::{Cause, Finding};
 use self::records::Records;
 use self::replayer::Unconfirmed;
 use crate::check::Results;
@@ -95,12 +96,14 @@ impl Explanation {
         history: &History,
         messages: Option<&MessageTable>,
     ) -> Option<Explanation> {
-        let known = results.diagnosis.clone().filter(|_| {
-            results.is_explained && results.has_workload_anomaly() && !results.is_stall_diagnosis
-        });
-        known.or_else(|| {
-            Some(Explanation::explain(workload, results, history, messages, None)?.story)
-        })
+        if results.is_explained
+            && results.has_workload_anomaly()
+            && !results.is_stall_diagnosis
+            && let Some(known) = &results.diagnosis
+        {
+            return Some(known.clone());
+        }
+        Some(Explanation::explain(workload, results, history, messages, None)?.story)
     }
 
     /// Explains the first anomaly of a deterministic run, and tests the possible causes by replaying the run.
@@ -136,13 +139,13 @@ impl Explanation {
         let clearest_example = examples.first()?;
         let mut experiments = replay.map(|replay| Experiments::new(&records, replay));
         let mut is_refuted = false;
-        let (finding, example) = cause::find(&records, &examples)
+        let (attribution, example) = cause::find(&records, &examples)
             .into_iter()
-            .find_map(|(mut finding, example)| {
+            .find_map(|(mut attribution, example)| {
                 if let Some((experiments, intervention)) =
-                    experiments.as_mut().zip(finding.intervention)
+                    experiments.as_mut().zip(attribution.intervention)
                 {
-                    finding.evidence = match experiments.confirm(example, intervention) {
+                    attribution.evidence = match experiments.confirm(example, intervention) {
                         Ok(evidence) => Some(evidence),
                         // The records alone suffice, as in real time, unless they have already misled once.
                         Err(Unconfirmed::OverBudget) if !is_refuted => {
@@ -154,7 +157,7 @@ impl Explanation {
                         }
                     };
                 }
-                Some((finding, example))
+                Some((attribution, example))
             })
             .unwrap_or_else(|| {
                 (
@@ -163,21 +166,24 @@ impl Explanation {
                 )
             });
         let stoppage =
-            || stall::detect_stopped_replication(&finding.draft, example.lagging_node()?);
-        let finding = match finding.cause {
+            || stall::detect_stopped_replication(&attribution.draft, example.lagging_node()?);
+        let attribution = match attribution.cause {
             // A silent link would blame the same dropped message again.
-            None if is_refuted => Finding {
+            None if is_refuted => Attribution {
                 evidence: Some(Evidence::NoCause),
-                ..finding
+                ..attribution
             },
-            None if finding.clause.is_none() => stoppage().unwrap_or(finding),
+            None if attribution.clause.is_none() => stoppage().unwrap_or(attribution),
             Some(cause) if Cause::OF_UNSENT_VALUES.contains(&cause) => match stoppage() {
-                Some(Finding { draft, .. }) => Finding { draft, ..finding },
-                None => finding,
+                Some(Attribution { draft, .. }) => Attribution {
+                    draft,
+                    ..attribution
+                },
+                None => attribution,
             },
-            _ => finding,
+            _ => attribution,
         };
-        Some(example.explain(finding))
+        Some(example.explain(attribution))
     }
 
     /// Returns additional explanations: one for each transaction cycle, and one for each anomaly of a Kafka-style log.
@@ -254,12 +260,15 @@ pub fn paths(
     values: &[Value],
 ) -> Vec<String> {
     let values: Vec<String> = values.iter().filter_map(element).collect();
-    let find_fields = || ValueFields::learn(workload, history, table, ValueKind::Elements, &values);
-    let fields = (!values.is_empty()).then(find_fields).flatten();
+    if values.is_empty() {
+        return Vec::new();
+    }
+    let fields = ValueFields::learn(workload, history, table, ValueKind::Elements, &values);
     let Some(fields) = fields.filter(ValueFields::can_prove_absence) else {
         return Vec::new();
     };
-    let descriptions = values.iter();
-    let descriptions = descriptions.filter_map(|value| fields.spread(value)?.describe(value));
-    descriptions.collect()
+    values
+        .iter()
+        .filter_map(|value| fields.spread(value)?.describe(value))
+        .collect()
 }

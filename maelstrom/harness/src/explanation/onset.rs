@@ -60,14 +60,16 @@ impl<'a> Records<'a> {
     /// Returns whether a fault was active at about the time at which a request arrived.
     pub fn is_near_fault(&self, request: &MessageRow) -> bool {
         let at = to_history_time(request.received_us.unwrap_or(request.sent_us));
-        let (from, to) = (at.saturating_sub(FAULT_MARGIN), at + FAULT_MARGIN);
+        let from = at.saturating_sub(FAULT_MARGIN);
+        let to = at + FAULT_MARGIN;
         self.faults.iter().any(|fault| fault.overlaps(from, to))
     }
 
     /// Returns the reply to a client's request, unless the client had stopped waiting for it.
     pub fn timely_answer(&self, request: &MessageRow) -> Option<&'a MessageRow> {
         let reply = self.answer(request)?;
-        let is_late = (request.operation)
+        let is_late = request
+            .operation
             .and_then(|index| self.history.completion(self.history.get(index)?))
             .is_some_and(|end| is_timeout(end) && end.time <= to_history_time(reply.sent_us));
         (reply.received_us.is_some() && !is_late).then_some(reply)
@@ -131,13 +133,13 @@ impl<'a> Records<'a> {
         // A crash after the history has nothing to do with the history's timeouts.
         let has_crashed = warnings
             .iter()
-            .any(|it| it.kind == WarningKind::AbortedCheck);
+            .any(|warning| warning.kind == WarningKind::AbortedCheck);
         let request = if self.history.is_empty() {
             // The run aborted during the setup, and its reason may name the node.
             let reason = parts(results.abort_reason()?);
             self.client_requests()
-                .filter(|it| it.answer.is_none() || self.is_refused(it))
-                .min_by_key(|it| !reason.contains(&Part::Word(self.table.ends(it)[1])))
+                .filter(|row| row.answer.is_none() || self.is_refused(row))
+                .min_by_key(|row| !reason.contains(&Part::Word(self.table.ends(row)[1])))
         } else if has_crashed || !self.has_linked_messages() || self.table.is_truncated() {
             None
         } else if results.verdict() == Verdict::Valid || results.is_interrupted() {
@@ -148,16 +150,16 @@ impl<'a> Records<'a> {
                 Some(results.stats().by_f.get(&*operation.f)?.ok > 0)
             };
             self.client_requests()
-                .filter(|it| it.operation.is_some() && self.service(it) != Service::Served)
-                .min_by_key(|it| {
+                .filter(|row| row.operation.is_some() && self.service(row) != Service::Served)
+                .min_by_key(|row| {
                     (
-                        has_successes(it) != Some(false),
-                        Reverse(self.service(it)),
-                        self.is_near_fault(it),
+                        has_successes(row) != Some(false),
+                        Reverse(self.service(row)),
+                        self.is_near_fault(row),
                     )
                 })
         };
-        request.map(|it| self.row_of(it))
+        request.map(|row| self.row_of(row))
     }
 }
 
@@ -183,7 +185,10 @@ impl Draft<'_> {
     /// Adds the run's [first failure](Records::first_failure), unless it comes after all events.
     pub fn start_at_first_failure(&mut self) {
         if let Some(request) = self.records.first_failure()
-            && (self.events.iter()).any(|event| to_history_time(request.sent_us) <= event.at)
+            && self
+                .events
+                .iter()
+                .any(|event| to_history_time(request.sent_us) <= event.at)
             && self.has_room_for(1)
         {
             self.add_client_request(request, Tone::Wrong);

@@ -39,10 +39,8 @@ impl<'a> KeyAccess<'a> {
         operation: &Operation,
         key: &Value,
     ) -> Option<KeyAccess<'a>> {
-        let (invocation, ok_completion) = (
-            records.invocation_and_completion(operation).0,
-            records.ok_completion(operation),
-        );
+        let invocation = records.invocation_and_completion(operation).0;
+        let ok_completion = records.ok_completion(operation);
         let mut effects = records
             .workload
             .effects(ok_completion.unwrap_or(invocation));
@@ -97,12 +95,12 @@ pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
         None if !value.is_nil() => return value.to_string(),
         _ => return "nothing".to_owned(),
     };
-    let position = list.iter().position(|other| Some(other) == element);
-    let position = position.unwrap_or(list.len() - 1);
-    let (from, to) = (
-        position.saturating_sub(CONTEXT_ELEMENTS),
-        list.len().min(position + CONTEXT_ELEMENTS + 1),
-    );
+    let position = list
+        .iter()
+        .position(|other| Some(other) == element)
+        .unwrap_or(list.len() - 1);
+    let from = position.saturating_sub(CONTEXT_ELEMENTS);
+    let to = list.len().min(position + CONTEXT_ELEMENTS + 1);
     let shown_elements: Vec<String> = list[from..to].iter().map(Value::to_prose).collect();
     let leading_ellipsis = if from > 0 { "… " } else { "" };
     let trailing_ellipsis = if to < list.len() { " …" } else { "" };
@@ -119,126 +117,181 @@ pub(super) fn describe_operation(
     operation: &Operation,
     subject: &Subject,
 ) -> (Duration, [String; 2]) {
-    let (invocation, completion) = records.invocation_and_completion(operation);
-    let ok_completion = records.ok_completion(operation);
-    let (f, value) = (&*invocation.f, &ok_completion.unwrap_or(invocation).value);
-    // The two suffixes differ only on success, when `ack_suffix` mentions the acknowledgment.
-    let (outcome_suffix, ack_suffix) = match completion.map(|entry| entry.kind) {
-        Some(Kind::Ok) => ("", ", and it was acknowledged"),
-        Some(Kind::Fail) => (", which was refused", ", which was refused"),
-        _ => (", with an unknown outcome", ", with an unknown outcome"),
-    };
-    // This closure returns a phrase such as " on n1", or an empty string if the operation's node is unknown.
-    let node_phrase = |preposition: &str| records.node_phrase(operation, preposition);
+    let call = Call::new(records, operation);
     let key_access = subject
         .key
         .as_ref()
         .and_then(|key| Some((key, KeyAccess::from_operation(records, operation, key)?)));
-    let effects = records.workload.effects(invocation);
-    // An operation on a set or a counter has one effect, without a key.
-    let keyless_effect = match effects[..] {
-        [effect] if effect.key == Effect::NO_KEY => Some(effect.kind),
-        _ => None,
-    };
-    let is_keyless_read = keyless_effect == Some(EffectKind::Read) && ok_completion.is_some();
-    let phrase = records.workload.phrase(invocation, completion);
+    let phrase = records.workload.phrase(call.invocation, call.completion);
     let is_observation = match key_access {
-        Some((_, key_access)) => key_access.written.is_none(),
-        None => {
-            // A transaction or a poll appears at its invocation, even if it only reads.
-            matches!(effects[..], [effect] if effect.is_read())
-                && summarize_micro_ops(value).is_none()
-                || matches!(phrase, Some(Phrase::Observed { .. }))
-        }
+        Some((_, access)) => access.written.is_none(),
+        None => call.is_single_read() || matches!(phrase, Some(Phrase::Observed { .. })),
     };
-    let asked = |request: &str, result: Option<String>| {
-        let outcome = describe_outcome(invocation, completion, result);
-        format!("asked{}: {request} → {outcome}", node_phrase(" "))
+    let time = match call.ok_completion {
+        Some(completion) if is_observation => completion.time,
+        _ => call.invocation.time,
     };
-    let (label, action) = match (key_access, phrase, &subject.member) {
-        (Some((key, key_access)), ..) => {
-            let (label, action) = key_access.describe(key);
-            (
-                label,
-                format!("{action}{}{outcome_suffix}", node_phrase(" on ")),
-            )
+    let (label, action) = match (key_access, phrase) {
+        (Some((key, access)), _) => call.describe_key_access(key, access),
+        (None, Some(phrase)) => call.describe_phrase(phrase),
+        (None, None) => call
+            .describe_keyless_effect(subject.member.as_ref())
+            .unwrap_or_else(|| call.describe_generically()),
+    };
+    let text = format!("{} {action}.", records.client(operation));
+    (time, [shortened(&label, LABEL_CHARS_MAX), text])
+}
+
+/// A client's operation with its outcome. Each `describe_` method returns a short label and a verb
+/// phrase.
+struct Call<'r, 'a> {
+    records: &'r Records<'a>,
+    operation: &'r Operation,
+    invocation: &'a Operation,
+    completion: Option<&'a Operation>,
+    ok_completion: Option<&'a Operation>,
+}
+
+impl<'r, 'a> Call<'r, 'a> {
+    fn new(records: &'r Records<'a>, operation: &'r Operation) -> Self {
+        let (invocation, completion) = records.invocation_and_completion(operation);
+        Call {
+            records,
+            operation,
+            invocation,
+            completion,
+            ok_completion: records.ok_completion(operation),
         }
-        (_, Some(Phrase::Sent), _) => (
-            format!("{f} {value}"),
-            format!("sent {value}{}{ack_suffix}", node_phrase(" to ")),
-        ),
-        (_, Some(Phrase::Answered(answer)), _) => (
-            format!("{f} {answer}"),
-            format!(
-                "sent {}{}, and the answer was {}",
-                invocation.value,
-                node_phrase(" to "),
-                shortened(&answer, VALUE_CHARS_MAX)
-            ),
-        ),
-        (
-            _,
-            Some(Phrase::Observed {
+    }
+
+    /// Returns the result if the operation succeeded, and otherwise its argument.
+    fn value(&self) -> &'a Value {
+        &self.ok_completion.unwrap_or(self.invocation).value
+    }
+
+    /// Returns whether the operation is a plain read. A transaction or a poll does not count, even
+    /// if it only reads.
+    fn is_single_read(&self) -> bool {
+        let effects = self.records.workload.effects(self.invocation);
+        matches!(effects[..], [effect] if effect.is_read())
+            && summarize_micro_ops(self.value()).is_none()
+    }
+
+    /// Returns a phrase such as " on n1", or an empty string if the operation's node is unknown.
+    fn node_phrase(&self, preposition: &str) -> String {
+        self.records.node_phrase(self.operation, preposition)
+    }
+
+    /// Returns a clause about the outcome, or `None` if the operation succeeded.
+    fn failure_suffix(&self) -> Option<&'static str> {
+        match self.completion.map(|entry| entry.kind) {
+            Some(Kind::Ok) => None,
+            Some(Kind::Fail) => Some(", which was refused"),
+            _ => Some(", with an unknown outcome"),
+        }
+    }
+
+    /// Returns a clause about the outcome, even if the operation succeeded.
+    fn outcome_suffix(&self) -> &'static str {
+        self.failure_suffix().unwrap_or(", and it was acknowledged")
+    }
+
+    /// Returns a verb phrase that quotes the request and its outcome.
+    fn asked(&self, request: &str, result: Option<String>) -> String {
+        let outcome = describe_outcome(self.invocation, self.completion, result);
+        format!("asked{}: {request} → {outcome}", self.node_phrase(" "))
+    }
+
+    fn describe_key_access(&self, key: &Value, access: KeyAccess<'_>) -> (String, String) {
+        let (label, action) = access.describe(key);
+        let on_node = self.node_phrase(" on ");
+        let suffix = self.failure_suffix().unwrap_or_default();
+        (label, format!("{action}{on_node}{suffix}"))
+    }
+
+    /// Describes the operation in the words that its workload chose.
+    fn describe_phrase(&self, phrase: Phrase) -> (String, String) {
+        let f = &*self.invocation.f;
+        match phrase {
+            Phrase::Sent => {
+                let value = self.value();
+                let to_node = self.node_phrase(" to ");
+                let action = format!("sent {value}{to_node}{}", self.outcome_suffix());
+                (format!("{f} {value}"), action)
+            }
+            Phrase::Answered(answer) => {
+                let action = format!(
+                    "sent {}{}, and the answer was {}",
+                    self.invocation.value,
+                    self.node_phrase(" to "),
+                    shortened(&answer, VALUE_CHARS_MAX)
+                );
+                (format!("{f} {answer}"), action)
+            }
+            Phrase::Observed {
                 label,
                 before_node,
                 after_node,
-            }),
-            _,
-        ) => (
-            label,
-            format!(
-                "{}{}{after_node}",
-                shortened(&before_node, VALUE_CHARS_MAX),
-                node_phrase(" from ")
-            ),
-        ),
-        (
-            _,
-            Some(Phrase::Asked {
+            } => {
+                let before_node = shortened(&before_node, VALUE_CHARS_MAX);
+                let from_node = self.node_phrase(" from ");
+                (label, format!("{before_node}{from_node}{after_node}"))
+            }
+            Phrase::Asked {
                 item,
                 request,
                 result,
-            }),
-            _,
-        ) => (
-            item.map_or_else(|| request.clone(), |item| format!("{f} {item}")),
-            asked(&request, result),
-        ),
-        _ if keyless_effect == Some(EffectKind::Write) => (
-            format!("{f} {value}"),
-            format!("added {value}{}{ack_suffix}", node_phrase(" on ")),
-        ),
-        _ if is_keyless_read && value.as_int().is_some() => (
-            format!("read {value}"),
-            format!("read {value}{}", node_phrase(" from ")),
-        ),
-        (.., Some(member)) if is_keyless_read => {
-            let (label, presence) = if value.as_seq().unwrap_or_default().contains(member) {
-                (format!("read: {member} there"), "there")
-            } else {
-                (format!("read: no {member}"), "missing")
-            };
-            (
-                label,
-                format!("read{}: {member} is {presence}", node_phrase(" from ")),
-            )
+            } => {
+                let action = self.asked(&request, result);
+                let label = item.map_or(request, |item| format!("{f} {item}"));
+                (label, action)
+            }
         }
-        _ => {
-            let request = describe_request(invocation);
-            let result = (value != &invocation.value && value.as_map().is_none()).then(|| {
-                summarize_micro_ops(value)
-                    .unwrap_or_else(|| shortened(&value.to_prose(), VALUE_CHARS_MAX))
-            });
-            let action = asked(&request, result);
-            (summarize_micro_ops(value).unwrap_or(request), action)
+    }
+
+    /// Describes an operation on a set or a counter, which has one effect without a key. For a read
+    /// of a set, says whether `member` is present. Returns `None` for other operations.
+    fn describe_keyless_effect(&self, member: Option<&Value>) -> Option<(String, String)> {
+        let kind = match self.records.workload.effects(self.invocation)[..] {
+            [effect] if effect.key == Effect::NO_KEY => effect.kind,
+            _ => return None,
+        };
+        let value = self.value();
+        match kind {
+            EffectKind::Write => {
+                let on_node = self.node_phrase(" on ");
+                let action = format!("added {value}{on_node}{}", self.outcome_suffix());
+                Some((format!("{} {value}", &*self.invocation.f), action))
+            }
+            EffectKind::Read if self.ok_completion.is_some() => {
+                let from_node = self.node_phrase(" from ");
+                if value.as_int().is_some() {
+                    return Some((format!("read {value}"), format!("read {value}{from_node}")));
+                }
+                let member = member?;
+                let (label, presence) = if value.as_seq().unwrap_or_default().contains(member) {
+                    (format!("read: {member} there"), "there")
+                } else {
+                    (format!("read: no {member}"), "missing")
+                };
+                Some((label, format!("read{from_node}: {member} is {presence}")))
+            }
+            _ => None,
         }
-    };
-    let time = ok_completion
-        .filter(|_| is_observation)
-        .unwrap_or(invocation)
-        .time;
-    let text = format!("{} {action}.", records.client(operation));
-    (time, [shortened(&label, LABEL_CHARS_MAX), text])
+    }
+
+    /// Describes any operation by its request and its result.
+    fn describe_generically(&self) -> (String, String) {
+        let value = self.value();
+        let request = describe_request(self.invocation);
+        let has_result = value != &self.invocation.value && value.as_map().is_none();
+        let result = has_result.then(|| {
+            summarize_micro_ops(value)
+                .unwrap_or_else(|| shortened(&value.to_prose(), VALUE_CHARS_MAX))
+        });
+        let action = self.asked(&request, result);
+        (summarize_micro_ops(value).unwrap_or(request), action)
+    }
 }
 
 /// Formats an operation's value for display after the name of its function. For example, the result may be `4 to key 0`
@@ -307,7 +360,8 @@ fn describe_micro_ops(value: &Value, elements_max: usize) -> Option<String> {
 
 /// Describes a client's request.
 fn describe_request(invocation: &Operation) -> String {
-    let (f, value) = (&invocation.f, &invocation.value);
+    let f = &invocation.f;
+    let value = &invocation.value;
     if value.is_nil() {
         return f.to_string();
     }
@@ -329,8 +383,10 @@ fn describe_outcome(
         Kind::Fail => "refused".to_owned(),
         Kind::Info | Kind::Invoke => "unknown outcome".to_owned(),
     };
-    let error = reply.error.as_deref().map(Value::to_prose);
-    let error = error.map(|error| format!(", {}", shortened(&error, VALUE_CHARS_MAX)));
+    let error = reply
+        .error
+        .as_deref()
+        .map(|error| format!(", {}", shortened(&error.to_prose(), VALUE_CHARS_MAX)));
     let latency = reply.time.saturating_sub(invocation.time);
     let latency_suffix =
         (latency.as_millis() > 0).then(|| format!(", after {}", format_duration(latency)));

@@ -109,12 +109,13 @@ impl<'a> Records<'a> {
             .filter(|fault| events.iter().any(|(node, _)| hits(fault, node)));
         let last_kill = faults
             .clone()
-            .rfind(|it| it.name == "kill" && it.from <= last);
-        let mut faults = Vec::from_iter(faults.filter(|it| it.overlaps(first, last)));
-        faults.extend(last_kill.filter(|it| it.to < first));
-        faults.sort_by_key(|it| {
-            let distances = times().map(|at| it.from.saturating_sub(at) + at.saturating_sub(it.to));
-            (it.name != "kill", distances.min())
+            .rfind(|fault| fault.name == "kill" && fault.from <= last);
+        let mut faults = Vec::from_iter(faults.filter(|fault| fault.overlaps(first, last)));
+        faults.extend(last_kill.filter(|kill| kill.to < first));
+        faults.sort_by_key(|fault| {
+            let distances =
+                times().map(|at| fault.from.saturating_sub(at) + at.saturating_sub(fault.to));
+            (fault.name != "kill", distances.min())
         });
         faults.truncate(FAULTS_MAX);
         faults
@@ -229,8 +230,10 @@ impl<'a> Records<'a> {
         &self,
         operation: &Operation,
     ) -> (&'a Operation, Option<&'a Operation>) {
-        let entry = self.history.get(operation.index);
-        let entry = entry.expect("the operation is an entry of the history");
+        let entry = self
+            .history
+            .get(operation.index)
+            .expect("the operation is an entry of the history");
         match self.history.invocation(entry) {
             Some(invocation) => (invocation, Some(entry)),
             None => (entry, self.history.completion(entry)),
@@ -273,8 +276,9 @@ impl<'a> Records<'a> {
         let effects = self.workload.effects(operation);
         let only_reads = !effects.is_empty() && effects.iter().all(Effect::is_read);
         // A write inside a message of another type may be on its way to a backup.
-        let execution = execution_on_last_node(self, operation)
-            .filter(|it| only_reads || self.table.rows[it.request].kind == request.kind);
+        let execution = execution_on_last_node(self, operation).filter(|execution| {
+            only_reads || self.table.rows[execution.request].kind == request.kind
+        });
         match (execution, self.answer(request)) {
             (Some(execution), _) => execution.node,
             (None, Some(reply)) => self.table.ends(reply)[0].to_owned(),
@@ -305,10 +309,8 @@ impl<'a> Records<'a> {
         action: &str,
         preposition: &str,
     ) -> String {
-        let (client, node_phrase) = (
-            self.client(operation),
-            self.node_phrase(operation, preposition),
-        );
+        let client = self.client(operation);
+        let node_phrase = self.node_phrase(operation, preposition);
         format!("{client} {action}{node_phrase}")
     }
 
@@ -328,7 +330,10 @@ impl<'a> Records<'a> {
         [node_verb, client_verb]: [&str; 2],
     ) -> String {
         let mut names: Vec<String> = Vec::new();
-        for name in operations.iter().map(|it| self.serving_node(it)) {
+        for name in operations
+            .iter()
+            .map(|operation| self.serving_node(operation))
+        {
             if !names.contains(&name) {
                 names.push(name);
             }
@@ -392,10 +397,8 @@ impl<'a> Records<'a> {
             Fate::ReceiverDown => "kill",
             Fate::Received | Fate::Duplicated => return None,
         };
-        let (sent_at, ended_at) = (
-            to_history_time(message.sent_us),
-            to_history_time(message.ended_us?),
-        );
+        let sent_at = to_history_time(message.sent_us);
+        let ended_at = to_history_time(message.ended_us?);
         let [_, receiver] = self.table.ends(message);
         let mut faults = self.faults.iter().filter(|fault| fault.name == kind);
         faults.rfind(|fault| fault.affects(receiver) && fault.overlaps(sent_at, ended_at))

@@ -1,7 +1,7 @@
 //! Explains why a run failed, and stores the `Explanation` in the `diagnosis` field of the run's results.
 
+use super::attribution::Cause;
 use super::draft::Diagnosis;
-use super::finding::Cause;
 use super::onset::cited_operation;
 use super::records::Records;
 use super::{
@@ -32,7 +32,7 @@ pub(crate) fn has_problem(results: &Results, warnings: &[Warning]) -> bool {
         || results.timeouts().is_some()
         || warnings
             .iter()
-            .any(|it| EXPLAINED_WARNINGS.contains(&it.kind))
+            .any(|warning| EXPLAINED_WARNINGS.contains(&warning.kind))
         || cited_operation(warnings).is_some()
 }
 
@@ -68,10 +68,14 @@ impl Results {
         messages: Option<&MessageTable>,
         replay: Option<Replayer<'_>>,
     ) {
-        let replay = replay.filter(|_| !self.is_interrupted());
+        let replay = if self.is_interrupted() { None } else { replay };
         // `uses_workload_findings` is false if the run was interrupted and the checker proved no anomaly.
-        let explain = || Explanation::explain(workload, self, history, messages, replay);
-        self.set_diagnosis(self.uses_workload_findings().then(explain).flatten());
+        let diagnosis = if self.uses_workload_findings() {
+            Explanation::explain(workload, self, history, messages, replay)
+        } else {
+            None
+        };
+        self.set_diagnosis(diagnosis);
         self.is_stall_diagnosis = false;
         let clients = messages
             .map(|messages| messages.endpoints_by_process(history))
@@ -105,12 +109,11 @@ impl Results {
     pub(crate) fn revise_anomaly(&mut self, run: &RunSummary<'_>, messages: &MessageTable) {
         let explain =
             |replay| Explanation::explain(run.workload, self, run.history, Some(messages), replay);
-        let late_arrival = self
-            .workload_as::<SetAnalysis>()
-            .and_then(|_| explain(None))
-            .filter(|it| it.story.cause_name == Some(Cause::ArrivedLate.name()));
-        if late_arrival.is_some() {
-            self.set_diagnosis(late_arrival);
+        if self.workload_as::<SetAnalysis>().is_some()
+            && let Some(diagnosis) = explain(None)
+            && diagnosis.story.cause_name == Some(Cause::ArrivedLate.name())
+        {
+            self.set_diagnosis(Some(diagnosis));
         } else if self.has_open_ended_cause() {
             // No fault was confirmed the first time, so none is blamed now.
             self.set_diagnosis(explain(Some(Replayer::Whole(&|_| None))));
@@ -121,7 +124,7 @@ impl Results {
             && run
                 .warnings
                 .iter()
-                .any(|it| it.kind == WarningKind::LateValues)
+                .any(|warning| warning.kind == WarningKind::LateValues)
         {
             diagnosis.claim += " in time";
         }
@@ -135,23 +138,29 @@ impl Results {
         let is_refuted = self
             .diagnosis
             .as_ref()
-            .is_some_and(|it| it.evidence == Some(Evidence::NoCause));
+            .is_some_and(|story| story.evidence == Some(Evidence::NoCause));
         let has_anomaly = self.has_workload_anomaly();
-        let has_warning = |kind| run.warnings.iter().any(|it| it.kind == kind);
+        let has_warning = |kind| run.warnings.iter().any(|warning| warning.kind == kind);
         let is_among = |story: &Explanation, causes: &[Cause]| {
-            causes.iter().any(|it| story.cause_name == Some(it.name()))
+            causes
+                .iter()
+                .any(|cause| story.cause_name == Some(cause.name()))
         };
-        let known = self.diagnosis.as_ref().filter(|it| it.cause_name.is_some());
+        let known = self
+            .diagnosis
+            .as_ref()
+            .filter(|story| story.cause_name.is_some());
         let explains_more = |story: &Explanation| match known {
             None => !has_anomaly || story.cause_name.is_some(),
             Some(known) => {
-                let has_node = |node: &String| known.events.iter().any(|it| it.place == *node);
+                let has_node =
+                    |node: &String| known.events.iter().any(|event| event.place == *node);
                 is_among(story, &Cause::OF_STOPPED_NODE)
-                    && story.events.iter().any(|it| has_node(&it.place))
+                    && story.events.iter().any(|event| has_node(&event.place))
             }
         };
         let explanation = match whole.stall {
-            _ if known.is_some_and(|it| !is_among(it, &Cause::OF_UNSENT_VALUES)) => None,
+            _ if known.is_some_and(|story| !is_among(story, &Cause::OF_UNSENT_VALUES)) => None,
             Some(stall) if is_refuted && stall.symptom == Symptom::MissingValues => None,
             Some(stall) => Some(stall::explain_stall(&records, stall, run.warnings)),
             None if !records.has_linked_messages() => None,
@@ -173,7 +182,7 @@ impl Results {
         let explanation = explanation.or_else(|| stall::explain_timeouts(&records, run.warnings));
         if explanation
             .as_ref()
-            .is_some_and(|it| explains_more(&it.story))
+            .is_some_and(|diagnosis| explains_more(&diagnosis.story))
         {
             self.set_diagnosis(explanation);
             self.is_stall_diagnosis = whole.stall.is_some();
@@ -181,8 +190,11 @@ impl Results {
     }
 
     fn set_diagnosis(&mut self, diagnosis: Option<Diagnosis>) {
-        let (story, subject) = diagnosis.map(|it| (it.story, it.subject)).unzip();
-        (self.diagnosis, self.subject) = (story, subject.unwrap_or_default());
+        let (story, subject) = diagnosis
+            .map(|diagnosis| (diagnosis.story, diagnosis.subject))
+            .unzip();
+        self.diagnosis = story;
+        self.subject = subject.unwrap_or_default();
     }
 
     /// Finds the [exchange](Results::exchange) behind the diagnosis, or else behind the failing request.
@@ -201,7 +213,7 @@ impl Results {
     #[doc(hidden)]
     pub fn event_lines(&self) -> Vec<String> {
         let mut lines = self.diagnosis().map_or_else(Vec::new, Explanation::lines);
-        match self.diagnosis().map(|it| &it.picture) {
+        match self.diagnosis().map(|story| &story.picture) {
             _ if self.exchange.is_empty() => {}
             Some(Picture::Cycle(transactions)) => lines.truncate(transactions.len()),
             _ => lines.clear(),
@@ -216,7 +228,11 @@ impl Results {
     /// Returns the diagnosis if it explains why the cluster made no progress.
     #[doc(hidden)]
     pub fn stall_diagnosis(&self) -> Option<&Explanation> {
-        self.diagnosis.as_ref().filter(|_| self.is_stall_diagnosis)
+        if self.is_stall_diagnosis {
+            self.diagnosis.as_ref()
+        } else {
+            None
+        }
     }
 
     /// Annotates the explanation's diagram with the states that the nodes reported. `states` must be sorted by time.

@@ -60,8 +60,10 @@ impl<'a> Spread<'a> {
             let earliest = received.entry(node).or_insert(receipt);
             *earliest = receipt.min(*earliest);
         }
-        let undelivered = rows.iter().copied();
-        let undelivered = undelivered.filter(|&row| table.rows[row].received_us.is_none());
+        let undelivered = rows
+            .iter()
+            .copied()
+            .filter(|&row| table.rows[row].received_us.is_none());
         Spread {
             table,
             received,
@@ -101,9 +103,11 @@ impl<'a> Spread<'a> {
         let mut receipts: Vec<_> = self.received.iter().collect();
         receipts.sort_by_key(|(_, receipt)| (receipt.at_us, receipt.row));
         let hops = receipts.iter().take(HOPS_MAX).map(|(node, receipt)| {
-            let (to, at_secs) = (&table.endpoints[**node], receipt.at_us as f64 / 1e6);
-            let from = receipt.row;
-            let from = from.map_or("a client", |row| table.ends(&table.rows[row])[0]);
+            let to = &table.endpoints[**node];
+            let at_secs = receipt.at_us as f64 / 1e6;
+            let from = receipt
+                .row
+                .map_or("a client", |row| table.ends(&table.rows[row])[0]);
             format!("{from} to {to} at {at_secs:.3} s")
         });
         let hops: Vec<String> = hops.collect();
@@ -145,7 +149,8 @@ pub(super) fn describe_undelivered(table: &MessageTable, undelivered_rows: &[usi
     let Some(last) = undelivered_rows.last().map(|&row| &table.rows[row]) else {
         return "no node sent it there".to_owned();
     };
-    let ([from, _], cause) = (table.ends(last), table.fate(last));
+    let [from, _] = table.ends(last);
+    let cause = table.fate(last);
     match undelivered_rows.len() {
         1 => format!("{from} sent it there once, {cause}, and no node sent it there again"),
         count => format!(

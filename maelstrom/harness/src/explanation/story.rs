@@ -5,8 +5,8 @@ use serde_json::Value as Json;
 
 use super::Tone;
 use super::access::Access;
+use super::attribution::{Attribution, Cause};
 use super::draft::Draft;
-use super::finding::{Cause, Finding};
 use super::records::{Records, Row, to_history_time};
 
 /// The headline and the picture quote a value only if it has at most this many characters.
@@ -57,13 +57,13 @@ impl<'a> Story<'a> {
         let sent_us = rows[write.request].sent_us;
         let end = self
             .accesses
-            .partition_point(|it| rows[it.request].received_us <= Some(sent_us));
+            .partition_point(|access| rows[access.request].received_us <= Some(sent_us));
         self.accesses[..end]
             .iter()
-            .rfind(|it| {
-                it.node == write.node
-                    && it.reply < write.request
-                    && rows[it.reply]
+            .rfind(|access| {
+                access.node == write.node
+                    && access.reply < write.request
+                    && rows[access.reply]
                         .received_us
                         .is_some_and(|at_us| at_us <= sent_us)
             })
@@ -75,11 +75,11 @@ impl<'a> Story<'a> {
     pub fn race(&self, records: &Records<'_>) -> Option<(&'a Access, Option<&'a Access>)> {
         let write = self
             .overwrite
-            .filter(|it| records.kind(&records.table.rows[it.request]) == "write")?;
+            .filter(|access| records.kind(&records.table.rows[access.request]) == "write")?;
         let read = self.read_before(records, write)?;
         let twin = self
             .read_before(records, self.stored)
-            .filter(|it| it.value == read.value && it.request != read.request);
+            .filter(|other| other.value == read.value && other.request != read.request);
         let is_lost =
             self.stored.value != read.value && (self.stored.value != write.value || twin.is_some());
         is_lost.then_some((read, twin))
@@ -104,7 +104,9 @@ impl<'a> Story<'a> {
             (self.overwrite, Tone::Wrong),
             (self.read, Tone::Wrong),
         ] {
-            if let Some(access) = access.filter(|_| draft.has_room_for(1)) {
+            if let Some(access) = access
+                && draft.has_room_for(1)
+            {
                 add_access(&mut draft, access, tone);
             }
         }
@@ -112,26 +114,24 @@ impl<'a> Story<'a> {
     }
 
     /// Adds the events, and blames the overwrite. Without one, blames the read, which must be stale.
-    pub fn tell<'d>(&self, draft: &Draft<'d>) -> Finding<'d> {
-        let (mut draft, table) = (self.events(draft), draft.records.table);
-        let (records, stored) = (draft.records, &table.rows[self.stored.request]);
+    pub fn tell<'d>(&self, draft: &Draft<'d>) -> Attribution<'d> {
+        let records = draft.records;
+        let table = records.table;
+        let mut draft = self.events(draft);
+        let stored = &table.rows[self.stored.request];
         let [writer, service] = table.ends(stored);
         let Some(culprit) = self.overwrite.or(self.read) else {
             return draft.without_cause();
         };
-        let (node, request) = (
-            &*table.endpoints[culprit.node],
-            &table.rows[culprit.request],
-        );
+        let node = &*table.endpoints[culprit.node];
+        let request = &table.rows[culprit.request];
         if culprit.is_read {
             let remark = match records.kind(request) {
                 "read" => String::new(),
                 kind => format!("; a {kind} that changes nothing can be stale too"),
             };
-            let (old, new) = (
-                value_or(culprit, "an old state"),
-                value_or(self.stored, "a newer one"),
-            );
+            let old = value_or(culprit, "an old state");
+            let new = value_or(self.stored, "a newer one");
             let clause = format!(
                 "{service} answered {node} with {old}, although {writer} had written {new}{remark}"
             );
@@ -156,33 +156,29 @@ impl<'a> Story<'a> {
             };
             return draft.blame(Cause::LostUpdate, format!("{reads}, {writes}"));
         }
-        let (old, new) = (
-            value_or(self.stored, "a value"),
-            value_or(culprit, "another value"),
-        );
+        let old = value_or(self.stored, "a value");
+        let new = value_or(culprit, "another value");
         let clause = format!(
             "{writer} wrote {old} to key {} of {service}, and {node} overwrote that with {new}",
             self.stored.key
         );
         let [from, to] = [stored, request].map(|write| to_history_time(write.sent_us));
-        match records
-            .last_kill(node, from, to)
-            .filter(|_| draft.has_room_for(1))
-        {
-            Some(kill) => {
+        match records.last_kill(node, from, to) {
+            Some(kill) if draft.has_room_for(1) => {
                 draft.add_fault(kill, Some([node; 2]));
                 draft
                     .blame(Cause::OverwroteAfterRestart, clause + " after a restart")
                     .due_to_fault(kill)
             }
-            None => draft.blame(Cause::Overwritten, clause),
+            _ => draft.blame(Cause::Overwritten, clause),
         }
     }
 }
 
 /// Adds the error with which a server answered `attempt` as an event.
 pub(super) fn add_refusal(draft: &mut Draft<'_>, attempt: Row) {
-    let (records, attempt) = (draft.records, &draft.records.table.rows[attempt]);
+    let records = draft.records;
+    let attempt = &records.table.rows[attempt];
     let [node, service] = records.table.ends(attempt);
     if let Some(refusal) = records.answer(attempt) {
         let [request, reply] = [attempt, refusal].map(|row| draft.quote(row));
@@ -193,8 +189,9 @@ pub(super) fn add_refusal(draft: &mut Draft<'_>, attempt: Row) {
 }
 
 /// Blames a node for acknowledging a client's `request`, although a service had refused its write `attempt`.
-pub(super) fn blame_refusal(draft: Draft<'_>, request: Row, attempt: Row) -> Finding<'_> {
-    let (records, rows) = (draft.records, &draft.records.table.rows);
+pub(super) fn blame_refusal(draft: Draft<'_>, request: Row, attempt: Row) -> Attribution<'_> {
+    let records = draft.records;
+    let rows = &records.table.rows;
     let [node, service] = records.table.ends(&rows[attempt]);
     let clause = format!(
         "{service} refused a compare-and-set of {node}, which still acknowledged the {}",
@@ -205,10 +202,13 @@ pub(super) fn blame_refusal(draft: Draft<'_>, request: Row, attempt: Row) -> Fin
 
 /// Adds one access as an event.
 pub(super) fn add_access(draft: &mut Draft<'_>, access: &Access, tone: Tone) {
-    let (records, table) = (draft.records, draft.records.table);
+    let records = draft.records;
+    let table = records.table;
     let request = &table.rows[access.request];
-    let ([node, service], kind) = (table.ends(request), records.kind(request));
-    let (key, value) = (&access.key, draft.subject.quote(&access.value));
+    let [node, service] = table.ends(request);
+    let kind = records.kind(request);
+    let key = &access.key;
+    let value = draft.subject.quote(&access.value);
     let text = match (access.is_read, kind) {
         (true, "read") if access.value.is_null() => {
             format!("{node} found key {key} of {service} empty.")

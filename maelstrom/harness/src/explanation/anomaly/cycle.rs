@@ -45,8 +45,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         .filter_map(|(anomaly_name, dependencies)| {
             let operations = dependencies
                 .iter()
-                .map(|dependency| records.history.get(dependency.first));
-            let operations = operations.collect::<Option<_>>()?;
+                .map(|dependency| records.history.get(dependency.first))
+                .collect::<Option<_>>()?;
             Some(
                 Cycle {
                     operations,
@@ -128,7 +128,8 @@ impl<'a> Cycle<'a> {
     /// Returns the two halves of the headline. The first half, the *claim*, states what is wrong. The second half gives
     /// the evidence. `clauses` holds a description of each dependency.
     fn headline_parts(&self, records: &Records<'_>, clauses: &[String]) -> (String, String) {
-        let (count, dependencies) = (self.operations.len(), self.dependencies);
+        let count = self.operations.len();
+        let dependencies = self.dependencies;
         let subject = describe_transactions(records, &self.operations);
         let contradiction_claim = format!("{subject} contradict each other");
         let [first, second] = clauses else {
@@ -140,8 +141,9 @@ impl<'a> Cycle<'a> {
             );
         };
         if let Some(writer) = writer_in_fractured_read(dependencies) {
-            let (seen_dependency, missed_dependency, reader) =
-                (&dependencies[writer], &dependencies[1 - writer], 1 - writer);
+            let reader = 1 - writer;
+            let seen_dependency = &dependencies[writer];
+            let missed_dependency = &dependencies[reader];
             // For example, "n1 exposed", or "client 3 saw" if the node is unknown.
             let reader_phrase =
                 records.subject_and_verb(&[self.operations[reader]], ["exposed", "saw"]);
@@ -157,11 +159,12 @@ impl<'a> Cycle<'a> {
                 Some(read.key) == missed_dependency.key.as_ref()
                     && values
                         .iter()
-                        .any(|it| Some(it) == missed_dependency.next.as_ref())
+                        .any(|value| Some(value) == missed_dependency.next.as_ref())
             });
             let reread_phrase =
                 records.subject_and_verb(&[self.operations[reader]], ["returned", "read"]);
-            let (writer, reader) = (writer + 1, reader + 1);
+            let writer = writer + 1;
+            let reader = reader + 1;
             if has_seen_it_too {
                 return (
                     format!("{reread_phrase} two versions of key {other_key} in one transaction"),
@@ -214,21 +217,25 @@ impl<'a> Cycle<'a> {
     fn describe(&self, records: &'a Records<'a>, anomaly_name: &str) -> Anomaly<'a> {
         let count = self.operations.len();
         let name = |index: usize| format!("T{}", index % count + 1);
-        let (mut draft, mut transactions, mut clauses) =
-            (Draft::new(records), Vec::new(), Vec::new());
+        let mut draft = Draft::new(records);
+        let mut transactions = Vec::new();
+        let mut clauses = Vec::new();
         for (index, (operation, dependency)) in
             self.operations.iter().zip(self.dependencies).enumerate()
         {
-            let (first, second) = (name(index), name(index + 1));
+            let first = name(index);
+            let second = name(index + 1);
             let [clause, label] = describe_dependency(dependency, &first, &second);
             let prefix = if index + 1 == count { "But " } else { "" };
             let proof = find_order_proof(records, dependency).map(|read| {
-                let (client, read_index) = (records.client(read), read.index);
+                let client = records.client(read);
+                let read_index = read.index;
                 let [version, next] = [&dependency.version, &dependency.next].map(format_value);
                 format!(" (in operation {read_index}, {client} saw {next} follow {version})")
             });
             let proof = proof.unwrap_or_default();
-            let (number, node) = (operation.index, records.node_phrase(operation, " on "));
+            let number = operation.index;
+            let node = records.node_phrase(operation, " on ");
             let text = format!(
                 "{prefix}{first} (operation {number}{node}) comes before {second}: {clause}{proof}."
             );
@@ -243,8 +250,12 @@ impl<'a> Cycle<'a> {
             clauses.push(clause);
         }
         let (claim, detail) = self.headline_parts(records, &clauses);
-        let keyed = self.dependencies.iter().filter(|it| it.key.is_some());
-        if let Some(dependency) = keyed.min_by_key(|it| it.relation != "rw") {
+        let main_dependency = self
+            .dependencies
+            .iter()
+            .filter(|dependency| dependency.key.is_some())
+            .min_by_key(|dependency| dependency.relation != "rw");
+        if let Some(dependency) = main_dependency {
             draft.subject.key.clone_from(&dependency.key);
             draft.subject.member.clone_from(&dependency.next);
         }
@@ -272,7 +283,8 @@ impl<'a> Cycle<'a> {
                     && ["realtime", "process", "rw"].contains(&reverse_dependency.relation)
             })
             .filter_map(|(dependency, reverse_dependency, reader, write)| {
-                let (key, value) = (dependency.key.as_ref()?, dependency.next.as_ref()?);
+                let key = dependency.key.as_ref()?;
+                let value = dependency.next.as_ref()?;
                 let miss = MissedWrite {
                     write,
                     missed_by: reader,
@@ -280,9 +292,11 @@ impl<'a> Cycle<'a> {
                     expected_value: value,
                 };
                 // In write skew, the read may precede the write, so nothing was lost.
-                let read = records
-                    .request_row(reader)
-                    .filter(|_| reverse_dependency.relation != "rw");
+                let read = if reverse_dependency.relation == "rw" {
+                    None
+                } else {
+                    records.request_row(reader)
+                };
                 Some([
                     Symptom::MissedWrite(miss),
                     Symptom::LostWrite {
@@ -302,15 +316,15 @@ impl<'a> Cycle<'a> {
     fn shown_micro_ops(&self, transaction: usize) -> Vec<Part> {
         let previous_transaction =
             (transaction + self.dependencies.len() - 1) % self.dependencies.len();
-        let (outgoing, incoming) = (
-            &self.dependencies[transaction],
-            &self.dependencies[previous_transaction],
-        );
+        let outgoing = &self.dependencies[transaction];
+        let incoming = &self.dependencies[previous_transaction];
         // `steps` holds the indices of the two micro-operations that cause a dependency, one in each transaction.
         let outgoing_op = outgoing.steps.map(|(first, _)| first);
         let incoming_op = incoming.steps.map(|(_, second)| second);
-        let micro_ops = self.operations[transaction].value.as_seq();
-        let micro_ops = micro_ops.unwrap_or_default();
+        let micro_ops = self.operations[transaction]
+            .value
+            .as_seq()
+            .unwrap_or_default();
         let mut shown_indices: Vec<usize> = (0..micro_ops.len()).collect();
         shown_indices
             .sort_by_key(|op_index| ![outgoing_op, incoming_op].contains(&Some(*op_index)));
@@ -324,20 +338,22 @@ impl<'a> Cycle<'a> {
                 (outgoing_op, transaction),
                 (incoming_op, previous_transaction),
             ]
-            .into_iter();
-            let events = events.filter(|(evidence_op, _)| *evidence_op == Some(op_index));
+            .into_iter()
+            .filter(|(evidence_op, _)| *evidence_op == Some(op_index))
+            .map(|(_, event)| event)
+            .collect();
             Part {
                 text: shortened(
                     &step_in_words(&micro_ops[op_index], LIST_ELEMENTS_MAX),
                     MICRO_OP_CHARS_MAX,
                 ),
                 // The value that this read failed to see, if any.
-                unseen: outgoing
-                    .next
-                    .as_ref()
-                    .filter(|_| has_missed_a_write)
-                    .map(Value::to_prose),
-                events: events.map(|(_, event)| event).collect(),
+                unseen: if has_missed_a_write {
+                    outgoing.next.as_ref().map(Value::to_prose)
+                } else {
+                    None
+                },
+                events,
             }
         });
         parts.collect()
@@ -347,7 +363,8 @@ impl<'a> Cycle<'a> {
 /// Finds a read that proves the order of a dependency's two values. Such a read returned a list in which
 /// `dependency.next` directly follows `dependency.version`.
 fn find_order_proof<'a>(records: &Records<'a>, dependency: &Dependency) -> Option<&'a Operation> {
-    let (version, next) = (dependency.version.as_ref()?, dependency.next.as_ref()?);
+    let version = dependency.version.as_ref()?;
+    let next = dependency.next.as_ref()?;
     let mut reads = records.history.clients().filter(|op| op.kind == Kind::Ok);
     reads.find(|op| {
         records.workload.reads(op).any(|read| {

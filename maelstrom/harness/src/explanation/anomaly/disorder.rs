@@ -32,10 +32,9 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
             .filter(move |contradiction| contradiction.flaw == flaw)
     };
     let mut seen_keys = BTreeSet::new();
-    let disordered_keys = with_flaw(Flaw::Disordered)
-        .filter(|contradiction| seen_keys.insert(contradiction.key.clone()));
-    let disordered_keys = disordered_keys.take(KEYS_MAX);
-    let mut examples: Vec<Anomaly<'a>> = disordered_keys
+    let mut examples: Vec<Anomaly<'a>> = with_flaw(Flaw::Disordered)
+        .filter(|contradiction| seen_keys.insert(contradiction.key.clone()))
+        .take(KEYS_MAX)
         .filter_map(|contradiction| describe_order_conflict(records, contradiction))
         .collect();
     if examples.is_empty() {
@@ -48,10 +47,124 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 }
 
 /// A transaction and the list that it read.
-type Read<'a> = (&'a Operation, &'a Value);
+#[derive(Clone, Copy)]
+struct Read<'a> {
+    operation: &'a Operation,
+    list: &'a Value,
+}
 
-fn elements(list: &Value) -> &[Value] {
-    list.as_seq().unwrap_or_default()
+impl<'a> Read<'a> {
+    /// Returns the successful reads of the list at `key`, in completion order.
+    fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<Read<'a>> {
+        let mut reads = Vec::new();
+        for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
+            for effect in records.workload.reads(operation) {
+                if effect.key == key && effect.value.as_seq().is_some() {
+                    reads.push(Read {
+                        operation,
+                        list: effect.value,
+                    });
+                }
+            }
+        }
+        reads
+    }
+
+    fn elements(&self) -> &'a [Value] {
+        self.list.as_seq().unwrap_or_default()
+    }
+}
+
+/// Two reads of one list, neither of which is a prefix of the other.
+struct OrderConflict<'a> {
+    /// The reads, in completion order.
+    reads: [Read<'a>; 2],
+    /// The element of each read at the first position where the two differ.
+    diverging_elements: [&'a Value; 2],
+}
+
+impl<'a> OrderConflict<'a> {
+    /// Returns the conflict between two reads, or `None` if they agree.
+    fn between(mut reads: [Read<'a>; 2]) -> Option<Self> {
+        reads.sort_by_key(|read| read.operation.index);
+        let [first, second] = reads.map(|read| read.elements());
+        let (ours, theirs) = first.iter().zip(second).find(|(a, b)| a != b)?;
+        Some(OrderConflict {
+            reads,
+            diverging_elements: [ours, theirs],
+        })
+    }
+
+    /// Returns the conflict that is easiest to see among the shortest of `reads`.
+    fn clearest(records: &Records<'_>, reads: &[Read<'a>]) -> Option<Self> {
+        let mut reads = reads.to_vec();
+        reads.sort_by_key(|read| (read.elements().len(), read.list));
+        reads.dedup_by(|a, b| {
+            a.list == b.list && records.node(a.operation) == records.node(b.operation)
+        });
+        reads.truncate(READS_MAX);
+        reads
+            .iter()
+            .enumerate()
+            .flat_map(|(index, a)| reads[index + 1..].iter().map(move |b| [*a, *b]))
+            .filter_map(OrderConflict::between)
+            .min_by_key(|conflict| (!conflict.is_reversal(), conflict.total_len()))
+    }
+
+    /// Returns whether both lists contain both diverging elements, in opposite orders.
+    fn is_reversal(&self) -> bool {
+        let [first, second] = self.reads;
+        first.elements().contains(self.diverging_elements[1])
+            && second.elements().contains(self.diverging_elements[0])
+    }
+
+    fn total_len(&self) -> usize {
+        self.reads.iter().map(|read| read.elements().len()).sum()
+    }
+
+    /// Returns whether the first read's diverging element is missing from the second read, and
+    /// from all later ones in `all_reads`.
+    fn is_element_lost(&self, all_reads: &[Read<'_>]) -> bool {
+        !all_reads
+            .iter()
+            .filter(|read| read.operation.index >= self.reads[1].operation.index)
+            .any(|read| read.elements().contains(self.diverging_elements[0]))
+    }
+
+    /// Returns the part of each list around its diverging element.
+    fn excerpts(&self) -> [String; 2] {
+        [0, 1].map(|side| excerpt(self.reads[side].list, Some(self.diverging_elements[side])))
+    }
+
+    /// Returns a draft that shows the appends of the diverging elements, and then the two reads.
+    fn draft(
+        &self,
+        records: &'a Records<'a>,
+        key: &Value,
+        appends: [Option<&'a Operation>; 2],
+    ) -> Draft<'a> {
+        let mut draft = Draft::new(records);
+        let key_name = key.to_prose();
+        for (append, element) in appends.iter().zip(self.diverging_elements) {
+            if let Some(append) = append {
+                let label = format!("append {}", element.to_prose());
+                let action = format!("appended {} to key {key_name}", element.to_prose());
+                let text = records.describe_action(append, &action, " on ") + ".";
+                draft.add_labeled_operation(append, append.time, Tone::Plain, [label, text]);
+            }
+        }
+        let mut add_read = |read: &Operation, list: &str, tone| {
+            let action = format!("read [{list}] from key {key_name}");
+            let text = records.describe_action(read, &action, " on ") + ".";
+            draft.add_labeled_operation(read, read.time, tone, [format!("read {list}"), text])
+        };
+        let [first_list, second_list] = self.excerpts();
+        let first_event = add_read(self.reads[0].operation, &first_list, Tone::Established);
+        let second_event = add_read(self.reads[1].operation, &second_list, Tone::Wrong);
+        draft.set_contradiction(first_event, second_event);
+        draft.subject.key = Some(key.clone());
+        draft
+    }
 }
 
 /// Finds and describes two reads that disagree about the order of the list at `contradiction.key`.
@@ -60,112 +173,48 @@ fn describe_order_conflict<'a>(
     contradiction: &'a Contradiction,
 ) -> Option<Anomaly<'a>> {
     let key = contradiction.key.as_ref()?;
-    let completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
-    let reads = completions.flat_map(|read| {
-        records
-            .workload
-            .reads(read)
-            .filter(move |effect| effect.key == key && effect.value.as_seq().is_some())
-            .map(move |effect| (read, effect.value))
-    });
-    let all_reads: Vec<Read<'_>> = reads.collect();
-    let mut reads = all_reads.clone();
-    reads.sort_by_key(|(_, list)| (elements(list).len(), *list));
-    reads.dedup_by(|(a, list), (b, other)| list == other && records.node(a) == records.node(b));
-    reads.truncate(READS_MAX);
-    let pairs = reads.iter().enumerate();
-    let pairs = pairs.flat_map(|(index, a)| reads[index + 1..].iter().map(move |b| [*a, *b]));
-    let conflicts = pairs.filter_map(|mut pair| {
-        pair.sort_by_key(|(read, _)| read.index);
-        let [a, b] = pair.map(|(_, list)| elements(list));
-        // Find the first position at which the lists differ. The elements at that position, one from each list, are
-        // called the *diverging elements*.
-        let index = a.iter().zip(b).position(|(a, b)| a != b)?;
-        // The conflict is easiest to see if both lists contain both diverging elements, in opposite orders. Prefer such
-        // a pair of reads, and break ties in favor of short lists.
-        let is_reversed = a.contains(&b[index]) && b.contains(&a[index]);
-        Some((
-            (!is_reversed, a.len() + b.len()),
-            pair,
-            [&a[index], &b[index]],
-        ))
-    });
-    let (_, [(first, first_list), (second, second_list)], diverging_elements) =
-        conflicts.min_by_key(|(rank, ..)| *rank)?;
-    // Check whether the first read's diverging element was lost. It counts as lost if neither the second read nor any
-    // later read contains it.
-    let mut later_reads = all_reads
-        .iter()
-        .filter(|(read, _)| read.index >= second.index);
-    let is_lost = !later_reads.any(|(_, list)| elements(list).contains(diverging_elements[0]));
+    let all_reads = Read::all_for_key(records, key);
+    let conflict = OrderConflict::clearest(records, &all_reads)?;
+    let elements = conflict.diverging_elements;
+    let reads = conflict.reads.map(|read| read.operation);
+    let appends = elements.map(|element| find_append(records, key, element));
+    let draft = conflict.draft(records, key, appends);
 
-    let (mut draft, key_name) = (Draft::new(records), key.to_prose());
-    let appends = diverging_elements.map(|element| find_append(records, key, element));
-    for (append, element) in appends.iter().zip(diverging_elements) {
-        if let Some(append) = append {
-            let label = format!("append {}", element.to_prose());
-            let action = format!("appended {} to key {key_name}", element.to_prose());
-            let text = records.describe_action(append, &action, " on ") + ".";
-            draft.add_labeled_operation(append, append.time, Tone::Plain, [label, text]);
-        }
-    }
-    let missed_write = appends[0].zip(appends[1]).map(|(write, missed_by)| {
-        Symptom::MissedWrite(MissedWrite {
+    let mut symptoms = Vec::new();
+    if let [Some(write), Some(missed_by)] = appends {
+        symptoms.push(Symptom::MissedWrite(MissedWrite {
             write,
             missed_by,
             key,
-            expected_value: diverging_elements[0],
-        })
-    });
-    let lost_write = appends[0]
-        .filter(|_| is_lost)
-        .map(|write| Symptom::LostWrite {
-            write,
-            read: records.request_row(second),
-            key,
-            value: diverging_elements[0],
-        });
-    let order_symptom = (!is_lost).then_some(Symptom::ConflictingOrder {
-        key,
-        reads: [first, second],
-        elements: diverging_elements,
-    });
-    let [first_list, second_list] = [
-        (first_list, diverging_elements[0]),
-        (second_list, diverging_elements[1]),
-    ]
-    .map(|(list, element)| excerpt(list, Some(element)));
-    let events = [
-        (first, &first_list, Tone::Established),
-        (second, &second_list, Tone::Wrong),
-    ]
-    .map(|(read, list, tone)| {
-        let action =
-            records.describe_action(read, &format!("read [{list}] from key {key_name}"), " on ");
-        draft.add_labeled_operation(
-            read,
-            read.time,
-            tone,
-            [format!("read {list}"), action + "."],
-        )
-    });
-    draft.set_contradiction(events[0], events[1]);
-    draft.subject.key = Some(key.clone());
-    let [a, b] =
-        [first, second].map(|read| records.subject_and_verb(&[read], ["returned", "read"]));
-    let claim = if is_lost {
+            expected_value: elements[0],
+        }));
+    }
+    let key_name = key.to_prose();
+    let [first_list, second_list] = conflict.excerpts();
+    let [a, b] = reads.map(|read| records.subject_and_verb(&[read], ["returned", "read"]));
+    let claim = if conflict.is_element_lost(&all_reads) {
+        if let Some(write) = appends[0] {
+            symptoms.push(Symptom::LostWrite {
+                write,
+                read: records.request_row(reads[1]),
+                key,
+                value: elements[0],
+            });
+        }
         format!(
             "key {key_name} lost element {} ({a} [{first_list}], and later {b} [{second_list}])",
-            diverging_elements[0].to_prose()
+            elements[0].to_prose()
         )
     } else {
+        symptoms.push(Symptom::ConflictingOrder {
+            key,
+            reads,
+            elements,
+        });
         format!("{a} [{first_list}] for key {key_name}, but {b} [{second_list}]")
     };
     Some(Anomaly {
-        symptoms: [missed_write, lost_write, order_symptom]
-            .into_iter()
-            .flatten()
-            .collect(),
+        symptoms,
         ..Anomaly::new(&contradiction.anomaly, claim, draft)
     })
 }
@@ -193,7 +242,8 @@ fn describe_overwrites<'a>(
     records: &'a Records<'a>,
     contradiction: &'a Contradiction,
 ) -> Option<Anomaly<'a>> {
-    let (key, version) = (contradiction.key.as_ref()?, contradiction.values.first()?);
+    let key = contradiction.key.as_ref()?;
+    let version = contradiction.values.first()?;
     let pair: [&Operation; 2] = *records
         .operations(&contradiction.operations)
         .first_chunk()?;
@@ -204,10 +254,11 @@ fn describe_overwrites<'a>(
         _ => format!("read {}", value.to_plain_json()),
     };
     let verb = if is_list { "appended" } else { "wrote" };
-    let (mut draft, key_name) = (Draft::new(records), key.to_prose());
+    let mut draft = Draft::new(records);
+    let key_name = key.to_prose();
     let events = pair.map(|operation| {
         let effects = records.workload.effects(operation);
-        let steps = effects.iter().filter(|it| it.key == key).map(|step| {
+        let steps = effects.iter().filter(|step| step.key == key).map(|step| {
             if step.is_write() {
                 format!("{verb} {}", step.value.to_prose())
             } else {

@@ -123,8 +123,10 @@ pub(in crate::explanation) fn draft_from_last_operations<'a>(
     for fault in records.faults.iter().rev().take(EVENTS_MAX / 2) {
         draft.add_fault(fault, None);
     }
-    let (pending, completed): (Vec<_>, Vec<_>) =
-        (records.history.pairs()).partition(|(_, completion)| completion.is_none());
+    let (pending, completed): (Vec<_>, Vec<_>) = records
+        .history
+        .pairs()
+        .partition(|(_, completion)| completion.is_none());
     let operations = pending.into_iter().chain(completed.into_iter().rev());
     let remaining_event_count = EVENTS_MAX - draft.events.len();
     for (invocation, _) in operations.take(remaining_event_count) {
@@ -196,7 +198,8 @@ fn describe_two_leaders<'a>(
 ) -> Option<Conflict<'a>> {
     let operations = *invocations.first_chunk()?;
     let [first, second] = operations.map(|operation| leader_reply(records, operation));
-    let ([a, leader_of_a, term], [b, leader_of_b, _]) = (first?, second?);
+    let [a, leader_of_a, term] = first?;
+    let [b, leader_of_b, _] = second?;
     let detail = match (a == b, a == leader_of_a && b == leader_of_b) {
         (true, _) => format!("{a} reported first one and then the other"),
         (_, true) => "each reported itself as the leader".to_owned(),
@@ -219,16 +222,15 @@ fn describe_split_brain<'a>(
 ) -> Option<Conflict<'a>> {
     let records = draft.records;
     let [a_first, a_last, b_first, b_last] = *replies.first_chunk()?;
-    let ([a, _, a_term], [b, _, b_term]) = (
-        leader_reply(records, a_first)?,
-        leader_reply(records, b_first)?,
-    );
+    let [a, _, a_term] = leader_reply(records, a_first)?;
+    let [b, _, b_term] = leader_reply(records, b_first)?;
     for (node, term, from, to) in [
         (&a, &a_term, a_first, a_last),
         (&b, &b_term, b_first, b_last),
     ] {
         let event = draft.add_operation(to, Tone::Wrong);
-        let (label, time_range) = (format!("leads, term {term}"), (from.time, Some(to.time)));
+        let label = format!("leads, term {term}");
+        let time_range = (from.time, Some(to.time));
         draft.add_mark(
             (event, Tone::Established, &label),
             Shape::Span,
@@ -262,7 +264,8 @@ fn describe_term_regression<'a>(
 ) -> Option<Conflict<'a>> {
     let operations = *invocations.first_chunk()?;
     let [old, new] = operations.map(|operation| leader_reply(records, operation));
-    let ([node, _, old_term], [_, _, new_term]) = (old?, new?);
+    let [node, _, old_term] = old?;
+    let [_, _, new_term] = new?;
     let claim = format!("{node} went back from term {old_term} to term {new_term}");
     Some(Conflict {
         operations,

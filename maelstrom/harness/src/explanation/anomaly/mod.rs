@@ -17,8 +17,8 @@ pub(super) use generic::{draft_from_first_operations, draft_from_last_operations
 pub(super) use log::view::{LogView, sent_keys};
 pub(super) use log::{INCONSISTENT_OFFSETS, last_poll_that_missed};
 
+use super::attribution::Attribution;
 use super::draft::{Diagnosis, Draft};
-use super::finding::Finding;
 use super::records::{Records, Row, amount};
 use crate::check::counter::CounterAnalysis;
 use crate::edn::Value;
@@ -102,10 +102,10 @@ pub(super) struct MissedWrite<'a> {
 }
 
 impl<'a> Anomaly<'a> {
-    /// Builds the explanation from a finding about this example.
-    pub fn explain(&self, mut finding: Finding<'_>) -> Diagnosis {
-        finding.clause = finding.clause.or_else(|| self.detail.clone());
-        finding.explain(&self.name, &self.claim)
+    /// Builds the explanation from an attribution for this example.
+    pub fn explain(&self, mut attribution: Attribution<'_>) -> Diagnosis {
+        attribution.clause = attribution.clause.or_else(|| self.detail.clone());
+        attribution.explain(&self.name, &self.claim)
     }
 
     /// Returns the node whose read lacks values, if that is all that is wrong with it.

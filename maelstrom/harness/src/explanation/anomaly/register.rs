@@ -24,9 +24,11 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         .contradictions
         .iter()
         .filter(|contradiction| contradiction.flaw == Flaw::Stale);
-    let registers = violations.take(MAX_KEYS);
-    let registers = registers.filter_map(|contradiction| Register::new(records, contradiction));
-    let mut examples: Vec<Anomaly<'a>> = registers.map(|register| register.describe()).collect();
+    let mut examples: Vec<Anomaly<'a>> = violations
+        .take(MAX_KEYS)
+        .filter_map(|contradiction| Register::new(records, contradiction))
+        .map(|register| register.describe())
+        .collect();
     examples.sort_by_key(|example| example.draft.events.len());
     examples
 }
@@ -85,12 +87,15 @@ struct Pattern<'r, 'a> {
 
 impl<'a> Register<'a> {
     fn new(records: &'a Records<'_>, contradiction: &'a Contradiction) -> Option<Register<'a>> {
-        let (key, proof) = (contradiction.key.as_ref()?, &contradiction.operations[..]);
+        let key = contradiction.key.as_ref()?;
+        let proof = &contradiction.operations[..];
         // The proof ends with the completion of the invalid call.
         let proof_end = *proof.last()?;
-        let pairs = records.history.pairs();
-        let pairs = pairs.take_while(|(invocation, _)| invocation.index < proof_end);
-        let calls = pairs.filter_map(|(invocation, completion)| {
+        let earlier_pairs = records
+            .history
+            .pairs()
+            .take_while(|(invocation, _)| invocation.index < proof_end);
+        let calls = earlier_pairs.filter_map(|(invocation, completion)| {
             let access = KeyAccess::from_operation(records, invocation, key)?;
             let has_failed = completion.is_some_and(|entry| entry.kind == Kind::Fail);
             let ok_completion = completion.filter(|entry| entry.kind == Kind::Ok);
@@ -123,7 +128,9 @@ impl<'a> Register<'a> {
     /// Returns the latest failed writes of the value that `invalid_call` observed. One of them may have taken effect.
     fn failed_writes(&self) -> impl Iterator<Item = &Call<'a>> {
         let value = self.invalid_call.access.observed;
-        (self.other_calls.iter().rev())
+        self.other_calls
+            .iter()
+            .rev()
             .filter(move |call| call.has_failed && value.is_some() && call.access.written == value)
             .take(MAX_WRITES)
     }
@@ -133,7 +140,7 @@ impl<'a> Register<'a> {
     fn last_overwrite(&self) -> Duration {
         let start = self.invalid_call.invocation.index;
         let write = self.other_calls.iter().rfind(|call| {
-            call.access.written.is_some() && call.completion_index().is_some_and(|it| it < start)
+            call.access.written.is_some() && call.completion_index().is_some_and(|end| end < start)
         });
         write.map_or(Duration::ZERO, |call| call.invocation.time)
     }
@@ -144,7 +151,8 @@ impl<'a> Register<'a> {
     }
 
     fn describe(&self) -> Anomaly<'a> {
-        let (records, invalid_call) = (self.records, &self.invalid_call);
+        let records = self.records;
+        let invalid_call = &self.invalid_call;
         let matchers = [
             Self::match_unwritten_value,
             Self::match_double_overwrite,
@@ -194,7 +202,9 @@ impl<'a> Register<'a> {
         if let Some(witness_event) = witness_event {
             draft.set_contradiction(witness_event, wrong_event);
             let reply = pattern.witness.and_then(|witness| witness.ok_completion);
-            if let Some(reply) = reply.filter(|_| pattern.states_delay) {
+            if pattern.states_delay
+                && let Some(reply) = reply
+            {
                 draft.add_time(witness_event, "The reply came", reply.time);
                 let sent_at = invalid_call.invocation.time;
                 draft.add_time(wrong_event, "The request was sent", sent_at);
@@ -256,10 +266,8 @@ impl<'a> Register<'a> {
 
     /// Matches a stale read: `invalid_call` observed a value that had definitely been replaced before the call began.
     fn match_stale_read(&self) -> Option<Pattern<'_, 'a>> {
-        let (value, invalid_invocation) = (
-            self.invalid_call.access.observed?,
-            self.invalid_call.invocation,
-        );
+        let value = self.invalid_call.access.observed?;
+        let invalid_invocation = self.invalid_call.invocation;
         let completion_indices: Option<Vec<usize>> =
             self.writers(value).map(Call::completion_index).collect();
         let last_write_index = completion_indices?.into_iter().max();
@@ -289,7 +297,11 @@ impl<'a> Register<'a> {
                 .time
                 .saturating_sub(missed_call.ok_completion?.time),
         );
-        let verb = missed_call.access.written.map_or("read", |_| "written");
+        let verb = if missed_call.access.written.is_some() {
+            "written"
+        } else {
+            "read"
+        };
         let new_value = describe_value(missed_call.value_after()?);
         // The value is not old if a write that was reported as failed has just stored it again.
         let failed_write = self.failed_writes().find(|call| {
@@ -303,14 +315,15 @@ impl<'a> Register<'a> {
         let last_write = self
             .writers(value)
             .max_by_key(|call| call.completion_index());
-        let observation = self.describe_observation(failed_write.map_or("still ", |_| ""));
+        let adverb = if failed_write.is_some() { "" } else { "still " };
+        let observation = self.describe_observation(adverb);
         Some(Pattern {
             claim: format!("{observation}, {delay} after {new_value} had been {verb}"),
             background: last_write.into_iter().chain(failed_write).collect(),
             witness: Some(missed_call),
             missed_call: Some(missed_call),
-            detail: failed_write.map(
-                |_| "either that value was stale, or an operation that failed had written it again",
+            detail: failed_write.is_some().then_some(
+                "either that value was stale, or an operation that failed had written it again",
             ),
             states_delay: true,
         })
@@ -319,18 +332,19 @@ impl<'a> Register<'a> {
     /// Matches two concurrent reads that returned different values although no write intervened. The checker's proof
     /// consists of only these two reads.
     fn match_conflicting_reads(&self) -> Option<Pattern<'_, 'a>> {
-        let other_read = self.other_calls.iter().find(|it| self.is_in_proof(it))?;
+        let other_read = self
+            .other_calls
+            .iter()
+            .find(|call| self.is_in_proof(call))?;
         let both_are_reads = self
             .invalid_call
             .access
             .written
             .or(other_read.access.written)
             .is_none();
-        let (observation, other_node, other_value) = (
-            self.describe_observation(""),
-            self.records.node(other_read.invocation),
-            describe_value(other_read.access.observed?),
-        );
+        let observation = self.describe_observation("");
+        let other_node = self.records.node(other_read.invocation);
+        let other_value = describe_value(other_read.access.observed?);
         (both_are_reads && self.proof.len() == 2).then(|| Pattern {
             claim: format!("{observation}, while {other_node} returned {other_value}"),
             background: Vec::new(),
@@ -348,8 +362,11 @@ impl<'a> Register<'a> {
             .other_calls
             .iter()
             .filter(|call| self.is_in_proof(call));
-        let last_writer =
-            (self.invalid_call.access.observed).and_then(|it| self.writers(it).last());
+        let last_writer = self
+            .invalid_call
+            .access
+            .observed
+            .and_then(|value| self.writers(value).last());
         let background = proof.rev().take(MAX_WRITES).chain(last_writer).collect();
         Pattern {
             claim: self.describe_observation(""),
@@ -366,7 +383,8 @@ impl<'a> Register<'a> {
             Some(_) => "accepted a compare-and-set from",
             None => "returned",
         };
-        let (node_verb, client_verb) = (format!("{adverb}{verb}"), format!("{adverb}found"));
+        let node_verb = format!("{adverb}{verb}");
+        let client_verb = format!("{adverb}found");
         let value_phrase = describe_value(self.invalid_call.access.observed.unwrap_or(&Value::Nil));
         let invocation = self.invalid_call.invocation;
         let subject_phrase = self

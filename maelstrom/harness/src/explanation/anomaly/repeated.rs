@@ -14,7 +14,10 @@ use crate::history::Kind;
 /// Describes the first read that returned an element twice.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     records.results.workload_as::<TxnAnalysis>()?;
-    let contradiction = (records.contradictions.iter()).find(|it| it.flaw == Flaw::Duplicated)?;
+    let contradiction = records
+        .contradictions
+        .iter()
+        .find(|contradiction| contradiction.flaw == Flaw::Duplicated)?;
     let mut completions = records.history.clients().filter(|op| op.kind == Kind::Ok);
     let (read, key, element) = completions.find_map(|operation| {
         records.workload.reads(operation).find_map(|effect| {
@@ -27,7 +30,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
 
     let mut draft = Draft::new(records);
     draft.subject = Subject::value_of(key, element);
-    let (name, value) = (key.to_prose(), element.to_prose());
+    let name = key.to_prose();
+    let value = element.to_prose();
     let action = format!("appended {value} to key {name}");
     let text = records.describe_action(append, &action, " on ") + ".";
     let label = format!("append {value}");

@@ -13,23 +13,30 @@ const MOVEMENTS_MAX: usize = 8;
 /// Returns the anomaly with its explanation, or `None` if overselling is not the checker's first finding.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let analysis = records.results.workload_as::<OrdersAnalysis>()?;
-    let is_oversold = records.contradictions.first()?.anomaly == "oversold";
-    let oversold = analysis.oversold().filter(|_| is_oversold)?;
-    let (product, movements) = (&oversold.product, &oversold.movements);
+    if records.contradictions.first()?.anomaly != "oversold" {
+        return None;
+    }
+    let oversold = analysis.oversold()?;
+    let product = &oversold.product;
+    let movements = &oversold.movements;
     let mut draft = Draft::new(records);
     let omitted_count = movements.len().saturating_sub(MOVEMENTS_MAX);
-    let (mut stock, mut sales) = (0, Vec::new());
+    let mut stock = 0;
+    let mut sales = Vec::new();
     for (index, movement) in movements.iter().enumerate() {
         stock += movement.change;
-        let operation = records.history.get(movement.operation);
-        let Some(operation) = operation.filter(|_| index >= omitted_count) else {
+        if index < omitted_count {
+            continue;
+        }
+        let Some(operation) = records.history.get(movement.operation) else {
             continue;
         };
         let stock_phrase = match stock {
             ..0 => format!("oversold by {}", -stock),
             stock => format!("{stock} left"),
         };
-        let (node, quantity) = (records.node(operation), movement.change.abs());
+        let node = records.node(operation);
+        let quantity = movement.change.abs();
         // Each movement gets a short label for the diagram and a full sentence for the text.
         let label_and_text = match &movement.order {
             Some(order) => [
@@ -50,7 +57,9 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
             Tone::Established
         };
         let event = draft.add_labeled_operation(operation, operation.time, tone, label_and_text);
-        sales.extend(movement.order.as_ref().map(|_| (event, operation)));
+        if movement.order.is_some() {
+            sales.push((event, operation));
+        }
     }
     let (&(last_event, last_sale), earlier_sales) = sales.split_last()?;
     if let Some(&(previous_event, _)) = earlier_sales.last() {

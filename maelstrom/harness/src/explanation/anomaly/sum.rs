@@ -33,8 +33,12 @@ fn describe_wrong_read<'a>(
     wrong_read: &'a Operation,
 ) -> Anomaly<'a> {
     let mut draft = Draft::new(records);
-    let adds = records.history.pairs().map(|(operation, _)| operation);
-    let adds: Vec<&Operation> = adds.filter(|operation| operation.f == "add").collect();
+    let adds: Vec<&Operation> = records
+        .history
+        .pairs()
+        .map(|(operation, _)| operation)
+        .filter(|operation| operation.f == "add")
+        .collect();
     if adds.len() <= MAX_LISTED_ADDS {
         for add in adds {
             draft.add_operation(add, Tone::Plain);
@@ -44,7 +48,8 @@ fn describe_wrong_read<'a>(
         draft.add_operation(read, Tone::Wrong);
         // Build a phrase such as "n1 already returned" or, if the node is unknown, "client 1 had already read".
         let reader_phrase = records.subject_and_verb(&[read], ["already returned", "had already read"]);
-        let (value, read_secs) = (&read.value, read.time.as_secs_f64());
+        let value = &read.value;
+        let read_secs = read.time.as_secs_f64();
         format!(
             "{reader_phrase} {value} at {read_secs:.3} s, when the additions so far could only reach {violated_bound}"
         )
@@ -94,7 +99,8 @@ fn first_impossible_read<'a>(
     records: &Records<'a>,
     wrong_read: &Operation,
 ) -> Option<(&'a Operation, i128)> {
-    let (mut low, mut high) = (0, 0);
+    let mut low = 0;
+    let mut high = 0;
     let mut operations = records
         .history
         .clients()

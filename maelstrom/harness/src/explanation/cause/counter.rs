@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{Cause, Draft, Finding, Row, service};
+use super::{Attribution, Cause, Draft, Row, service};
 use crate::check::counter::CounterAnalysis;
 use crate::explanation::Tone;
 use crate::explanation::access::Access;
@@ -39,7 +39,7 @@ struct WrongRead<'a> {
 }
 
 /// Runs each detector on a wrong read. A detector that finds no cause contributes `None`.
-pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Finding<'a>>> {
+pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Attribution<'a>>> {
     let records = draft.records;
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
@@ -57,17 +57,17 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Find
         error: amount(read) - analysis.certain,
         adds: adds.map(|(add, _)| add).collect(),
     };
-    let mut findings = vec![
+    let mut attributions = vec![
         wrong_read.detect_lost_updates(),
         wrong_read.detect_ignored_refusals(),
         wrong_read.detect_stale_reads(&analysis.final_reads),
         wrong_read.detect_lowered_count(),
     ];
     // If a service lost the other nodes' additions, that says more than the sum that is left.
-    if findings.iter().all(Option::is_none) {
-        findings.push(wrong_read.detect_own_additions_only());
+    if attributions.iter().all(Option::is_none) {
+        attributions.push(wrong_read.detect_own_additions_only());
     }
-    findings.extend([
+    attributions.extend([
         wrong_read.deltas_by_field().values().find_map(|deltas| {
             wrong_read
                 .detect_double_count(deltas)
@@ -75,7 +75,7 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, read: &Operation) -> Vec<Option<Find
         }),
         Some(wrong_read.departure()),
     ]);
-    findings
+    attributions
 }
 
 /// Returns the number that was read or written. A key that does not exist yet counts as 0.
@@ -107,23 +107,25 @@ impl<'a> WrongRead<'a> {
         amount.signum() == -self.error.signum()
     }
 
-    /// Makes a finding say how much of the error it explains. `losses` has the amount by which each occurrence of the cause
-    /// lowered the sum, if that is known. The first is the one in the events, and `noun` is what they are called.
+    /// Makes an attribution say how much of the error it explains. `losses` has the amount by which
+    /// each occurrence of the cause lowered the sum, if that is known. The first is the one in the
+    /// events, and `noun` is what they are called.
     fn with_extent(
         &self,
-        finding: Finding<'a>,
+        attribution: Attribution<'a>,
         losses: &[Option<i128>],
         noun: &str,
-    ) -> Finding<'a> {
-        let (gap, count) = (self.error.abs(), losses.len());
+    ) -> Attribution<'a> {
+        let gap = self.error.abs();
+        let count = losses.len();
         let share = |loss: i128| -loss * self.error.signum();
         // An addition with an unknown outcome may be among the losses.
         let is_whole = |loss| share(loss) == gap || self.has_unknown_adds() && share(loss) > gap;
         match (losses[0], losses.iter().copied().sum::<Option<i128>>()) {
-            (Some(loss), _) if is_whole(loss) => finding,
+            (Some(loss), _) if is_whole(loss) => attribution,
             (_, Some(total)) if is_whole(total) => {
                 let remark = format!("{count} such {noun} account for the whole difference");
-                finding.with_extent(&remark, true)
+                attribution.with_extent(&remark, true)
             }
             (Some(loss), _) if (1..gap).contains(&share(loss)) => {
                 let mut remark = format!(
@@ -133,21 +135,23 @@ impl<'a> WrongRead<'a> {
                 if count > 1 {
                     remark += &format!(", and there were more such {noun}");
                 }
-                finding.with_extent(&remark, false)
+                attribution.with_extent(&remark, false)
             }
-            _ => finding.with_extent("that may not account for the whole difference", false),
+            _ => attribution.with_extent("that may not account for the whole difference", false),
         }
     }
 
     fn has_unknown_adds(&self) -> bool {
-        (self.adds.iter()).any(|add| self.records.ok_completion(add).is_none())
+        self.adds
+            .iter()
+            .any(|add| self.records.ok_completion(add).is_none())
     }
 
     /// Detects writes to a service that were based on an old value.
-    fn detect_lost_updates(&self) -> Option<Finding<'a>> {
+    fn detect_lost_updates(&self) -> Option<Attribution<'a>> {
         let records = self.records;
-        let example =
-            *service::lost_updates(records, |story, it| self.undoes_add(story, it)).first()?;
+        let example = *service::lost_updates(records, |story, write| self.undoes_add(story, write))
+            .first()?;
         let loss = |story: &Story<'_>| difference(story.stored, story.race(records)?.0);
         // In a counter with negative additions, other overwrites move the sum the other way.
         let others = service::lost_updates(records, |story, write| {
@@ -156,14 +160,16 @@ impl<'a> WrongRead<'a> {
                 && self.may_hold_count(write)
         });
         let losses = Vec::from_iter([example].iter().chain(&others).map(loss));
-        let finding = example.tell(&self.draft);
-        (finding.cause == Some(Cause::LostUpdate))
-            .then(|| self.with_extent(finding, &losses, "overwrites"))
+        let attribution = example.tell(&self.draft);
+        (attribution.cause == Some(Cause::LostUpdate))
+            .then(|| self.with_extent(attribution, &losses, "overwrites"))
     }
 
     /// Detects additions that were acknowledged although a service had refused them.
-    fn detect_ignored_refusals(&self) -> Option<Finding<'a>> {
-        let mut refused: Vec<(i128, Finding<'a>)> = (self.adds.iter())
+    fn detect_ignored_refusals(&self) -> Option<Attribution<'a>> {
+        let mut refused: Vec<(i128, Attribution<'a>)> = self
+            .adds
+            .iter()
             .filter_map(|add| {
                 Some((
                     amount(add),
@@ -179,12 +185,17 @@ impl<'a> WrongRead<'a> {
     }
 
     /// Detects that a service answered the reading node with old counts.
-    fn detect_stale_reads(&self, final_reads: &[Operation]) -> Option<Finding<'a>> {
+    fn detect_stale_reads(&self, final_reads: &[Operation]) -> Option<Attribution<'a>> {
         let mut stories = service::stale_reads(self.records, self.read, final_reads);
         stories.retain(|story| self.may_hold_count(story.stored));
         let example = stories.first()?;
-        let losses = Vec::from_iter(stories.iter().map(|it| difference(it.stored, it.read?)));
-        (self.adds.iter())
+        let losses = Vec::from_iter(
+            stories
+                .iter()
+                .map(|story| difference(story.stored, story.read?)),
+        );
+        self.adds
+            .iter()
             .any(|add| self.loss_matches_error_sign(amount(add)))
             .then(|| self.with_extent(example.tell(&self.draft), &losses, "stale reads"))
     }
@@ -208,7 +219,9 @@ impl<'a> WrongRead<'a> {
         let is_single_add = |read: Option<&Access>, write: &Access| {
             self.adds.iter().any(|add| {
                 change(read, write) == Some(amount(add))
-                    && (self.records.request_row(add))
+                    && self
+                        .records
+                        .request_row(add)
                         .is_some_and(|request| self.records.is_open(request, write.request))
             })
         };
@@ -241,15 +254,15 @@ impl<'a> WrongRead<'a> {
     /// Returns the reading node's last read among `accesses`, up to the wrong read.
     fn last_service_read<'x>(&self, accesses: &'x [Access]) -> Option<&'x Access> {
         let table = self.records.table;
-        accesses.iter().rfind(|it| {
-            it.is_read
-                && table.endpoints[it.node] == self.node
-                && to_history_time(table.rows[it.reply].sent_us) <= self.read.time
+        accesses.iter().rfind(|access| {
+            access.is_read
+                && table.endpoints[access.node] == self.node
+                && to_history_time(table.rows[access.reply].sent_us) <= self.read.time
         })
     }
 
     /// Detects a write that lowered a count in a service, although clients only increase the counter.
-    fn detect_lowered_count(&self) -> Option<Finding<'a>> {
+    fn detect_lowered_count(&self) -> Option<Attribution<'a>> {
         if self.error >= 0 || self.adds.iter().any(|add| amount(add) < 0) {
             return None;
         }
@@ -269,7 +282,7 @@ impl<'a> WrongRead<'a> {
                 let read = self
                     .last_service_read(story.accesses)
                     .filter(|read| read.reply > write.reply)?;
-                let finding = Story {
+                let attribution = Story {
                     read: Some(read),
                     ..story
                 }
@@ -277,26 +290,30 @@ impl<'a> WrongRead<'a> {
                 // A node that keeps its count in memory repairs its own key with the next write.
                 let may_be_repaired = write.node == story.stored.node
                     && total(read) >= total(story.stored)
-                    && finding.cause != Some(Cause::OverwroteAfterRestart);
+                    && attribution.cause != Some(Cause::OverwroteAfterRestart);
                 // A later write may have made up for a part of it, so only an exact match says anything.
                 let loss = difference(story.stored, write).filter(|loss| *loss == -self.error);
-                (!may_be_repaired).then(|| self.with_extent(finding, &[loss], "overwrites"))
+                (!may_be_repaired).then(|| self.with_extent(attribution, &[loss], "overwrites"))
             })
     }
 
     /// Selects the events for a wrong sum without a cause: the reading node's last read that matched the additions so far,
     /// its next read, and some of the additions in between.
-    fn departure(&self) -> Finding<'a> {
+    fn departure(&self) -> Attribution<'a> {
         let records = self.records;
         // The sum lies in this range if it has every acknowledged addition, and any of those in progress.
-        let (mut low, mut high) = (0, 0);
-        let (mut last_match, mut next_read, mut adds) = (None, None, Vec::new());
+        let mut low = 0;
+        let mut high = 0;
+        let mut last_match = None;
+        let mut next_read = None;
+        let mut adds = Vec::new();
         for entry in records
             .history
             .clients()
-            .take_while(|it| it.index < self.read.index)
+            .take_while(|entry| entry.index < self.read.index)
         {
-            let [decrease, increase] = [amount(entry).min(0), amount(entry).max(0)];
+            let decrease = amount(entry).min(0);
+            let increase = amount(entry).max(0);
             match (&*entry.f, entry.kind) {
                 ("add", Kind::Invoke) => (low, high) = (low + decrease, high + increase),
                 ("add", Kind::Ok) => (low, high) = (low + increase, high + decrease),
@@ -373,7 +390,7 @@ impl<'a> WrongRead<'a> {
     fn read_equals_own_sum_plus_deltas(&self, deltas: &[Delta]) -> bool {
         let received_amounts = deltas
             .iter()
-            .map(|it| self.arrivals(it) as i128 * it.amount);
+            .map(|delta| self.arrivals(delta) as i128 * delta.amount);
         self.own_sum() + received_amounts.sum::<i128>() == amount(self.read)
     }
 
@@ -390,8 +407,9 @@ impl<'a> WrongRead<'a> {
 
     /// Detects that the reading node counted an amount more often than clients added it. Nothing identifies the message
     /// that is a retry of another, so the cause only counts them.
-    fn detect_double_count(&self, deltas: &[Delta]) -> Option<Finding<'a>> {
-        let (records, rows) = (self.records, &self.records.table.rows);
+    fn detect_double_count(&self, deltas: &[Delta]) -> Option<Attribution<'a>> {
+        let records = self.records;
+        let rows = &records.table.rows;
         // For each amount, the number of additions on other nodes, and the number of arrivals.
         let mut counts: BTreeMap<i128, [usize; 2]> = BTreeMap::new();
         for add in self
@@ -406,7 +424,8 @@ impl<'a> WrongRead<'a> {
             counts.get_mut(&delta.amount)?[1] += self.arrivals(delta);
         }
         let example = deltas.iter().find(|delta| {
-            let (message, [added, arrived]) = (&rows[delta.row], counts[&delta.amount]);
+            let message = &rows[delta.row];
+            let [added, arrived] = counts[&delta.amount];
             let is_ack_dropped = records
                 .answer(message)
                 .is_some_and(|ack| ack.received_us.is_none());
@@ -420,11 +439,14 @@ impl<'a> WrongRead<'a> {
                 counts.into_iter().find(|(amount, [added, arrived])| {
                     arrived > added && self.loss_matches_error_sign(-amount)
                 })
-            })
-            .filter(|_| self.read_equals_own_sum_plus_deltas(deltas))?;
+            })?;
+        if !self.read_equals_own_sum_plus_deltas(deltas) {
+            return None;
+        }
         let mut draft = self.draft.clone();
         if let Some(message) = example.map(|delta| &rows[delta.row]) {
-            let (label, quote) = (amount.to_string(), draft.quote(message));
+            let label = amount.to_string();
+            let quote = draft.quote(message);
             let event = draft.add_message_with_default_text(message, Tone::Wrong, &label, &quote);
             if message.is_duplicated {
                 draft.append_to_event(event, ", and the network duplicated the message");
@@ -441,7 +463,7 @@ impl<'a> WrongRead<'a> {
     }
 
     /// Detects that the wrong read lacks additions because the network dropped the messages that carried them.
-    fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<Finding<'a>> {
+    fn detect_dropped_additions(&self, deltas: &[Delta]) -> Option<Attribution<'a>> {
         let dropped_deltas = deltas
             .iter()
             .filter(|delta| self.records.table.rows[delta.row].received_us.is_none());
@@ -456,10 +478,13 @@ impl<'a> WrongRead<'a> {
         let explains_deficit = dropped_sum == deficit
             || (dropped_sum.signum() == deficit.signum() && dropped_sum.abs() > deficit.abs());
         (self.read_equals_own_sum_plus_deltas(deltas) && explains_deficit).then(|| {
-            let (mut draft, table) = (self.draft.clone(), self.records.table);
-            let (message, amount) = (&table.rows[example.row], example.amount.to_string());
+            let mut draft = self.draft.clone();
+            let table = self.records.table;
+            let message = &table.rows[example.row];
+            let amount = example.amount.to_string();
             let source = self.adds.iter().find(|add| {
-                (self.records.request_row(add))
+                self.records
+                    .request_row(add)
                     .is_some_and(|request| self.records.is_sent_for(example.row, &[request]))
             });
             if let Some(add) = source {
@@ -467,7 +492,8 @@ impl<'a> WrongRead<'a> {
             }
             draft.add_message_with_default_text(message, Tone::Wrong, &amount, &amount);
             draft.add_fault_that_dropped(message);
-            let ([from, to], fate) = (table.ends(message), table.fate(message));
+            let [from, to] = table.ends(message);
+            let fate = table.fate(message);
             let clause = format!(
                 "{from} sent {to} an addition of {amount}, and {fate}; \
                  {to} counts only what arrived"
@@ -479,7 +505,7 @@ impl<'a> WrongRead<'a> {
     }
 
     /// Detects that the reading node counted only the additions of its own clients.
-    fn detect_own_additions_only(&self) -> Option<Finding<'a>> {
+    fn detect_own_additions_only(&self) -> Option<Attribution<'a>> {
         let table = self.records.table;
         let own_sum = self.own_sum();
         let mut endpoint_pairs = table.rows.iter().map(|row| table.ends(row));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
 
-use super::{Cause, Draft, Finding, Row};
+use super::{Attribution, Cause, Draft, Row};
 use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::phrases::Subject;
@@ -23,7 +23,7 @@ pub(super) fn detect_premature_error<'a>(
     operation: &Operation,
     [key, value]: [&Value; 2],
     since: Duration,
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let table = records.table;
     let request = records.request_row(operation)?;
@@ -41,18 +41,22 @@ pub(super) fn detect_premature_error<'a>(
     let code = table.body(&table.rows[error]).parse::<Json>().ok()?["code"].take();
     // The server's refusal may come in an envelope of the program's own.
     let is_relayed = (message + 1..error).any(|row| {
-        let (sent, returned) = (&table.rows[message], &table.rows[row]);
+        let sent = &table.rows[message];
+        let returned = &table.rows[row];
         [returned.src, returned.dest] == [sent.dest, sent.src]
             && scalars(table, row).contains(&code)
     });
     if is_relayed {
         return None;
     }
-    let (mut draft, message) = (draft.clone(), &table.rows[message]);
-    let ([from, to], f) = (table.ends(message), &operation.f);
+    let mut draft = draft.clone();
+    let message = &table.rows[message];
+    let [from, to] = table.ends(message);
+    let f = &operation.f;
     draft.subject = Subject::value_of(key, value);
     draft.add_operation(operation, Tone::Past);
-    let (label, quote) = (records.kind(message), draft.quote(message));
+    let label = records.kind(message);
+    let quote = draft.quote(message);
     let event = draft.add_message_with_default_text(message, Tone::Established, label, &quote);
     if let Some(reply) = records.answer(message) {
         draft.add_time(
@@ -71,7 +75,8 @@ pub(super) fn detect_premature_error<'a>(
 /// alone. Returns `None` if that node exchanged messages with another server before it replied.
 pub(super) fn local_execution(records: &Records<'_>, operation: &Operation) -> Option<Execution> {
     let execution = execution_on_last_node(records, operation)?;
-    let (table, request) = (records.table, execution.request);
+    let table = records.table;
+    let request = execution.request;
     let reply_row = table.rows[request].answer?;
     let has_consulted_server = rows_sent_while_handling(table, request, reply_row).any(|row| {
         let outgoing = &table.rows[row];
@@ -125,7 +130,8 @@ fn find_forwarded_request(
     operation: &Operation,
     request: Row,
 ) -> Option<Row> {
-    let (table, rows) = (records.table, &records.table.rows);
+    let table = records.table;
+    let rows = &table.rows;
     let reply = rows[request].answer?;
     let copies = rows_sent_while_handling(table, request, reply).filter(|&row| {
         // A copy either has the same message type as the request, or contains that type as a string in its body.
@@ -141,7 +147,8 @@ fn find_forwarded_request(
     if copies.iter().any(|&row| rows[row].dest != receiver) {
         return None;
     }
-    let has_unique_write = (records.workload)
+    let has_unique_write = records
+        .workload
         .writes(records.invocation_and_completion(operation).0)
         .any(|write| records.is_unique(write.key, write.value));
     copies.into_iter().find(|&copy| {
@@ -160,8 +167,13 @@ fn find_forwarded_request(
 /// Returns whether `message` has all fields of `original`, either in its body or in an object at any depth within it.
 fn repeats(table: &MessageTable, message: Row, original: Row) -> bool {
     fn has_fields(object: &Map<String, Json>, fields: &Map<String, Json>) -> bool {
-        (fields.iter()).all(|(name, value)| object.get(name) == Some(value))
-            || (object.values().filter_map(Json::as_object)).any(|it| has_fields(it, fields))
+        fields
+            .iter()
+            .all(|(name, value)| object.get(name) == Some(value))
+            || object
+                .values()
+                .filter_map(Json::as_object)
+                .any(|inner| has_fields(inner, fields))
     }
     let [body, fields] = [message, original].map(|row| table.data(&table.rows[row]));
     has_fields(&body, &fields)
@@ -174,7 +186,8 @@ fn rows_sent_while_handling(
     request: Row,
     reply_row: Row,
 ) -> impl Iterator<Item = Row> {
-    let (node, arrived_us) = (table.rows[request].dest, table.rows[request].received_us);
+    let node = table.rows[request].dest;
+    let arrived_us = table.rows[request].received_us;
     (request + 1..reply_row).filter(move |&row| {
         let message = &table.rows[row];
         message.src == node

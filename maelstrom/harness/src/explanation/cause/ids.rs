@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use super::handling::execution_on_last_node;
 use super::replication::blame_kill_between;
-use super::{Cause, Draft, Finding};
+use super::{Attribution, Cause, Draft};
 use crate::edn::Value;
 use crate::explanation::phrases::list;
 use crate::explanation::records::Records;
@@ -40,7 +40,7 @@ fn ok_completions<'a>(records: &Records<'a>) -> impl Iterator<Item = &'a Operati
 }
 
 /// Detects that all IDs are wall-clock timestamps.
-pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Finding<'a>> {
+pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Attribution<'a>> {
     let records = draft.records;
     let ids = ok_completions(records).map(|op| {
         let id = op
@@ -72,7 +72,7 @@ pub(super) fn detect_timestamp_ids<'a>(draft: &Draft<'a>) -> Option<Finding<'a>>
 pub(super) fn detect_rounded_ids<'a>(
     draft: &Draft<'a>,
     duplicate: &Operation,
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let as_large_number = |id: &Value| id.as_number().filter(|id| id.abs() >= EXACT_INTEGER_MAX);
     as_large_number(&records.ok_completion(duplicate)?.value)?;
@@ -111,7 +111,7 @@ pub(super) fn detect_rounded_ids<'a>(
 pub(super) fn detect_restart<'a>(
     draft: &Draft<'a>,
     operations: [&Operation; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let [first, second] =
         operations.map(
@@ -129,7 +129,7 @@ pub(super) fn detect_restart<'a>(
 pub(super) fn detect_same_sequence<'a>(
     draft: &Draft<'a>,
     operations: [&Operation; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let nodes = [
         records.known_node(operations[0])?,

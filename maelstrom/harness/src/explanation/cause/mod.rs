@@ -26,64 +26,71 @@ pub(super) use handling::execution_on_last_node;
 
 use super::Record;
 use super::anomaly::{Anomaly, INCONSISTENT_OFFSETS, Symptom};
+use super::attribution::{Attribution, Cause};
 use super::crash;
 use super::draft::Draft;
-use super::finding::{Cause, Finding};
 use super::loss::{Loss, Lost};
 use super::phrases::Subject;
 use super::records::{Records, Row};
 use crate::values::{ValueFields, ValueKind, element};
 
-/// Returns the findings about the examples of an anomaly, each with its example. The most specific cause that
-/// accounts for the whole anomaly comes first, and the findings without a cause come last.
+/// Returns the attributions for the examples of an anomaly, each with its example. The most
+/// specific cause that accounts for the whole anomaly comes first, and the attributions without a
+/// cause come last.
 pub(super) fn find<'a, 'e>(
     records: &Records<'_>,
     examples: &'e [Anomaly<'a>],
-) -> Vec<(Finding<'a>, &'e Anomaly<'a>)> {
+) -> Vec<(Attribution<'a>, &'e Anomaly<'a>)> {
     // This scans all messages, so the examples share the result.
     let fields = element_fields(records, examples);
-    let mut findings = Vec::new();
+    let mut attributions = Vec::new();
     for example in examples {
         for symptom in &example.symptoms {
             let mut detected = run_detectors(&example.draft, symptom, fields.as_ref());
             detected.push(crash::detect(&example.draft, symptom));
-            findings.extend(detected.into_iter().flatten().map(|it| (it, example)));
+            attributions.extend(
+                detected
+                    .into_iter()
+                    .flatten()
+                    .map(|attribution| (attribution, example)),
+            );
         }
     }
     let blames_crash =
-        |(finding, _): &(Finding<'_>, _)| finding.cause == Some(Cause::HoldersCrashed);
+        |(attribution, _): &(Attribution<'_>, _)| attribution.cause == Some(Cause::HoldersCrashed);
     if let Some(example) = examples.first()
-        && !findings.iter().any(blames_crash)
+        && !attributions.iter().any(blames_crash)
     {
-        findings.extend(
-            crash::detect_missing_target(example.draft.records).map(|finding| (finding, example)),
+        attributions.extend(
+            crash::detect_missing_target(example.draft.records)
+                .map(|attribution| (attribution, example)),
         );
     }
     // Following one lost message displaces the colliding sends that the headline names, which only a cause justifies.
-    findings.retain(|(finding, example)| {
-        finding.cause.is_some() || example.name != INCONSISTENT_OFFSETS
+    attributions.retain(|(attribution, example)| {
+        attribution.cause.is_some() || example.name != INCONSISTENT_OFFSETS
     });
     // Among equal causes, prefer few messages, and then early ones.
-    findings.sort_by_cached_key(|(finding, _)| {
-        let messages: Vec<u64> = finding
+    attributions.sort_by_cached_key(|(attribution, _)| {
+        let messages: Vec<u64> = attribution
             .draft
             .events
             .iter()
             .filter_map(|event| match event.record {
-                Record::Message(id) => finding.clause.as_ref().and(Some(id)),
+                Record::Message(id) => attribution.clause.as_ref().and(Some(id)),
                 Record::Operation(_) | Record::Fault(_) => None,
             })
             .collect();
         (
-            finding.cause.is_none(),
-            finding.clause.is_none(),
-            finding.is_partial,
-            finding.cause,
+            attribution.cause.is_none(),
+            attribution.clause.is_none(),
+            attribution.is_partial,
+            attribution.cause,
             messages.len(),
             messages,
         )
     });
-    findings
+    attributions
 }
 
 /// Returns the message fields that carry the missing elements of a set, if those fields account for the last reads.
@@ -109,7 +116,7 @@ fn run_detectors<'a>(
     draft: &Draft<'a>,
     symptom: &Symptom<'_>,
     fields: Option<&ValueFields<'_>>,
-) -> Vec<Option<Finding<'a>>> {
+) -> Vec<Option<Attribution<'a>>> {
     let records = draft.records;
     let follow = |write, read: Option<Row>, key, value| {
         Loss::new(
@@ -132,14 +139,14 @@ fn run_detectors<'a>(
         ],
         Symptom::WrongSum { read } => counter::causes(draft, read),
         Symptom::MissedWrite(miss) => {
-            let mut findings = replication::causes(draft, miss);
+            let mut attributions = replication::causes(draft, miss);
             let mut draft = draft.clone();
             draft.subject = Subject::value_of(miss.key, miss.expected_value);
-            findings.extend([
+            attributions.extend([
                 service::detect_stale_read(&draft, miss),
                 service::detect_conflict(&draft, [miss.write, miss.missed_by]),
             ]);
-            findings
+            attributions
         }
         Symptom::LostWrite {
             write,

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Cause, Finding};
+use super::{Attribution, Cause};
 use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::anomaly::{LogView, sent_keys};
@@ -26,14 +26,15 @@ pub(super) fn causes<'a>(
     draft: &Draft<'a>,
     key: &Value,
     proof: &[usize],
-) -> Vec<Option<Finding<'a>>> {
+) -> Vec<Option<Attribution<'a>>> {
     let records = draft.records;
     // Each view holds the messages that one operation sent to `key` or polled from it.
     let views = LogView::all_for_key(records, key);
     let (sends, polls): (Vec<&LogView<'_>>, Vec<&LogView<'_>>) =
         views.iter().partition(|view| view.is_send);
     let starts = poll_starts(records, key, &views);
-    let early_poll = (starts.iter())
+    let early_poll = starts
+        .iter()
         .rfind(|poll| proof.contains(&poll.operation) && poll.first_returned < poll.requested);
     // Without a cause, the exchange shows how the send of a skipped message was handled.
     let skipped_send = polls
@@ -42,9 +43,9 @@ pub(super) fn causes<'a>(
         .find_map(|poll| {
             let start = starts
                 .iter()
-                .find(|it| it.operation == poll.operation.index);
+                .find(|start| start.operation == poll.operation.index);
             let (first, last) = poll.offset_range();
-            let range = start.map_or(first, |it| it.requested)..last;
+            let range = start.map_or(first, |start| start.requested)..last;
             sends.iter().find(|send| {
                 range.contains(&send.offset_range().0) && !poll.messages.contains(&send.messages[0])
             })
@@ -54,7 +55,7 @@ pub(super) fn causes<'a>(
         early_poll.map(|poll| poll.blame(draft, Cause::PollFromWrongOffset, "")),
         detect_out_of_order_poll(draft, &polls, proof),
         skipped_send
-            .filter(|it| !proof.contains(&it.operation.index))
+            .filter(|send| !proof.contains(&send.operation.index))
             .map(|send| {
                 let mut draft = draft.clone();
                 draft.add_operation(send.operation, Tone::Established);
@@ -86,7 +87,7 @@ fn poll_starts(records: &Records<'_>, key: &Value, views: &[LogView<'_>]) -> Vec
 
 /// Detects a bug in which every poll skips the message at the requested offset. The detector examines the polls of
 /// other keys as well as those of `key`.
-fn detect_skipped_requested_offset<'a>(draft: &Draft<'a>, key: &Value) -> Option<Finding<'a>> {
+fn detect_skipped_requested_offset<'a>(draft: &Draft<'a>, key: &Value) -> Option<Attribution<'a>> {
     let records = draft.records;
     let other_keys = sent_keys(records).into_iter().filter(|other| *other != key);
     // Consider a poll only if some message was sent at the offset that the poll requested.
@@ -130,7 +131,7 @@ fn detect_out_of_order_poll<'a>(
     draft: &Draft<'a>,
     polls: &[&LogView<'_>],
     proof: &[usize],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let poll = polls
         .iter()
         .find(|poll| proof.contains(&poll.operation.index) && !offsets(poll).is_sorted())?;
@@ -158,14 +159,15 @@ struct PollStart {
 
 impl PollStart {
     /// Describes a poll whose reply started at the wrong offset. Also adds the poll's request to the draft as an event.
-    fn blame<'a>(&self, draft: &Draft<'a>, cause: Cause, remark: &str) -> Finding<'a> {
+    fn blame<'a>(&self, draft: &Draft<'a>, cause: Cause, remark: &str) -> Attribution<'a> {
         let mut draft = draft.clone();
         let operation = draft.records.operation(self.operation);
         if let Some(row) = draft.records.request_row(operation) {
             draft.add_client_request(&draft.records.table.rows[row], Tone::Wrong);
         }
         let node = draft.records.node(operation);
-        let (requested, first_returned) = (self.requested, self.first_returned);
+        let requested = self.requested;
+        let first_returned = self.first_returned;
         let clause = format!(
             "{node} answered a poll from offset {requested} starting at offset {first_returned}{remark}"
         );

@@ -11,7 +11,7 @@
 use std::slice;
 
 use super::handling::{Execution, execution_on_last_node, local_execution};
-use super::{Cause, Finding};
+use super::{Attribution, Cause};
 use crate::edn::Value;
 use crate::explanation::Tone;
 use crate::explanation::anomaly::MissedWrite;
@@ -23,7 +23,7 @@ use crate::trace::{EndpointRole, MessageRow, role};
 use crate::values::{ValueKind, entry};
 
 /// Runs the detectors for a missed write, and returns the result of each detector.
-pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option<Finding<'a>>> {
+pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option<Attribution<'a>>> {
     let records = draft.records;
     let operations = [miss.write, miss.missed_by];
     let mut causes = vec![
@@ -51,10 +51,8 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option
                 && execution.replied_at <= fault.to
         });
         let mut draft = draft.clone();
-        let (reply, writer) = (
-            render_local_reply(&mut draft, &execution),
-            &write_execution.node,
-        );
+        let reply = render_local_reply(&mut draft, &execution);
+        let writer = &write_execution.node;
         causes.push(partition.map(|partition| {
             let mut draft = draft.clone();
             draft.add_fault(partition, Some([writer, &execution.node]));
@@ -74,7 +72,7 @@ pub(super) fn causes<'a>(draft: &Draft<'a>, miss: MissedWrite<'_>) -> Vec<Option
 pub(super) fn unpolled_message_causes<'a>(
     draft: &Draft<'a>,
     miss: MissedWrite<'_>,
-) -> Vec<Option<Finding<'a>>> {
+) -> Vec<Option<Attribution<'a>>> {
     let records = draft.records;
     let operations = [miss.write, miss.missed_by];
     let executions =
@@ -82,7 +80,7 @@ pub(super) fn unpolled_message_causes<'a>(
     let update_cause = executions.and_then(|(write_execution, execution)| {
         detect_update_in_transit(draft, miss, &write_execution, &execution)
     });
-    let dropped_update = update_cause.filter(|finding| finding.intervention.is_some());
+    let dropped_update = update_cause.filter(|attribution| attribution.intervention.is_some());
     vec![
         detect_kill(draft, operations),
         detect_no_messages(draft, operations),
@@ -95,7 +93,7 @@ pub(super) fn unpolled_message_causes<'a>(
 pub(super) fn detect_split_brain<'a>(
     draft: &Draft<'a>,
     operations: [&Operation; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let executions = [
         local_execution(records, operations[0])?,
@@ -130,7 +128,7 @@ pub(super) fn detect_split_brain<'a>(
 pub(super) fn detect_kill<'a>(
     draft: &Draft<'a>,
     [first, second]: [&Operation; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let node = if records.table.rows.is_empty() {
         records
@@ -148,8 +146,9 @@ pub(super) fn blame_kill_between<'a>(
     draft: &Draft<'a>,
     node: &str,
     [first, second]: [&Operation; 2],
-) -> Option<Finding<'a>> {
-    let (records, mut draft) = (draft.records, draft.clone());
+) -> Option<Attribution<'a>> {
+    let records = draft.records;
+    let mut draft = draft.clone();
     let kill = records.last_kill(
         node,
         records.invocation_and_completion(first).0.time,
@@ -164,11 +163,10 @@ pub(super) fn blame_kill_between<'a>(
 fn detect_no_messages<'a>(
     draft: &Draft<'a>,
     [first, second]: [&Operation; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
-    draft
-        .blame_absent_messages()
-        .filter(|_| records.node(first) != records.node(second))
+    let attribution = draft.blame_absent_messages()?;
+    (records.node(first) != records.node(second)).then_some(attribution)
 }
 
 /// Detects that the message that carried the new value was late or dropped.
@@ -180,15 +178,21 @@ fn detect_update_in_transit<'a>(
     miss: MissedWrite<'_>,
     write_execution: &Execution,
     execution: &Execution,
-) -> Option<Finding<'a>> {
-    let (records, table) = (draft.records, draft.records.table);
-    let (key, new) = (miss.key, miss.expected_value);
-    let entry = entry(key, new).filter(|_| write_execution.node != execution.node)?;
+) -> Option<Attribution<'a>> {
+    let records = draft.records;
+    let table = records.table;
+    let key = miss.key;
+    let new = miss.expected_value;
+    let entry = entry(key, new)?;
+    if write_execution.node == execution.node {
+        return None;
+    }
     let mut updates = records
         .trace(ValueKind::Entries, slice::from_ref(&entry))?
         .rows_with(&entry);
     updates.retain(|row| {
-        let (message, [from, to]) = (&table.rows[*row], table.ends(&table.rows[*row]));
+        let message = &table.rows[*row];
+        let [from, to] = table.ends(message);
         to == execution.node
             && role(from) == EndpointRole::Node
             && to_history_time(message.sent_us) >= write_execution.arrived_at
@@ -206,16 +210,17 @@ fn detect_update_in_transit<'a>(
     if has_arrived || !records.is_linked(update, write_execution.request, [key, new]) {
         return None;
     }
-    let (mut draft, message) = (draft.clone(), &table.rows[update]);
-    let tone = message
-        .received_us
-        .map_or(Tone::Wrong, |_| Tone::Established);
+    let mut draft = draft.clone();
+    let message = &table.rows[update];
+    let tone = if message.received_us.is_some() {
+        Tone::Established
+    } else {
+        Tone::Wrong
+    };
     add_update(&mut draft, message, tone, [key, new]);
     draft.add_fault_that_dropped(message);
-    let (reply, [from, _]) = (
-        render_local_reply(&mut draft, execution),
-        table.ends(message),
-    );
+    let reply = render_local_reply(&mut draft, execution);
+    let [from, _] = table.ends(message);
     let clause = match message.received_us {
         Some(_) => format!("{reply}, before the message with value {new} from {from} arrived"),
         None => format!(
@@ -237,7 +242,7 @@ pub(super) fn detect_crossed_updates<'a>(
     key: &Value,
     reads: [&Operation; 2],
     [x, y]: [&Value; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     if !records.is_unique(key, x) || !records.is_unique(key, y) {
         return None;
@@ -245,7 +250,8 @@ pub(super) fn detect_crossed_updates<'a>(
     let entries = [entry(key, x)?, entry(key, y)?];
     let fields = records.trace(ValueKind::Entries, &entries)?;
     // A value's *spread* records when the value first reached each node.
-    let [spread_x, spread_y] = [fields.spread(&entries[0])?, fields.spread(&entries[1])?];
+    let spread_x = fields.spread(&entries[0])?;
+    let spread_y = fields.spread(&entries[1])?;
     let nodes = [
         local_execution(records, reads[0])?.node,
         local_execution(records, reads[1])?.node,
@@ -257,13 +263,15 @@ pub(super) fn detect_crossed_updates<'a>(
             (spread_y.received.get(&node)?, y),
         ])
     };
-    let (first_receipts, second_receipts) = (receipts(&nodes[0])?, receipts(&nodes[1])?);
+    let first_receipts = receipts(&nodes[0])?;
+    let second_receipts = receipts(&nodes[1])?;
     let messages = first_receipts
         .iter()
         .chain(&second_receipts)
         .filter_map(|(receipt, element)| Some((receipt.row?, *element)));
     (first_receipts[0] < first_receipts[1] && second_receipts[1] < second_receipts[0]).then(|| {
-        let (mut draft, [a, b]) = (draft.clone(), &nodes);
+        let mut draft = draft.clone();
+        let [a, b] = &nodes;
         for (row, element) in messages {
             add_update(
                 &mut draft,
@@ -289,10 +297,8 @@ fn add_update(draft: &mut Draft<'_>, message: &MessageRow, tone: Tone, [key, val
 fn add_last_hop(draft: &mut Draft<'_>, execution: &Execution) {
     let table = draft.records.table;
     if let Some(&hop) = execution.hops.last() {
-        let ([from, to], f) = (
-            table.ends(&table.rows[hop]),
-            &draft.records.operation(execution.operation).f,
-        );
+        let [from, to] = table.ends(&table.rows[hop]);
+        let f = &draft.records.operation(execution.operation).f;
         draft.add_message(
             &table.rows[hop],
             Tone::Plain,

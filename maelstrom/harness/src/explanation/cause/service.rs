@@ -1,6 +1,6 @@
 //! Detects mistakes in how nodes use a key-value service, if the anomaly names operations but no lost value.
 
-use super::{Draft, Finding, Row};
+use super::{Attribution, Draft, Row};
 use crate::explanation::Tone;
 use crate::explanation::access::Access;
 use crate::explanation::anomaly::MissedWrite;
@@ -13,7 +13,7 @@ use crate::trace::{EndpointRole, role, scalars};
 pub(super) fn detect_conflict<'a>(
     draft: &Draft<'a>,
     [a, b]: [&Operation; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let requests = [records.request_row(a)?, records.request_row(b)?];
     let updates = lost_updates(records, |story, overwrite| {
@@ -25,7 +25,9 @@ pub(super) fn detect_conflict<'a>(
                 .iter()
                 .all(|&write| records.is_sent_for(write, &requests))
     });
-    (updates.first().map(|story| story.tell(draft)))
+    updates
+        .first()
+        .map(|story| story.tell(draft))
         .or_else(|| detect_ignored_refusal(draft, a))
         .or_else(|| detect_ignored_refusal(draft, b))
 }
@@ -59,12 +61,14 @@ pub(super) fn lost_updates<'a>(
 pub(super) fn detect_ignored_refusal<'a>(
     draft: &Draft<'a>,
     operation: &Operation,
-) -> Option<Finding<'a>> {
-    let (records, table) = (draft.records, draft.records.table);
+) -> Option<Attribution<'a>> {
+    let records = draft.records;
+    let table = records.table;
     records.ok_completion(operation)?;
-    let start = records
-        .request_row(operation)
-        .filter(|_| operation.f != "read")?;
+    if operation.f == "read" {
+        return None;
+    }
+    let start = records.request_row(operation)?;
     let request = &table.rows[start];
     let mut attempt = None;
     for index in (start..request.answer?).filter(|&index| records.is_open(start, index)) {
@@ -91,13 +95,15 @@ pub(super) fn detect_ignored_refusal<'a>(
 pub(super) fn detect_stale_read<'a>(
     draft: &Draft<'a>,
     miss: MissedWrite<'_>,
-) -> Option<Finding<'a>> {
-    let (records, value) = (draft.records, miss.expected_value.to_plain_json());
+) -> Option<Attribution<'a>> {
+    let records = draft.records;
+    let value = miss.expected_value.to_plain_json();
     let stories = stale_reads(records, miss.missed_by, &[]);
     let has_write = |story: &&Story<'_>| {
-        scalars(&story.stored.value).any(|it| *it == value)
-            || (records.request_row(miss.write))
-                .is_some_and(|it| records.is_open(it, story.stored.request))
+        scalars(&story.stored.value).any(|scalar| *scalar == value)
+            || records
+                .request_row(miss.write)
+                .is_some_and(|request| records.is_open(request, story.stored.request))
     };
     match stories.iter().find(has_write) {
         Some(story) => Some(story.tell(draft)),
@@ -119,12 +125,16 @@ pub(super) fn stale_reads<'a>(
         return Vec::new();
     };
     let result = completion.value.to_plain_json();
-    let mut requests = Vec::from_iter(equivalents.iter().filter_map(|it| records.request_row(it)));
+    let mut requests = Vec::from_iter(
+        equivalents
+            .iter()
+            .filter_map(|equivalent| records.request_row(equivalent)),
+    );
     requests.push(request);
     let story = |accesses: &'a Vec<Access>| {
         let last = (0..accesses.len())
-            .filter(|&it| records.is_open(request, accesses[it].request))
-            .max_by_key(|&it| !accesses[it].is_read || accesses[it].value == result)?;
+            .filter(|&index| records.is_open(request, accesses[index].request))
+            .max_by_key(|&index| !accesses[index].is_read || accesses[index].value == result)?;
         let stored = accesses[..last].iter().rfind(|access| !access.is_read)?;
         let read = &accesses[last];
         (read.is_read && read.value != stored.value && records.is_sent_for(read.request, &requests))

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::{Cause, Finding, Row};
+use super::{Attribution, Cause, Row};
 use crate::check::explanation::Link;
 use crate::explanation::anomaly::MissingElement;
 use crate::explanation::draft::Draft;
@@ -61,7 +61,7 @@ pub(super) fn find_cause<'a>(
     draft: &Draft<'a>,
     fields: &ValueFields<'_>,
     missing: MissingElement<'_>,
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     // `spread` records which nodes the element reached, and by which messages.
     let spread = fields.spread(&element(missing.element)?)?;
@@ -83,14 +83,16 @@ pub(super) fn find_cause<'a>(
     // If a node lost the element after it had received it, that loss is the anomaly. The node had nothing left to send.
     let has_lost_it = |(&holder, receipt): (&usize, &Receipt)| {
         let mut reads = absence.reads.iter();
-        let last_read = reads.find(|it| it.node == records.table.endpoints[holder]);
-        last_read.is_some_and(|it| !it.has_element && it.read.time > to_history_time(receipt.at_us))
+        let last_read = reads.find(|read| read.node == records.table.endpoints[holder]);
+        last_read.is_some_and(|last| {
+            !last.has_element && last.read.time > to_history_time(receipt.at_us)
+        })
     };
     if spread.received.iter().any(has_lost_it) {
         return None;
     }
     let claim = absence.claim("never got");
-    let finding = absence
+    let attribution = absence
         .never_resent(&spread, node)
         .or_else(|| absence.not_forwarded(&spread))
         .unwrap_or_else(|| {
@@ -99,7 +101,7 @@ pub(super) fn find_cause<'a>(
             draft.subject.link = Some(absence.link(None, add.time..=missing.read.time));
             draft.blame(Cause::NeverSent, describe_undelivered(records.table, &[]))
         });
-    Some(finding.with_claim(claim))
+    Some(attribution.with_claim(claim))
 }
 
 /// An element that a node lacks.
@@ -144,10 +146,12 @@ impl<'a> Absence<'a, '_> {
     }
 
     /// Explains why the read lacks an element that did reach the node.
-    fn after_arrival(&self, path: &[Row], received_at: Duration) -> Finding<'a> {
+    fn after_arrival(&self, path: &[Row], received_at: Duration) -> Attribution<'a> {
         let (mut draft, _) = self.with_path(path);
-        let (records, table) = (draft.records, draft.records.table);
-        let (node, read_at) = (&*self.node, self.missing.read.time);
+        let records = draft.records;
+        let table = records.table;
+        let node = &*self.node;
+        let read_at = self.missing.read.time;
         if received_at >= read_at {
             let clause = format!(
                 "it received it {} after its last read",
@@ -157,18 +161,17 @@ impl<'a> Absence<'a, '_> {
                 .blame(Cause::ArrivedLate, clause)
                 .with_claim(self.claim("did not have"));
         }
-        let reads = Vec::from_iter(self.reads.iter().filter(|it| it.node == node));
+        let reads = Vec::from_iter(self.reads.iter().filter(|read| read.node == node));
         let last_sighting = reads
             .iter()
-            .find(|it| it.has_element && it.read.time < read_at);
+            .find(|seen| seen.has_element && seen.read.time < read_at);
         // A kill explains the loss if it came after the node certainly had the element, and before the next read.
-        let held_at = last_sighting.map_or(received_at, |it| it.read.time.max(received_at));
+        let held_at = last_sighting.map_or(received_at, |seen| seen.read.time.max(received_at));
         let next_read = reads
             .iter()
-            .rfind(|it| records.invocation_and_completion(it.read).0.time > held_at);
-        if let Some(kill) =
-            records.last_kill(node, held_at, next_read.map_or(read_at, |it| it.read.time))
-        {
+            .rfind(|next| records.invocation_and_completion(next.read).0.time > held_at);
+        let missed_at = next_read.map_or(read_at, |next| next.read.time);
+        if let Some(kill) = records.last_kill(node, held_at, missed_at) {
             draft.add_fault(kill, Some([node; 2]));
             draft.close_spans(node, kill.from);
             draft.subject.link = Some(self.link(None, kill.to..=read_at));
@@ -181,13 +184,16 @@ impl<'a> Absence<'a, '_> {
                 .due_to_fault(kill)
                 .with_claim(self.claim("lost"));
         }
-        let first_miss = next_read.filter(|_| last_sighting.is_some());
+        let first_miss = if last_sighting.is_some() {
+            next_read
+        } else {
+            None
+        };
         if let Some(miss) = first_miss {
             draft.add_operation(miss.read, Tone::Wrong);
         }
-        draft.close_spans(node, first_miss.map_or(read_at, |it| it.read.time));
+        draft.close_spans(node, first_miss.map_or(read_at, |miss| miss.read.time));
         // Something that the node received after it certainly had the element may have replaced it.
-        let missed_at = next_read.map_or(read_at, |next| next.read.time);
         draft.subject.link = Some(self.link(None, held_at..=missed_at));
         let clause = match path.last() {
             Some(&row) => format!(
@@ -197,16 +203,21 @@ impl<'a> Absence<'a, '_> {
             ),
             None => "it had received the value from a client".to_owned(),
         };
-        let verb = last_sighting.map_or("did not return", |_| "lost");
-        Finding {
+        let verb = if last_sighting.is_some() {
+            "lost"
+        } else {
+            "did not return"
+        };
+        Attribution {
             clause: Some(clause),
             ..draft.without_cause().with_claim(self.claim(verb))
         }
     }
 
     /// Detects that the network dropped every message that would have delivered the element.
-    fn never_resent(&self, spread: &Spread<'_>, endpoint: usize) -> Option<Finding<'a>> {
-        let (table, Absence { node, value, .. }) = (self.draft.records.table, self);
+    fn never_resent(&self, spread: &Spread<'_>, endpoint: usize) -> Option<Attribution<'a>> {
+        let table = self.draft.records.table;
+        let Absence { node, value, .. } = self;
         let attempts = spread.undelivered_to(endpoint);
         let last = &table.rows[*attempts.last()?];
         let (mut draft, _) = self.with_path(&spread.path_to(last.src).unwrap_or_default());
@@ -216,7 +227,8 @@ impl<'a> Absence<'a, '_> {
         let [sender, _] = table.ends(last);
         let mut since = to_history_time(last.sent_us);
         if let Some(fault) = draft.add_fault_that_dropped(last)
-            && let Some(repair) = fault.repair.filter(|_| fault.to < self.missing.read.time)
+            && let Some(repair) = fault.repair
+            && fault.to < self.missing.read.time
         {
             since = fault.to;
             let text = format!("the fault ended, and no node sent {value} to {node} again.");
@@ -234,8 +246,9 @@ impl<'a> Absence<'a, '_> {
 
     /// Detects that a read shows the element on a neighbor. A node counts as a neighbor if the two exchanged messages, or
     /// are adjacent in a topology that the program follows. The first kind is preferred.
-    fn not_forwarded(&self, spread: &Spread<'_>) -> Option<Finding<'a>> {
-        let (records, Absence { node, value, .. }) = (self.draft.records, self);
+    fn not_forwarded(&self, spread: &Spread<'_>) -> Option<Attribution<'a>> {
+        let records = self.draft.records;
+        let Absence { node, value, .. } = self;
         let rows = &records.table.rows;
         let topology = rows
             .iter()
@@ -256,19 +269,21 @@ impl<'a> Absence<'a, '_> {
         let ((_, path), holder) = self
             .reads
             .iter()
-            .filter(|it| it.has_element && seen_nodes.insert(&it.node))
+            .filter(|read| read.has_element && seen_nodes.insert(&read.node))
             .filter_map(|holder| {
                 let peer = records.endpoint_index(&holder.node)?;
                 let ends = [node.as_str(), holder.node.as_str()];
                 let is_in_touch = links.contains(&ends) || links.contains(&[ends[1], ends[0]]);
                 let is_adjacent = follows_topology && are_adjacent(node, &holder.node);
-                let path = spread
-                    .path_to(peer)
-                    .filter(|_| is_in_touch || is_adjacent)?;
+                if !is_in_touch && !is_adjacent {
+                    return None;
+                }
+                let path = spread.path_to(peer)?;
                 Some(((is_in_touch, path), holder))
             })
             .min_by_key(|((is_in_touch, path), _)| (!is_in_touch, path.len(), path.clone()))?;
-        let ((mut draft, event), neighbor) = (self.with_path(&path), &holder.node);
+        let (mut draft, event) = self.with_path(&path);
+        let neighbor = &holder.node;
         draft.append_to_event(event, &format!(", but {neighbor} never sent it to {node}"));
         let label = format!("does not send {value} to {node}");
         draft.add_mark_at_event(event, Shape::Note, Tone::Wrong, &label, neighbor);

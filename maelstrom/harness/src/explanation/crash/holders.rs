@@ -1,8 +1,8 @@
 //! Finds the crash that hit the nodes which had a write, and tells its story.
 
 use crate::explanation::Tone;
+use crate::explanation::attribution::{Attribution, Cause};
 use crate::explanation::draft::Draft;
-use crate::explanation::finding::{Cause, Finding};
 use crate::explanation::records::{Records, to_history_time};
 use crate::history::{Kind, Operation};
 use crate::nemesis::{Aim, numbers_in};
@@ -156,7 +156,7 @@ impl Crash<'_> {
     }
 
     /// Adds the events to `draft`, and blames the crash.
-    pub fn blame<'d>(&self, mut draft: Draft<'d>) -> Finding<'d> {
+    pub fn blame<'d>(&self, mut draft: Draft<'d>) -> Attribution<'d> {
         let records = draft.records;
         let mut subject = "a write".to_owned();
         if let Some(write) = records.workload.writes(self.write).next() {

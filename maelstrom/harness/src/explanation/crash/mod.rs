@@ -7,8 +7,8 @@ mod holders;
 
 use super::Tone;
 use super::anomaly::{Symptom, last_poll_that_missed};
+use super::attribution::Attribution;
 use super::draft::{Diagnosis, Draft};
-use super::finding::Finding;
 use super::onset::cited_operation;
 use super::records::{Records, Row, amount, to_history_time};
 use crate::check::counter::CounterAnalysis;
@@ -18,7 +18,7 @@ use crate::workload::{DataModel, Effect};
 use holders::{Aims, Crash};
 
 /// Detects that a crash destroyed the write that `symptom` misses.
-pub(super) fn detect<'a>(draft: &Draft<'a>, symptom: &Symptom<'_>) -> Option<Finding<'a>> {
+pub(super) fn detect<'a>(draft: &Draft<'a>, symptom: &Symptom<'_>) -> Option<Attribution<'a>> {
     let records = draft.records;
     let aims = Aims::of(records)?;
     let (write, read) = match *symptom {
@@ -37,7 +37,7 @@ pub(super) fn detect<'a>(draft: &Draft<'a>, symptom: &Symptom<'_>) -> Option<Fin
 pub(super) fn detect_between<'a>(
     draft: &Draft<'a>,
     [write, read]: [Row; 2],
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let write = records.history.get(records.table.rows[write].operation?)?;
     let crash = Aims::of(records)?
@@ -46,7 +46,7 @@ pub(super) fn detect_between<'a>(
     blame_if_before(draft, &crash, read)
 }
 
-fn blame_if_before<'a>(draft: &Draft<'a>, crash: &Crash<'_>, read: Row) -> Option<Finding<'a>> {
+fn blame_if_before<'a>(draft: &Draft<'a>, crash: &Crash<'_>, read: Row) -> Option<Attribution<'a>> {
     let records = draft.records;
     let read = &records.table.rows[read];
     let is_before_crash = to_history_time(records.answer(read)?.sent_us) < crash.fault.from;
@@ -64,7 +64,7 @@ fn blame_if_before<'a>(draft: &Draft<'a>, crash: &Crash<'_>, read: Row) -> Optio
 
 /// Detects a targeted write to a set or a log that no read returned after its holders had crashed. The checker's examples
 /// may be about other writes, which cannot be traced.
-pub(super) fn detect_missing_target<'a>(records: &'a Records<'a>) -> Option<Finding<'a>> {
+pub(super) fn detect_missing_target<'a>(records: &'a Records<'a>) -> Option<Attribution<'a>> {
     let aims = Aims::of(records)?;
     let model = records.workload.data_model()?;
     aims.writes()
@@ -73,7 +73,7 @@ pub(super) fn detect_missing_target<'a>(records: &'a Records<'a>) -> Option<Find
             let (read, claim) = request_that_missed(records, model, &crash)?;
             Some(blame_if_before(&Draft::new(records), &crash, read)?.with_claim(claim))
         })
-        .min_by_key(|finding| finding.cause)
+        .min_by_key(|attribution| attribution.cause)
 }
 
 /// If no read returned the write after the crash, returns one that should have, and a sentence that says so.
@@ -118,7 +118,7 @@ fn detect_missing_adds<'a>(
     draft: &Draft<'a>,
     aims: &Aims<'_>,
     read: &Operation,
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let gap = records.results.workload_as::<CounterAnalysis>()?.certain - amount(read);
     let crashes: Vec<Crash<'_>> = records
@@ -134,13 +134,13 @@ fn detect_missing_adds<'a>(
     if !draft.has_room_for(Crash::EVENTS_MAX) {
         return None;
     }
-    let finding = example.blame(draft.clone());
+    let attribution = example.blame(draft.clone());
     let total: i128 = crashes.iter().map(|crash| amount(crash.write)).sum();
     if crashes.len() == 1 && total == gap {
-        return Some(finding);
+        return Some(attribution);
     }
     let remark = format!("the adds whose holders all crashed sum to {total}");
-    Some(finding.with_extent(&remark, total == gap))
+    Some(attribution.with_extent(&remark, total == gap))
 }
 
 /// Explains a `denied-write` warning, if a crash destroyed a write to its key before that reply.
@@ -162,6 +162,6 @@ pub(super) fn explain_denial<'a>(
         .filter(|entry| entry.kind == Kind::Ok && entry.index < denial.index)
         .filter(|entry| records.workload.writes(entry).any(|write| write.key == key))
         .find_map(|write| aims.crash_after(write))?;
-    let finding = blame_if_before(&Draft::new(records), &crash, records.request_row(denial)?)?;
-    Some(finding.explain(warning.kind.name(), &warning.first))
+    let attribution = blame_if_before(&Draft::new(records), &crash, records.request_row(denial)?)?;
+    Some(attribution.explain(warning.kind.name(), &warning.first))
 }

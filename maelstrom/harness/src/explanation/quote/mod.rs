@@ -38,7 +38,8 @@ impl Subject {
         let body = table.body(row);
         let Ok(Json::Object(fields)) = body.parse() else {
             // The table has only the start of a large body.
-            let (kind, size) = (&table.kinds[row.kind], body.len() / 1024);
+            let kind = &table.kinds[row.kind];
+            let size = body.len() / 1024;
             return format!("a message of type {kind:?} with {size} KiB or more");
         };
         let mut fields = Vec::from_iter(fields);
@@ -97,7 +98,8 @@ impl Subject {
     /// Quotes the most relevant items and their neighbors. If no item is relevant, quotes those around the place where
     /// the key would be in a map or the member in a list, or else the end.
     fn quote_items(&self, items: &[(Option<&str>, &Json)], len_max: usize) -> String {
-        let relevance = Vec::from_iter(items.iter().map(|&(name, it)| self.relevance(name, it)));
+        let relevance =
+            Vec::from_iter(items.iter().map(|&(name, item)| self.relevance(name, item)));
         let mut order = Vec::from_iter(0..items.len());
         let key = self.key_text();
         let gap = items.partition_point(|(name, _)| key.is_none() || *name < key.as_deref());
@@ -113,7 +115,8 @@ impl Subject {
             })
             .unwrap_or(gap);
         order.sort_by_key(|&index| (Reverse(relevance[index]), center.abs_diff(index)));
-        let (mut shown, mut len) = (BTreeMap::new(), 0);
+        let mut shown = BTreeMap::new();
+        let mut len = 0;
         for index in order {
             let text = match items[index] {
                 (Some(name), item) => format!("{name:?}:{}", self.quote_within(item, len_max)),
@@ -128,8 +131,9 @@ impl Subject {
             }
             shown.insert(index, text);
         }
-        let mut texts =
-            Vec::from_iter((0..items.len()).map(|it| shown.get(&it).map_or("…", String::as_str)));
+        let mut texts = Vec::from_iter(
+            (0..items.len()).map(|index| shown.get(&index).map_or("…", String::as_str)),
+        );
         texts.dedup_by(|a, b| [*a, *b] == ["…"; 2]);
         texts.join(",")
     }
@@ -155,12 +159,15 @@ impl Subject {
         });
         // Another key's entry may hold an equal value.
         let is_entry = self.key.is_some() && name.is_some_and(|name| name.parse::<i64>().is_ok());
-        let member = self
-            .member
-            .as_ref()
-            .filter(|_| !is_entry)
-            .map(Value::to_plain_json);
-        [has_key, scalars(item).any(|it| Some(it) == member.as_ref())]
+        let member = if is_entry {
+            None
+        } else {
+            self.member.as_ref().map(Value::to_plain_json)
+        };
+        [
+            has_key,
+            scalars(item).any(|scalar| Some(scalar) == member.as_ref()),
+        ]
     }
 
     /// Quotes both ends of a string. If the string is a map in JSON, the second part begins at the subject's key.
@@ -170,7 +177,9 @@ impl Subject {
             return text.to_owned();
         }
         let half = chars_max / 2;
-        let entry = (self.key_text()).and_then(|key| text.find(&format!("\\\"{key}\\\":")));
+        let entry = self
+            .key_text()
+            .and_then(|key| text.find(&format!("\\\"{key}\\\":")));
         let start = entry
             .map_or(chars.len(), |at| text[..at].chars().count())
             .clamp(half, chars.len() - half);

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cause, Draft, Finding, Wait};
+use super::{Attribution, Cause, Draft, Wait};
 use crate::explanation::Tone;
 use crate::trace::MessageRow;
 
 /// Detects such a message on a link that would have brought values to a stalled node.
-pub(super) fn detect_silent_link<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'a>> {
+pub(super) fn detect_silent_link<'a>(
+    wait: &Wait<'_>,
+    draft: &Draft<'a>,
+) -> Option<Attribution<'a>> {
     let last_on_link =
         BTreeMap::from_iter(wait.server_requests().map(|row| ([row.src, row.dest], row)));
     let is_pull = |row: &MessageRow| {
@@ -23,7 +26,8 @@ pub(super) fn detect_silent_link<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Opti
             wait.stalled.contains(&row.dest) || wait.stalled.contains(&row.src) && is_pull(row)
         })
         .max_by_key(|row| row.id)?;
-    let ([sender, receiver], kind) = (wait.table.ends(message), wait.records.kind(message));
+    let [sender, receiver] = wait.table.ends(message);
+    let kind = wait.records.kind(message);
     let clause = format!("{sender} sent {receiver} no request after a {kind} that failed");
     Some(with_events(wait, draft, message).blame(Cause::SilentLink, clause))
 }
@@ -33,12 +37,13 @@ pub(super) fn detect_blocked_sender<'a>(
     wait: &Wait<'_>,
     draft: &Draft<'a>,
     node: usize,
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let message = wait
         .server_requests()
         .rfind(|row| row.src == node)
         .filter(|row| wait.answerable.contains(&row.kind) && is_abandoned(wait, row))?;
-    let ([sender, receiver], kind) = (wait.table.ends(message), wait.records.kind(message));
+    let [sender, receiver] = wait.table.ends(message);
+    let kind = wait.records.kind(message);
     let clause = format!("{sender}'s last request, {kind} to {receiver}, never got a reply");
     Some(with_events(wait, draft, message).blame(Cause::UnansweredRequest, clause))
 }
@@ -60,7 +65,8 @@ fn dropped_part<'a>(wait: &Wait<'a>, row: &'a MessageRow) -> Option<&'a MessageR
 }
 
 fn with_events<'a>(wait: &Wait<'_>, draft: &Draft<'a>, message: &MessageRow) -> Draft<'a> {
-    let (mut draft, [sender, receiver]) = (draft.clone(), wait.table.ends(message));
+    let mut draft = draft.clone();
+    let [sender, receiver] = wait.table.ends(message);
     let dropped = dropped_part(wait, message);
     let fate = match dropped {
         Some(dropped) if dropped.id == message.id => wait.table.fate(message),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{Cause, Draft, Finding, Wait};
+use super::{Attribution, Cause, Draft, Wait};
 use crate::edn::Value;
 use crate::explanation::access::KEY_DOES_NOT_EXIST;
 use crate::explanation::loss::{Loss, Lost};
@@ -26,26 +26,35 @@ struct Key {
 
 impl Key {
     fn write_of(&self, value: &Value) -> Option<Row> {
-        Some(self.writes.iter().rfind(|(it, _)| it == value)?.1)
+        Some(self.writes.iter().rfind(|(written, _)| written == value)?.1)
     }
 }
 
 /// Shows the write and the read that `claim` is about, and follows the write of a transaction.
-pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>, claim: &str) -> Option<Finding<'a>> {
-    let (records, rows) = (wait.records, &wait.table.rows);
-    let (model, keys) = (records.workload.data_model()?, keys(wait));
+pub(super) fn detect<'a>(
+    wait: &Wait<'_>,
+    draft: &Draft<'a>,
+    claim: &str,
+) -> Option<Attribution<'a>> {
+    let records = wait.records;
+    let rows = &wait.table.rows;
+    let model = records.workload.data_model()?;
+    let keys = keys(wait);
     let Gap {
         name,
         value,
         requests,
-    } = claimed_gap(wait, model, &keys, claim)
-        .or_else(|| disagreement(&keys).filter(|_| model == DataModel::TxnRegisters))?;
-    let (key, node) = (&keys[name], rows[requests[1]].dest);
+    } = claimed_gap(wait, model, &keys, claim).or_else(|| match model {
+        DataModel::TxnRegisters => disagreement(&keys),
+        _ => None,
+    })?;
+    let key = &keys[name];
+    let node = rows[requests[1]].dest;
     let mut draft = draft.clone();
     draft.subject.key = (name != Effect::NO_KEY).then(|| name.clone());
     draft.subject.member = Some(value.clone());
-    if let Some(finding) = crash::detect_between(&draft, requests) {
-        return Some(finding);
+    if let Some(attribution) = crash::detect_between(&draft, requests) {
+        return Some(attribution);
     }
     let follow = || {
         let holder = key.reads.iter().find(|(_, (held, _))| held == value);
@@ -55,18 +64,21 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>, claim: &str) -> Opt
                 Loss::new(records, requests, Some(name), Lost::Element(value))?.follow(&draft)
             })
     };
-    let finding = model
-        .is_transactional()
-        .then(follow)
-        .flatten()
-        .unwrap_or_else(|| {
-            draft.add_client_request(&rows[requests[0]], Tone::Established);
-            draft.add_client_request(&rows[requests[1]], Tone::Wrong);
-            draft.without_cause()
-        });
+    let followed = if model.is_transactional() {
+        follow()
+    } else {
+        None
+    };
+    let attribution = followed.unwrap_or_else(|| {
+        draft.add_client_request(&rows[requests[0]], Tone::Established);
+        draft.add_client_request(&rows[requests[1]], Tone::Wrong);
+        draft.without_cause()
+    });
     let is_remote = rows[requests[0]].dest != node;
-    let silence = finding.draft.blame_absent_messages().filter(|_| is_remote);
-    Some(silence.unwrap_or(finding))
+    if is_remote && let Some(silence) = attribution.draft.blame_absent_messages() {
+        return Some(silence);
+    }
+    Some(attribution)
 }
 
 /// A value of the key `name`, with the request that wrote it and one that missed it.
@@ -124,8 +136,10 @@ fn compare_arrivals<'a>(
     name: &Value,
     key: &Key,
     nodes: [usize; 2],
-) -> Option<Finding<'a>> {
-    let (mut draft, records, table) = (draft.clone(), draft.records, draft.records.table);
+) -> Option<Attribution<'a>> {
+    let records = draft.records;
+    let table = records.table;
+    let mut draft = draft.clone();
     let values = nodes.map(|node| &key.reads[&node].0);
     let entries = Vec::from_iter(values.iter().filter_map(|value| entry(name, value)));
     let fields = records.trace(ValueKind::Entries, &entries)?;
@@ -139,15 +153,17 @@ fn compare_arrivals<'a>(
         for node in nodes {
             let row = match spread.received.get(&node) {
                 Some(receipt) => receipt.row,
-                None => spread.undelivered_to(node).pop().inspect(|_| {
-                    let (receiver, reason) = (
-                        &table.endpoints[node],
-                        spread.describe_failed_attempts(node),
-                    );
-                    dropped = Some(format!(
-                        "{receiver} never got value {value} for key {name}, because {reason}"
-                    ));
-                }),
+                None => {
+                    let last_attempt = spread.undelivered_to(node).pop();
+                    if last_attempt.is_some() {
+                        let receiver = &table.endpoints[node];
+                        let reason = spread.describe_failed_attempts(node);
+                        dropped = Some(format!(
+                            "{receiver} never got value {value} for key {name}, because {reason}"
+                        ));
+                    }
+                    last_attempt
+                }
             };
             if let Some(row) = row {
                 draft.add_quoted_message(&table.rows[row], Tone::Wrong);
@@ -178,7 +194,8 @@ fn compare_arrivals<'a>(
 
 /// Decodes the clients' requests. The history lacks those of the recovery check.
 fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
-    let (records, table) = (wait.records, wait.table);
+    let records = wait.records;
+    let table = wait.table;
     let mut keys: BTreeMap<Value, Key> = BTreeMap::new();
     for (index, row) in table.rows.iter().enumerate() {
         let Some(reply) = records
@@ -187,7 +204,8 @@ fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
         else {
             continue;
         };
-        let (node, bodies) = (table.ends(row)[1], [row, reply].map(|row| table.body(row)));
+        let node = table.ends(row)[1];
+        let bodies = [row, reply].map(|row| table.body(row));
         let [request, result] = bodies.map(|body| body.parse::<Json>().unwrap_or_default());
         let is_refused = records.is_refused(row);
         if is_refused && result["code"] != KEY_DOES_NOT_EXIST {
@@ -195,9 +213,9 @@ fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
         }
         let is_probe = row.operation.is_none();
         // A poll depends on its client's state, so it is not an operation by itself.
-        if let Some(offsets) = request["offsets"]
-            .as_object()
-            .filter(|_| is_probe && request["type"] == "poll")
+        if is_probe
+            && request["type"] == "poll"
+            && let Some(offsets) = request["offsets"].as_object()
         {
             for name in offsets.keys() {
                 let key = keys.entry(name.as_str().into()).or_default();
@@ -216,8 +234,11 @@ fn keys(wait: &Wait<'_>) -> BTreeMap<Value, Key> {
             .workload
             .completion(records.results.settings(), node, bodies)
             .or_else(invocation);
-        for effect in operation.iter().flat_map(|it| records.workload.effects(it)) {
-            let [name, value] = [effect.key, effect.value].map(|it| normalize(it).into_owned());
+        for effect in operation
+            .iter()
+            .flat_map(|operation| records.workload.effects(operation))
+        {
+            let [name, value] = [effect.key, effect.value].map(|part| normalize(part).into_owned());
             let key = keys.entry(name).or_default();
             if effect.is_write() && !is_refused {
                 key.writes.push((value, index));

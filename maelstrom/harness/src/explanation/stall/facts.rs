@@ -23,7 +23,8 @@ impl Results {
     pub(crate) fn find_facts(&mut self, workload: Decoder<'_>, whole: &WholeRun<'_>) {
         let records = Records::new(workload, self, whole.history, whole.messages);
         let wait = Wait::new(&records, &[], 0);
-        let (mut facts, mut has_ignored_peer) = (Vec::new(), false);
+        let mut facts = Vec::new();
+        let mut has_ignored_peer = false;
         if records.has_linked_messages() {
             let unanswered = unanswered(&wait);
             has_ignored_peer = !unanswered.is_empty();
@@ -36,8 +37,11 @@ impl Results {
             }
         }
         // The states of a cluster that makes progress differ all the time.
-        facts.extend(whole.stall.iter().flat_map(|_| whole.states.side_by_side()));
-        (self.facts, self.has_ignored_peer) = (facts, has_ignored_peer);
+        if whole.stall.is_some() {
+            facts.extend(whole.states.side_by_side());
+        }
+        self.facts = facts;
+        self.has_ignored_peer = has_ignored_peer;
     }
 }
 
@@ -55,7 +59,8 @@ fn nodes_serving_for_others(wait: &Wait<'_>) -> BTreeSet<usize> {
 
 /// Describes the unanswered requests between nodes, if their type does get replies and no fault excuses them all.
 fn unanswered(wait: &Wait<'_>) -> Vec<String> {
-    let (records, table) = (wait.records, wait.table);
+    let records = wait.records;
+    let table = wait.table;
     let id = |row: &MessageRow| Some((row.src, row.dest, row.msg_id?));
     // A retry may reuse its `msg_id`, so one reply answers every copy.
     let answered = table.rows.iter().filter(|row| row.answer.is_some());
@@ -93,7 +98,8 @@ fn unanswered(wait: &Wait<'_>) -> Vec<String> {
 /// Describes the requests of one type that a service refused to the last, for all keys or else for one. Refusals are
 /// normal, unless the service accepted no such request at all, the node kept retrying, or its clients were not served.
 fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
-    let (records, table) = (wait.records, wait.table);
+    let records = wait.records;
+    let table = wait.table;
     let ignored = wait
         .client_requests()
         .filter(|row| row.answer.is_none() && records.is_overdue(row));
@@ -104,7 +110,8 @@ fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
         .map(|row| [row.dest, row.kind])
         .collect();
     let is_unusual = |series: &Vec<[&MessageRow; 2]>| {
-        let ([first, _], [last, _]) = (series[0], series[series.len() - 1]);
+        let [first, _] = series[0];
+        let [last, _] = series[series.len() - 1];
         let is_in_stall = stall.is_some_and(|stall| last.sent_us >= stall.since_us as i64);
         // A service answers the read of a missing key with an error.
         let is_stuck = || {
@@ -126,11 +133,15 @@ fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
     for is_per_key in [false, true] {
         let subject = |row: &MessageRow| key(row).map(|key| is_per_key.then_some(key).into());
         for series in repetition::last_series(wait, subject).filter(is_unusual) {
-            let ([first, _], [last, reply]) = (series[0], series[series.len() - 1]);
-            let ([node, service], kind) = (table.ends(last), records.kind(last));
-            let scope = key(last)
-                .filter(|_| is_per_key)
-                .map(|key| format!(" for key {key}"));
+            let [first, _] = series[0];
+            let [last, reply] = series[series.len() - 1];
+            let [node, service] = table.ends(last);
+            let kind = records.kind(last);
+            let scope = if is_per_key {
+                key(last).map(|key| format!(" for key {key}"))
+            } else {
+                None
+            };
             let line = format!(
                 "{service} answered {node}'s last {} {kind} requests{} with {}, from {:.3} s on. The last was {}",
                 series.len(),
@@ -150,7 +161,8 @@ fn refusals(wait: &Wait<'_>, stall: Option<&Stall>) -> Vec<String> {
 
 /// Describes the nodes that received a client's write after their last message to another node or a service.
 fn silent_nodes(wait: &Wait<'_>) -> Vec<String> {
-    let (records, table) = (wait.records, wait.table);
+    let records = wait.records;
+    let table = wait.table;
     let sent = table
         .rows
         .iter()
@@ -165,7 +177,7 @@ fn silent_nodes(wait: &Wait<'_>) -> Vec<String> {
             && records.results.settings().nodes.len() > 1
             && let Some(operation) = row.operation.and_then(|index| records.history.get(index))
             // Adding 0 to a counter needs no message.
-            && records.workload.writes(operation).any(|it| it.value.as_int() != Some(0))
+            && records.workload.writes(operation).any(|write| write.value.as_int() != Some(0))
         {
             nodes_by_time.entry(last_us).or_default().insert(row.dest);
         }

@@ -12,8 +12,8 @@ mod silence;
 mod timeouts;
 mod wait;
 
+use super::attribution::{Attribution, Cause};
 use super::draft::{Diagnosis, Draft};
-use super::finding::{Cause, Finding};
 use super::onset::{DELAY_MAX, Service};
 use super::records::{Records, to_history_time};
 use super::{Event, Evidence, Tone, commit};
@@ -41,7 +41,7 @@ pub(super) fn explain_stall(
     warnings: &[Warning],
 ) -> Diagnosis {
     let wait = Wait::new(records, &stall.nodes, stall.since_us as i64);
-    let (anomaly, mut finding) = match stall.symptom {
+    let (anomaly, mut attribution) = match stall.symptom {
         Symptom::FailedRequests => (
             FAILED_REQUESTS,
             explain_failed_requests(&wait, stall, warnings),
@@ -51,16 +51,17 @@ pub(super) fn explain_stall(
             explain_missing_values(&wait, stall, warnings),
         ),
     };
-    finding.evidence.get_or_insert(Evidence::NoCause);
-    finding.explain(anomaly, &stall.claim)
+    attribution.evidence.get_or_insert(Evidence::NoCause);
+    attribution.explain(anomaly, &stall.claim)
 }
 
 fn explain_failed_requests<'a>(
     wait: &Wait<'a>,
     stall: &Stall,
     warnings: &[Warning],
-) -> Finding<'a> {
-    let (records, mut draft) = (wait.records, Draft::new(wait.records));
+) -> Attribution<'a> {
+    let records = wait.records;
+    let mut draft = Draft::new(records);
     let failure = wait
         .client_requests()
         .filter(|row| wait.stalled.contains(&row.dest) && row.sent_us >= wait.since_us)
@@ -77,35 +78,46 @@ fn explain_failed_requests<'a>(
     best([silence, repetition::detect(wait, &draft)]).unwrap_or_else(|| draft.without_cause())
 }
 
-fn explain_missing_values<'a>(wait: &Wait<'a>, stall: &Stall, warnings: &[Warning]) -> Finding<'a> {
-    let (records, mut draft) = (wait.records, Draft::new(wait.records));
-    let finding = commit::follow_unreplicated(&draft, stall, warnings)
+fn explain_missing_values<'a>(
+    wait: &Wait<'a>,
+    stall: &Stall,
+    warnings: &[Warning],
+) -> Attribution<'a> {
+    let records = wait.records;
+    let mut draft = Draft::new(records);
+    let attribution = commit::follow_unreplicated(&draft, stall, warnings)
         .or_else(|| divergence::detect(wait, &draft, &stall.claim))
         .unwrap_or_else(|| {
             // With keys, the last read may be about another one than the claim.
-            let has_keys = records.workload.data_model().is_none_or(|it| it.has_keys());
+            let has_keys = records
+                .workload
+                .data_model()
+                .is_none_or(|model| model.has_keys());
             let last_read = wait.client_requests().rfind(|row| {
                 wait.stalled.contains(&row.dest) && row.answer.is_some() && !records.is_refused(row)
             });
-            if let Some(read) = last_read.filter(|_| !has_keys) {
+            if !has_keys && let Some(read) = last_read {
                 draft.add_client_request(read, Tone::Wrong);
             }
             draft.without_cause()
         });
-    if finding.cause.is_some() {
-        return finding;
+    if attribution.cause.is_some() {
+        return attribution;
     }
     best([
-        repetition::detect(wait, &finding.draft),
-        abandoned::detect_silent_link(wait, &finding.draft),
+        repetition::detect(wait, &attribution.draft),
+        abandoned::detect_silent_link(wait, &attribution.draft),
     ])
-    .unwrap_or(finding)
+    .unwrap_or(attribution)
 }
 
 /// Explains the first request that failed, if the messages show a cause.
 pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Option<Diagnosis> {
     let unanswered = Unanswered::find(records, warnings);
-    let ignored = (unanswered.requests.values().copied())
+    let ignored = unanswered
+        .requests
+        .values()
+        .copied()
         .filter(|row| row.operation.is_some())
         .min_by_key(|row| records.is_near_fault(row));
     // The first failure may have passed without consequences. The story then starts there, but is about another request.
@@ -115,23 +127,23 @@ pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Optio
         let wait = Wait::new(records, &[node.to_owned()], request.received_us?);
         let mut draft = Draft::new(records);
         draft.add_client_request(request, Tone::Wrong);
-        let finding = best([
+        let attribution = best([
             unanswered.detect_silence(&wait, &draft),
             repetition::detect(&wait, &draft),
         ])
-        .filter(|finding| finding.cause.is_some())?;
+        .filter(|attribution| attribution.cause.is_some())?;
         // What happened long after a request had failed, or on other nodes alone, does not explain that request.
         // Only a node that never answers may show why at any later time.
-        let is_ignored = ignored.is_some_and(|it| it.id == request.id);
+        let is_ignored = ignored.is_some_and(|row| row.id == request.id);
         let deadline = to_history_time(request.sent_us) + DELAY_MAX;
         let is_unrelated = |event: &Event| {
             let message = records
                 .message_row(event.record)
                 .map(|row| &records.table.rows[row]);
             event.at > deadline && !is_ignored
-                || message.is_none_or(|it| !records.table.ends(it).contains(&node))
+                || message.is_none_or(|row| !records.table.ends(row).contains(&node))
         };
-        let cause_events = &finding.draft.events[1..];
+        let cause_events = &attribution.draft.events[1..];
         if !cause_events.is_empty() && cause_events.iter().all(is_unrelated) {
             return None;
         }
@@ -143,7 +155,7 @@ pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Optio
             }
             None => format!("{node} gave a client's {kind} no usable reply in time"),
         };
-        Some(finding.explain(FAILED_REQUESTS, &claim))
+        Some(attribution.explain(FAILED_REQUESTS, &claim))
     })
 }
 
@@ -151,25 +163,29 @@ pub(super) fn explain_hang(records: &Records<'_>, warnings: &[Warning]) -> Optio
 pub(super) fn detect_stopped_replication<'a>(
     draft: &Draft<'a>,
     node: String,
-) -> Option<Finding<'a>> {
+) -> Option<Attribution<'a>> {
     let records = draft.records;
     let write = records
         .history
         .clients()
-        .rfind(|op| op.kind == Kind::Invoke && records.workload.writes(op).next().is_some())
-        .filter(|_| records.has_linked_messages() && draft.has_room_for(2))?;
+        .rfind(|op| op.kind == Kind::Invoke && records.workload.writes(op).next().is_some())?;
+    if !records.has_linked_messages() || !draft.has_room_for(2) {
+        return None;
+    }
     let wait = Wait::new(records, &[node], write.time.as_micros() as i64);
     best([
         repetition::detect(&wait, draft),
         abandoned::detect_silent_link(&wait, draft),
     ])
-    .filter(|finding| finding.cause.is_some())
+    .filter(|attribution| attribution.cause.is_some())
 }
 
-/// Returns the first finding with a cause, or else the first finding.
-fn best<'a>(findings: impl IntoIterator<Item = Option<Finding<'a>>>) -> Option<Finding<'a>> {
-    findings
+/// Returns the first attribution with a cause, or else the first attribution.
+fn best<'a>(
+    attributions: impl IntoIterator<Item = Option<Attribution<'a>>>,
+) -> Option<Attribution<'a>> {
+    attributions
         .into_iter()
         .flatten()
-        .min_by_key(|finding| finding.cause.is_none())
+        .min_by_key(|attribution| attribution.cause.is_none())
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
-use super::{Cause, Draft, Finding, Wait};
+use super::{Attribution, Cause, Draft, Wait};
 use crate::explanation::Tone;
 use crate::explanation::access::{Access, key_text};
 use crate::explanation::records::to_history_time;
@@ -17,8 +17,9 @@ use crate::trace::{EndpointRole, MessageRow, role};
 const RETRIES_MIN: usize = 4;
 
 /// Detects the earliest such request to or from a stalled node.
-pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'a>> {
-    let (records, table) = (wait.records, wait.table);
+pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Attribution<'a>> {
+    let records = wait.records;
+    let table = wait.table;
     let mut first_replies: BTreeMap<usize, &MessageRow> = BTreeMap::new();
     for row in wait
         .server_requests()
@@ -53,8 +54,9 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
     let copies = last_series(wait, data)
         .filter(|copies| {
             copies.len() > RETRIES_MIN
-                && (copies.iter())
-                    .any(|[it, _]| (wait.since_us..wait.middle_us).contains(&it.sent_us))
+                && copies
+                    .iter()
+                    .any(|[request, _]| (wait.since_us..wait.middle_us).contains(&request.sent_us))
                 && copies[copies.len() - 1][0].sent_us >= wait.middle_us
         })
         .filter(|copies| {
@@ -62,9 +64,12 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
         })
         .min_by_key(|copies| (!is_refusal(copies[0]), copies[0][0].id))?;
 
-    let (mut draft, [request, reply]) = (draft.clone(), copies[0]);
-    let ([sender, receiver], kind) = (table.ends(request), records.kind(request));
-    let (count, outcome) = (Limit::Count(copies.len() as u64), outcome(wait, reply));
+    let mut draft = draft.clone();
+    let [request, reply] = copies[0];
+    let [sender, receiver] = table.ends(request);
+    let kind = records.kind(request);
+    let count = Limit::Count(copies.len() as u64);
+    let outcome = outcome(wait, reply);
     let text = format!(
         "{receiver} received {} from {sender}, and answered {count} such requests from then on.",
         records.quote(request)
@@ -75,7 +80,9 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
     if !is_refusal(copies[0]) {
         return Some(draft.without_cause());
     }
-    if let Some(write) = last_write_before(wait, request).filter(|_| draft.has_room_for(1)) {
+    if let Some(write) = last_write_before(wait, request)
+        && draft.has_room_for(1)
+    {
         add_access(&mut draft, write, Tone::Established);
     }
     let since = to_history_time(request.received_us?).as_secs_f64();
@@ -87,11 +94,17 @@ pub(super) fn detect<'a>(wait: &Wait<'_>, draft: &Draft<'a>) -> Option<Finding<'
 
 /// Returns the write that left the key of a service in the state in which `request` found it.
 fn last_write_before<'a>(wait: &Wait<'a>, request: &MessageRow) -> Option<&'a Access> {
-    let (rows, key) = (&wait.table.rows, wait.table.data(request).remove("key")?);
+    let rows = &wait.table.rows;
+    let key = wait.table.data(request).remove("key")?;
     let key = key_text(&key);
-    (wait.records.accesses().iter().flatten())
-        .filter(|it| !it.is_read && it.key == key && rows[it.request].dest == request.dest)
-        .rfind(|it| Some(it.reply) < request.answer)
+    wait.records
+        .accesses()
+        .iter()
+        .flatten()
+        .filter(|access| {
+            !access.is_read && access.key == key && rows[access.request].dest == request.dest
+        })
+        .rfind(|access| Some(access.reply) < request.answer)
 }
 
 /// Groups the answered requests of the whole run by link, type and `subject`, and omits those without a subject. Returns the

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Cause, Draft, Finding, Wait, abandoned};
+use super::{Attribution, Cause, Draft, Wait, abandoned};
 use crate::explanation::records::{Records, to_history_time};
 use crate::explanation::{Record, Shape, Tone};
 use crate::trace::{EndpointRole, MessageRow, role};
@@ -29,7 +29,9 @@ impl<'a> Unanswered<'a> {
                 if row.answer.is_none() && row.received_us.is_some() {
                     requests.insert(row.id, row);
                 }
-            } else if let Some(id) = latest.get(&row.dest).filter(|_| !replies.contains(&index)) {
+            } else if let Some(id) = latest.get(&row.dest)
+                && !replies.contains(&index)
+            {
                 // The node did not ignore the request, although the client could not match the reply.
                 requests.remove(id);
             }
@@ -37,17 +39,22 @@ impl<'a> Unanswered<'a> {
         // The history lacks the replies to clients that had closed, so it cannot show that their writer was silent.
         let has_relays = table.rows.iter().any(MessageRow::is_relayed);
         requests.retain(|_, row| {
-            !warnings.iter().any(|it| {
-                it.kind == WarningKind::ReplyToGoneClient
-                    && (has_relays || it.node.as_deref() == Some(table.ends(row)[1]))
+            !warnings.iter().any(|warning| {
+                warning.kind == WarningKind::ReplyToGoneClient
+                    && (has_relays || warning.node.as_deref() == Some(table.ends(row)[1]))
             })
         });
         Unanswered { requests }
     }
 
     /// Detects the earliest request from which on a node answered no request of that type.
-    pub fn detect_silence<'d>(&self, wait: &Wait<'_>, draft: &Draft<'d>) -> Option<Finding<'d>> {
-        let (records, table) = (wait.records, wait.table);
+    pub fn detect_silence<'d>(
+        &self,
+        wait: &Wait<'_>,
+        draft: &Draft<'d>,
+    ) -> Option<Attribution<'d>> {
+        let records = wait.records;
+        let table = wait.table;
         let mut ignored: BTreeMap<[usize; 2], Vec<&MessageRow>> = BTreeMap::new();
         for row in wait
             .client_requests()
@@ -67,10 +74,13 @@ impl<'a> Unanswered<'a> {
         let rank = |node| (!has_stopped(node), !wait.stalled.contains(&node));
         let requests = ignored
             .into_values()
-            .filter(|it| it.len() >= IGNORED_REQUESTS_MIN && it[0].sent_us < wait.middle_us)
-            .min_by_key(|it| (rank(it[0].dest), it[0].id))?;
+            .filter(|requests| {
+                requests.len() >= IGNORED_REQUESTS_MIN && requests[0].sent_us < wait.middle_us
+            })
+            .min_by_key(|requests| (rank(requests[0].dest), requests[0].id))?;
 
-        let (mut draft, first) = (draft.clone(), requests[0]);
+        let mut draft = draft.clone();
+        let first = requests[0];
         let node = table.ends(first)[1];
         let event = draft.add_client_request(first, Tone::Wrong);
         let sentence = format!(
@@ -80,8 +90,8 @@ impl<'a> Unanswered<'a> {
         draft.add_sentence(event, &sentence);
         let label = format!("answered no {}", records.kind(first));
         draft.add_mark_at_event(event, Shape::Note, Tone::Missing, &label, node);
-        if let Some(finding) = abandoned::detect_blocked_sender(wait, &draft, first.dest) {
-            return Some(finding);
+        if let Some(attribution) = abandoned::detect_blocked_sender(wait, &draft, first.dest) {
+            return Some(attribution);
         }
         if !has_stopped(first.dest) {
             return Some(draft.without_cause());
@@ -89,7 +99,8 @@ impl<'a> Unanswered<'a> {
         let last = last_sent(first.dest)?;
         let at = to_history_time(last.sent_us);
         if draft.has_room_for(1) && draft.cited_rows().all(|row| table.rows[row].id != last.id) {
-            let (receiver, quote) = (table.ends(last)[1], draft.quote(last));
+            let receiver = table.ends(last)[1];
+            let quote = draft.quote(last);
             let text = format!("{node} sent its last message, to {receiver}: {quote}.");
             let event = draft.add_event(at, node, text, Record::Message(last.id));
             draft.add_mark_at_event(event, Shape::Note, Tone::Plain, "last message", node);

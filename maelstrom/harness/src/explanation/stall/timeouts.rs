@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::FAILED_REQUESTS;
 use crate::check::{Results, Timeouts, Verdict};
 use crate::ending::proofs;
+use crate::explanation::attribution::Attribution;
 use crate::explanation::draft::{Diagnosis, Draft};
-use crate::explanation::finding::Finding;
 use crate::explanation::records::{Records, to_history_time};
 use crate::explanation::{Explanation, Tone};
 use crate::trace::MessageRow;
@@ -73,11 +73,11 @@ pub(in crate::explanation) fn explain_timeouts(
             None
         }
     };
-    let finding = Finding {
+    let attribution = Attribution {
         clause,
         ..draft.without_cause()
     };
-    Some(finding.explain(TIMEOUTS, &timeouts.to_string()))
+    Some(attribution.explain(TIMEOUTS, &timeouts.to_string()))
 }
 
 /// Adds the oldest request of the client's node that was open during the second half of the

@@ -18,7 +18,8 @@ pub(super) fn explain_with_messages(
     history: &str,
     messages: &str,
 ) -> Explanation {
-    let (mut log, mut open_requests) = (Vec::new(), Vec::new());
+    let mut log = Vec::new();
+    let mut open_requests = Vec::new();
     for (id, line) in messages.trim().lines().enumerate() {
         let dropped_line = line.trim().strip_prefix("x ");
         let words: Vec<&str> = dropped_line.unwrap_or(line).split_whitespace().collect();
@@ -37,9 +38,11 @@ pub(super) fn explain_with_messages(
         }
         let operation = from.starts_with('c').then_some(ms / 10);
         log.push(json!([ms * 1000, id, from, to, operation, body]).to_string());
-        let outcome_record = dropped_line.map_or(json!([ms * 1000, id]), |_| {
+        let outcome_record = if dropped_line.is_some() {
             json!([ms * 1000, id, "partitioned"])
-        });
+        } else {
+            json!([ms * 1000, id])
+        };
         log.push(outcome_record.to_string());
     }
     let log: Vec<&str> = log.iter().map(String::as_str).collect();

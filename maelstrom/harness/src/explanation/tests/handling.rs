@@ -78,8 +78,11 @@ fn poll_gap_shows_the_send_that_it_skipped() {
 /// Ten sends get offset 0, and a poll returns none of them.
 #[test]
 fn collision_without_a_cause_shows_the_sends_that_collided() {
-    let send =
-        |it| format!("0 invoke send [[:send \"k\" {it}]]\n0 ok send [[:send \"k\" [0 {it}]]]\n");
+    let send = |message| {
+        format!(
+            "0 invoke send [[:send \"k\" {message}]]\n0 ok send [[:send \"k\" [0 {message}]]]\n"
+        )
+    };
     let history =
         String::from_iter((1..=10).map(send)) + "0 invoke poll [[:poll]]\n0 ok poll [[:poll {}]]";
     let messages = r#"
@@ -95,7 +98,7 @@ fn collision_without_a_cause_shows_the_sends_that_collided() {
     let sends = explanation
         .events
         .iter()
-        .filter(|it| it.text.contains("offset 0"));
+        .filter(|event| event.text.contains("offset 0"));
     assert!(sends.count() >= 2, "{explanation:#?}");
 }
 

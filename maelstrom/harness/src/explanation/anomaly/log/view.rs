@@ -24,24 +24,29 @@ impl<'a> LogView<'a> {
     pub fn all_for_key(records: &Records<'a>, key: &Value) -> Vec<LogView<'a>> {
         let mut views = Vec::new();
         for operation in records.history.clients().filter(|op| op.kind == Kind::Ok) {
-            let (mut sent_messages, mut polled_messages) = (Vec::new(), Vec::new());
+            let mut sent_messages = Vec::new();
+            let mut polled_messages = Vec::new();
             for effect in records.workload.effects(operation) {
                 let messages = if effect.is_write() {
                     &mut sent_messages
                 } else {
                     &mut polled_messages
                 };
-                if let Some(offset) = effect.offset.filter(|_| effect.key == key) {
+                if effect.key == key
+                    && let Some(offset) = effect.offset
+                {
                     messages.push((offset, effect.value));
                 }
             }
-            let groups = [(true, sent_messages), (false, polled_messages)].into_iter();
-            let groups = groups.filter(|(_, messages)| !messages.is_empty());
-            views.extend(groups.map(|(is_send, messages)| LogView {
-                operation,
-                is_send,
-                messages,
-            }));
+            for (is_send, messages) in [(true, sent_messages), (false, polled_messages)] {
+                if !messages.is_empty() {
+                    views.push(LogView {
+                        operation,
+                        is_send,
+                        messages,
+                    });
+                }
+            }
         }
         views
     }

@@ -75,8 +75,8 @@ impl Cause {
     pub const OF_STOPPED_NODE: [Cause; 2] = [Cause::UnansweredRequest, Cause::SilentNode];
 }
 
-/// A selection of events, and the cause that they show, if any.
-pub(super) struct Finding<'a> {
+/// A selection of events, and the cause to which they attribute an anomaly, if any.
+pub(super) struct Attribution<'a> {
     pub draft: Draft<'a>,
     pub cause: Option<Cause>,
     /// The second half of the headline.
@@ -92,8 +92,8 @@ pub(super) struct Finding<'a> {
 
 impl<'a> Draft<'a> {
     /// Concludes that the events show `cause`, which `clause` states.
-    pub fn blame(self, cause: Cause, clause: impl Into<String>) -> Finding<'a> {
-        Finding {
+    pub fn blame(self, cause: Cause, clause: impl Into<String>) -> Attribution<'a> {
+        Attribution {
             cause: Some(cause),
             clause: Some(clause.into()),
             evidence: Some(Evidence::Records),
@@ -102,7 +102,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Concludes that a value could not get from one node to another, if no server sent another any message.
-    pub fn blame_absent_messages(&self) -> Option<Finding<'a>> {
+    pub fn blame_absent_messages(&self) -> Option<Attribution<'a>> {
         let table = self.records.table;
         let is_silent =
             !table.rows.is_empty() && !table.rows.iter().any(|row| table.is_between_servers(row));
@@ -112,8 +112,8 @@ impl<'a> Draft<'a> {
         })
     }
 
-    pub fn without_cause(self) -> Finding<'a> {
-        Finding {
+    pub fn without_cause(self) -> Attribution<'a> {
+        Attribution {
             draft: self,
             cause: None,
             clause: None,
@@ -125,7 +125,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-impl Finding<'_> {
+impl Attribution<'_> {
     pub fn with_claim(mut self, claim: String) -> Self {
         self.claim = Some(claim);
         self
@@ -143,7 +143,8 @@ impl Finding<'_> {
         let until = match &*fault.name {
             // These are injected at one instant. A longer range would also remove faults that began meanwhile.
             "kill" | "pause" => fault.from,
-            _ => fault.repair.map_or(Duration::MAX, |_| fault.to),
+            _ if fault.repair.is_some() => fault.to,
+            _ => Duration::MAX,
         };
         self.intervention = Some(Intervention::SuspendFaults(fault.from, until));
         self
