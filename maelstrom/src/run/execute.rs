@@ -2,6 +2,7 @@
 //! progress and decides what a cancellation leaves of it.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::{Error, Result};
 use eddy_harness::ending::has_anomaly;
@@ -16,8 +17,10 @@ use crate::check::{Results, check};
 use crate::history::History;
 use crate::results::{Bench, RunResult, SuiteResult, is_fatal_to_all_runs};
 use crate::seed::Seed;
+use crate::session::Program;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec};
+use crate::workload::{AnyWorkload, Settings};
 
 /// In a real-time run, nodes report their state only if the workload has at most this many operations per second. At
 /// higher rates, reporting would distort the latencies.
@@ -76,70 +79,14 @@ impl RunPlan<'_> {
         host: &mut dyn Host,
         observer: &mut dyn Observer,
     ) -> Outcome {
-        let TestSpec {
-            monitor, session, ..
-        } = self.test;
-        let (step, is_real_time) = (monitor.status().step, host.is_real_time());
-        // In real time, a check would hold up the nodes' messages.
-        let checks_early = step.is_none() && !is_real_time && monitor.status().wants_check;
-        let (workload, settings) = (plan.workload.clone(), plan.settings.clone());
-        let program = self.test.program().ok();
-        let mut has_sound_history = false;
-        let mut on_progress = |progress: Progress<'_>| match progress {
-            Progress::Reached {
-                position,
-                repeating_message,
-            } => {
-                if let Some(program) = program.as_ref().filter(|_| position.total.is_some()) {
-                    program.finish_start();
-                }
-                monitor
-                    .status()
-                    .reach(position, is_real_time, repeating_message);
-            }
-            // The history is complete, and the recovery check takes long.
-            Progress::Waiting(history, warnings)
-                if !has_sound_history && !self.test.has_lost_build() =>
-            {
-                has_sound_history = true;
-                let has_copy = program.iter().any(|it| it.build.changed_file().is_some());
-                let results = (checks_early && !has_copy)
-                    .then(|| check(history, &*workload, &settings, None));
-                // No outcome of the recovery check can excuse an anomaly.
-                if let Some(results) = results.filter(|it| has_anomaly(&it.failures())) {
-                    self.test.publish_check(&results, history, warnings);
-                }
-            }
-            Progress::Waiting(..) => {}
-        };
-        let mut outcome = phases::run_with_progress(plan, host, observer, &mut on_progress);
+        let mut execution = Execution::new(self, &plan, host);
+        let mut outcome = phases::run_with_progress(plan, host, observer, &mut |progress| {
+            execution.on_progress(progress);
+        });
         outcome.failure = outcome
             .failure
             .map(|failure| self.test.explain_file_limit(failure));
-        has_sound_history |= !self.test.has_lost_build();
-        if let Some(program) = program {
-            program.finish_start();
-            if step.is_none() && host.has_started_copy() && self.counts_against_node(&outcome) {
-                has_sound_history = false;
-                if session.cancellation.check().is_ok() {
-                    print_above(
-                        "A run of the earlier build's copy failed. It does not count, because the copy lacks the files beside the program.",
-                    );
-                    program.build.give_up();
-                }
-            }
-        }
-        match session.cancellation.reason() {
-            Some(reason) if !reason.wants_report() || !has_sound_history => {
-                outcome.failure = Some(Error::new(Interrupted).context(Discarded));
-            }
-            Some(CancelReason::Signal) if step.is_none() => {
-                let line = monitor.status().interruption();
-                line.into_iter().for_each(print_above);
-            }
-            _ => {}
-        }
-        monitor.begin(step.unwrap_or("checking"));
+        execution.finish(host, &mut outcome);
         outcome
     }
 
@@ -213,6 +160,144 @@ impl RunPlan<'_> {
         )
         .map_err(|error| self.test.explain_file_limit(error))?;
         Ok(host.watch_states(self.settings.rate <= MAX_RATE_FOR_STATE_REPORTING))
+    }
+}
+
+/// Whether a run's history can be attributed to the build under test. If the run is canceled, only
+/// a sound history is reported.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Soundness {
+    /// The history is incomplete, or some of its nodes may have run another build.
+    Unconfirmed,
+    /// Every node in the history ran the build under test.
+    Sound,
+    /// A copy of the program failed, perhaps only because it lacks the files beside the original.
+    FailedCopy,
+}
+
+/// The inputs for checking a history before the recovery check has ended.
+struct EarlyCheck {
+    workload: AnyWorkload,
+    settings: Settings,
+}
+
+/// A run or a replay that is in progress.
+struct Execution<'a> {
+    run_plan: &'a RunPlan<'a>,
+    program: Option<Arc<Program>>,
+    /// The step that this replay belongs to, or `None` for the original run.
+    replay_step: Option<&'static str>,
+    is_real_time: bool,
+    early_check: Option<EarlyCheck>,
+    soundness: Soundness,
+}
+
+impl<'a> Execution<'a> {
+    fn new(run_plan: &'a RunPlan<'a>, plan: &Plan, host: &dyn Host) -> Execution<'a> {
+        let monitor = &run_plan.test.monitor;
+        let replay_step = monitor.status().step;
+        let is_real_time = host.is_real_time();
+        // In real time, a check would hold up the nodes' messages.
+        let checks_early = replay_step.is_none() && !is_real_time && monitor.status().wants_check;
+        let early_check = checks_early.then(|| EarlyCheck {
+            workload: plan.workload.clone(),
+            settings: plan.settings.clone(),
+        });
+        Execution {
+            run_plan,
+            program: run_plan.test.program().ok(),
+            replay_step,
+            is_real_time,
+            early_check,
+            soundness: Soundness::Unconfirmed,
+        }
+    }
+
+    fn on_progress(&mut self, progress: Progress<'_>) {
+        let test = self.run_plan.test;
+        match progress {
+            Progress::Reached {
+                position,
+                repeating_message,
+            } => {
+                if position.total.is_some()
+                    && let Some(program) = &self.program
+                {
+                    program.finish_start();
+                }
+                test.monitor
+                    .status()
+                    .reach(position, self.is_real_time, repeating_message);
+            }
+            // The history is complete, and the recovery check takes long.
+            Progress::Waiting(history, warnings) => {
+                if self.soundness == Soundness::Unconfirmed && !test.has_lost_build() {
+                    self.soundness = Soundness::Sound;
+                    self.publish_anomalies(history, warnings);
+                }
+            }
+        }
+    }
+
+    /// Checks a complete history, and publishes the results if they show an anomaly. No outcome of
+    /// the recovery check can excuse an anomaly.
+    fn publish_anomalies(&self, history: &History, warnings: &[Warning]) {
+        let may_run_copy = self
+            .program
+            .as_ref()
+            .is_some_and(|program| program.build.changed_file().is_some());
+        if !may_run_copy && let Some(EarlyCheck { workload, settings }) = &self.early_check {
+            let results = check(history, &**workload, settings, None);
+            if has_anomaly(&results.failures()) {
+                let test = self.run_plan.test;
+                test.publish_check(&results, history, warnings);
+            }
+        }
+    }
+
+    /// Decides whether the run may be reported, and moves the monitor on to the next step.
+    fn finish(mut self, host: &dyn Host, outcome: &mut Outcome) {
+        let test = self.run_plan.test;
+        if !test.has_lost_build() {
+            self.soundness = Soundness::Sound;
+        }
+        if let Some(program) = self.program.take() {
+            program.finish_start();
+            if self.replay_step.is_none()
+                && host.has_started_copy()
+                && self.run_plan.counts_against_node(outcome)
+            {
+                self.reject_copy(&program);
+            }
+        }
+        if let Some(reason) = test.session.cancellation.reason() {
+            self.handle_cancellation(reason, outcome);
+        }
+        test.monitor.begin(self.replay_step.unwrap_or("checking"));
+    }
+
+    /// Gives up on a build whose copy has failed, unless the command is already canceled.
+    fn reject_copy(&mut self, program: &Program) {
+        self.soundness = Soundness::FailedCopy;
+        if self.run_plan.test.session.cancellation.check().is_ok() {
+            print_above(
+                "A run of the earlier build's copy failed. It does not count, because the copy lacks the files beside the program.",
+            );
+            program.build.give_up();
+        }
+    }
+
+    /// Discards a canceled run, or else prints how far it had come when the user interrupted it.
+    fn handle_cancellation(&self, reason: CancelReason, outcome: &mut Outcome) {
+        if !reason.wants_report() || self.soundness != Soundness::Sound {
+            outcome.failure = Some(Error::new(Interrupted).context(Discarded));
+        } else if reason == CancelReason::Signal && self.replay_step.is_none() {
+            // Release the status lock before printing.
+            let interruption = self.run_plan.test.monitor.status().interruption();
+            if let Some(line) = interruption {
+                print_above(line);
+            }
+        }
     }
 }
 
