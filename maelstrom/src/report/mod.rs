@@ -56,8 +56,9 @@ pub(crate) use messages::render_player_page;
 
 use self::latency::Timings;
 use self::links::Links;
-use crate::check::Results;
+use crate::check::{Finding, Results};
 use crate::edn::Value;
+use crate::history::History;
 use crate::stored::read_trace;
 use eddy_harness::evaluation::RunTrace;
 
@@ -120,100 +121,144 @@ pub fn write_pages(
         .as_deref()
         .map_or_else(Vec::new, contradictions::from_results);
     let explanation = results.as_deref().and_then(Results::diagnosis);
-    let anomalies = results.as_deref().map(anomalous_operations);
     let inputs = PageInputs {
         summary,
         faults: fault_intervals(summary.history),
         phases: &trace.recovery.phases,
         links,
-        anomalies: anomalies.unwrap_or_default(),
+        anomalies: results
+            .as_deref()
+            .map_or_else(Vec::new, anomalous_operations),
     };
-    let write_file = |name: &str, text: &str| {
-        let path = directory.join(name);
-        fs::write(&path, text).with_context(|| format!("{}", path.display()))
-    };
-    let (history, faults, links) = (summary.history, &inputs.faults, &inputs.links);
-    let (workload, anomalies) = (summary.workload, &inputs.anomalies);
+
     // For a large run, the timeline, the plots and the player (`messages.html`) each take seconds to render, so split
     // the work between two threads.
     let (timeline_result, player_result, plots) = thread::scope(|scope| {
-        let operations_thread = scope.spawn(|| {
+        let PageInputs {
+            faults,
+            links,
+            anomalies,
+            ..
+        } = &inputs;
+        let RunSummary {
+            workload, history, ..
+        } = *summary;
+        let operations_thread = scope.spawn(move || {
             let timeline = timeline::render_page(workload, history, faults, anomalies, links);
-            let write_result = write_file("timeline.html", &timeline);
+            let write_result = write_file(directory, "timeline.html", &timeline);
             // Free the timeline, so that the plots can reuse its memory.
             drop(timeline);
-            let timings = Timings::from_history(history);
-            let plots = [
-                latency::draw_each_latency,
-                latency::draw_quantiles,
-                rate::draw_rate,
-            ];
-            (write_result, plots.map(|plot| plot(&timings, faults)))
+            (write_result, draw_plots(history, faults))
         });
-        let player = messages.map(|table| {
-            // The player shows all phases.
-            let all_messages = trace.all_messages();
-            let all_entries =
-                (all_messages.as_ref()).map(|_| trace.recovery.continue_history(history));
-            let (history, table) = all_entries
-                .as_ref()
-                .zip(all_messages.as_ref())
-                .unwrap_or((history, table));
-            let log = trace.recovery.mark_phases(trace.log.clone());
-            let recording =
-                Recording::new(workload, history, table, explanation, &all_contradictions)
-                    .with_states(&trace.states)
-                    .with_log(&log, nodes_with_logs(directory));
-            write_file(
-                "messages.html",
-                &messages::render_page(workload.name(), &recording),
-            )
-        });
+        let player_result =
+            write_player(directory, summary, trace, explanation, &all_contradictions);
         let (timeline_result, plots) = operations_thread.join().expect("drawing does not panic");
-        (timeline_result, player.unwrap_or(Ok(())), plots)
+        (timeline_result, player_result, plots)
     });
-    let mut warn_on_error = |write_result| warn_on_write_error(&mut warnings, write_result);
-    let timeline_error = warn_on_error(timeline_result);
-    warn_on_error(player_result);
+
+    let timeline_error = warn_on_write_error(&mut warnings, timeline_result);
+    warn_on_write_error(&mut warnings, player_result);
+    let mut write_or_warn = |name: &str, text: &str| {
+        warn_on_write_error(&mut warnings, write_file(directory, name, text))
+    };
     if let Some(table) = messages {
-        warn_on_error(write_file("messages.svg", &lamport::draw_diagram(table)));
+        write_or_warn("messages.svg", &lamport::draw_diagram(table));
     }
-    let raw_latency_error = warn_on_error(write_file("latency-raw.svg", &plots[0]));
-    let quantiles_error = warn_on_error(write_file("latency-quantiles.svg", &plots[1]));
-    let rate_error = warn_on_error(write_file("rate.svg", &plots[2]));
-    warn_on_error(write_file(
-        "anomalies.html",
-        &anomalies::render_page(links.has_messages()),
-    ));
+    let [raw_latency_plot, quantiles_plot, rate_plot] = &plots;
+    let raw_latency_error = write_or_warn("latency-raw.svg", raw_latency_plot);
+    let quantiles_error = write_or_warn("latency-quantiles.svg", quantiles_plot);
+    let rate_error = write_or_warn("rate.svg", rate_plot);
+    let glossary = anomalies::render_page(inputs.links.has_messages());
+    write_or_warn("anomalies.html", &glossary);
+
+    let mut pending_files = pending_files.to_vec();
     if let Some(results) = results.as_deref_mut() {
-        record_report_status(
-            results,
-            raw_latency_error.or(quantiles_error),
-            rate_error,
-            timeline_error,
-        );
+        let latency_error = raw_latency_error.or(quantiles_error);
+        record_report_status(results, latency_error, rate_error, timeline_error);
         if !is_maelstrom_run {
-            warn_on_write_error(&mut warnings, details::write(directory, history, results));
+            let details_result = details::write(directory, summary.history, results);
+            warn_on_write_error(&mut warnings, details_result);
+            // These files are written last, because they record whether the reports were written.
+            pending_files.extend(["results.edn", "results.json"]);
         }
     }
-    let index_result = file_names(directory).and_then(|mut files| {
-        files.extend(pending_files.iter().map(|&name| name.to_owned()));
-        if results.is_some() && !is_maelstrom_run {
-            // Link to `results.edn` and `results.json`, although they do not exist yet. They are written last, because
-            // they record whether the reports were written.
-            files.extend(["results.edn", "results.json"].map(str::to_owned));
-        }
-        let page = index::render_page(
-            &RunDirectory::open(directory),
-            &inputs,
-            &plots,
-            results.as_deref(),
-            &files,
-        );
-        write_file("index.html", &page)
-    });
+    let index_result = write_index(
+        directory,
+        &inputs,
+        &plots,
+        results.as_deref(),
+        &pending_files,
+    );
     warn_on_write_error(&mut warnings, index_result);
     warnings
+}
+
+/// Draws the plots of raw latencies, latency quantiles and the rate, in that order.
+fn draw_plots(history: &History, faults: &[FaultInterval]) -> [String; 3] {
+    let timings = Timings::from_history(history);
+    [
+        latency::draw_each_latency(&timings, faults),
+        latency::draw_quantiles(&timings, faults),
+        rate::draw_rate(&timings, faults),
+    ]
+}
+
+/// Writes the player, `messages.html`, if the run's messages were recorded.
+fn write_player(
+    directory: &Path,
+    summary: &RunSummary<'_>,
+    trace: &RunTrace,
+    explanation: Option<&Explanation>,
+    contradictions: &[Finding],
+) -> Result<()> {
+    let Some(messages) = &trace.messages else {
+        return Ok(());
+    };
+    // The player also shows the phases after the history, if there are any.
+    let all_phases = trace
+        .all_messages()
+        .map(|table| (trace.recovery.continue_history(summary.history), table));
+    let (history, table) = match &all_phases {
+        Some((history, table)) => (history, table),
+        None => (summary.history, messages),
+    };
+    let log = trace.recovery.mark_phases(trace.log.clone());
+    let recording = Recording::new(
+        summary.workload,
+        history,
+        table,
+        explanation,
+        contradictions,
+    )
+    .with_states(&trace.states)
+    .with_log(&log, nodes_with_logs(directory));
+    let page = messages::render_page(summary.workload.name(), &recording);
+    write_file(directory, "messages.html", &page)
+}
+
+/// Writes `index.html`, which links to the files in `directory` and to `pending_files`.
+fn write_index(
+    directory: &Path,
+    inputs: &PageInputs<'_>,
+    plots: &[String; 3],
+    results: Option<&Results>,
+    pending_files: &[&str],
+) -> Result<()> {
+    let mut files = file_names(directory)?;
+    files.extend(pending_files.iter().map(|&name| name.to_owned()));
+    let page = index::render_page(
+        &RunDirectory::open(directory),
+        inputs,
+        plots,
+        results,
+        &files,
+    );
+    write_file(directory, "index.html", &page)
+}
+
+fn write_file(directory: &Path, name: &str, text: &str) -> Result<()> {
+    let path = directory.join(name);
+    fs::write(&path, text).with_context(|| format!("{}", path.display()))
 }
 
 /// Returns the names of the nodes whose logs are in the directory.
@@ -228,15 +273,22 @@ fn nodes_with_logs(directory: &Path) -> Vec<String> {
 /// The list starts with the operations in the explanation. They are in reverse order, because the explanation's last
 /// operation is the one that exposes the anomaly. The operations in the checker's findings follow.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
-    let cited_operations = results.diagnosis().map(Explanation::operations);
-    let cited_operations = cited_operations
+    let explained_operations = results
+        .diagnosis()
+        .map(Explanation::operations)
+        .unwrap_or_default();
+    let found_operations = results
+        .findings()
         .into_iter()
-        .flat_map(|cited_operations| cited_operations.into_iter().rev());
-    let findings = results.findings().into_iter();
+        .flat_map(|finding| finding.operations);
     let mut seen = BTreeSet::new();
-    let cited_operations = cited_operations.chain(findings.flat_map(|finding| finding.operations));
-    let cited_operations = cited_operations.filter(|&index| seen.insert(index));
-    cited_operations.take(MAX_ANOMALOUS_OPERATIONS).collect()
+    explained_operations
+        .into_iter()
+        .rev()
+        .chain(found_operations)
+        .filter(|&index| seen.insert(index))
+        .take(MAX_ANOMALOUS_OPERATIONS)
+        .collect()
 }
 
 /// The maximum number of operations that pages mark as anomalous.

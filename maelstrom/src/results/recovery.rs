@@ -43,100 +43,129 @@ impl RunResult {
     /// Returns one line that gives the reason for the run's ending.
     pub fn reason(&self) -> String {
         let ending = self.ending();
-        let evidence = |kind| self.warning(kind).map(|warning| &*warning.first);
-        let explanation = self.main_reason.as_deref().or(self.explanation.as_deref());
-        let unanswered = evidence(WarningKind::UnansweredRequest);
-        let bug_evidence = self.bug_warning().map(|warning| &*warning.first);
-        if let (Ending::Stuck | Ending::Anomaly, Some(reason)) = (ending, self.describe_stall()) {
+        if matches!(ending, Ending::Stuck | Ending::Anomaly)
+            && let Some(reason) = self.describe_stall()
+        {
             return reason;
         }
-        let (headline, detail) = match ending {
-            Ending::Worked | Ending::ValidHistory | Ending::LateInSwarm => ("Passed", None),
-            // The values may be late only because the clients' requests hung.
-            Ending::Late if unanswered.is_some() => {
-                ("Invalid, with requests that got no reply", unanswered)
+        let is_valid = self.verdict() == Some(Verdict::Valid);
+        match ending {
+            Ending::Worked | Ending::ValidHistory | Ending::LateInSwarm => "Passed".to_owned(),
+            Ending::Late => self.describe_late_values(),
+            Ending::Aborted => self.with_explanation("Aborted"),
+            Ending::AbortedLater => {
+                self.with_warning("Aborted after the history", WarningKind::AbortedCheck)
             }
-            Ending::Late => (
-                "Slow, which makes the run invalid",
-                evidence(WarningKind::LateValues),
-            ),
-            Ending::Aborted => ("Aborted", explanation),
-            Ending::AbortedLater => (
-                "Aborted after the history",
-                evidence(WarningKind::AbortedCheck),
-            ),
-            Ending::Stuck | Ending::ProvenBug if self.verdict() == Some(Verdict::Valid) => {
-                ("Valid, but a warning proves a bug", bug_evidence)
+            Ending::Stuck | Ending::ProvenBug => self.describe_proven_bug(),
+            Ending::Anomaly => self.describe_anomaly(),
+            Ending::UnservedInSwarm if is_valid => {
+                self.with_warning("Not counted", WarningKind::NoAimedCrash)
             }
-            Ending::Stuck | Ending::ProvenBug => ("A warning proves a bug", bug_evidence),
-            Ending::Anomaly if self.verdict() == Some(Verdict::Valid) => (
-                "Valid on Maelstrom, but the history proves a bug",
-                explanation,
-            ),
-            Ending::Anomaly if self.verdict() == Some(Verdict::Unknown) => (
-                "An anomaly, but no verdict because Maelstrom's checker crashes on this run",
-                explanation,
-            ),
-            Ending::UnservedInSwarm if self.verdict() == Some(Verdict::Valid) => {
-                ("Not counted", evidence(WarningKind::NoAimedCrash))
-            }
-            Ending::Anomaly | Ending::Unserved | Ending::UnservedInSwarm => match self.verdict() {
-                Some(Verdict::Unknown) => ("Unknown verdict", explanation),
-                _ => ("Invalid", explanation),
+            Ending::Unserved | Ending::UnservedInSwarm => match self.verdict() {
+                Some(Verdict::Unknown) => self.with_explanation("Unknown verdict"),
+                _ => self.with_explanation("Invalid"),
             },
-            Ending::DeniedWarning => (
+            Ending::DeniedWarning => with_detail(
                 "Valid, but --deny-warnings fails it",
                 self.denied_warnings.as_deref(),
             ),
-            Ending::Unobserved => match evidence(WarningKind::PossiblyStuck) {
-                Some(evidence) => {
-                    let finding = self.stall_headline.as_deref().unwrap_or(evidence);
-                    return format!(
-                        "Possibly stuck: {}. Only a swarm or a simulation waits long enough to prove it.",
-                        finding.trim_end_matches('.')
-                    );
-                }
-                None => (
-                    "No recovery was seen",
-                    evidence(WarningKind::UnfinishedCheck),
-                ),
-            },
-            Ending::Unconfirmed => (
-                "A suspicion that only Eddy's recovery check can confirm",
-                self.warnings
-                    .iter()
-                    .find(|warning| warning.kind.weight() == Weight::Suspicion)
-                    .map(|warning| &*warning.first),
-            ),
-            Ending::LostStartRace => (
+            Ending::Unobserved => self.describe_unobserved_recovery(),
+            Ending::Unconfirmed => self.describe_suspicion(),
+            Ending::LostStartRace => self.with_warning(
                 "Lost a race with Maelstrom's start",
-                evidence(WarningKind::LostStartRace),
+                WarningKind::LostStartRace,
             ),
-            Ending::BuildTool if self.verdict().is_none() => ("No reply to init", explanation),
-            Ending::BuildTool => (
-                "Valid, but Maelstrom would ignore the node",
-                evidence(WarningKind::BuildToolOutput),
-            ),
-            Ending::ScheduleMismatch => (
-                "The schedule no longer matches the run",
-                evidence(WarningKind::ScheduleMismatch),
-            ),
-            Ending::NotSimulated => {
-                // Keep only the first line. The remaining lines contain advice that applies only to `eddy test -w`.
-                let cause = (self.explanation.as_ref()).and_then(|text| text.lines().next());
-                return format!(
-                    "{} With --bench eddy, the test runs in real time.",
-                    cause.unwrap_or_default()
-                );
+            Ending::BuildTool if self.verdict().is_none() => {
+                self.with_explanation("No reply to init")
             }
-            Ending::HarnessError => ("The test harness failed", explanation),
-            Ending::CheckerCrash => ("No verdict on Maelstrom", explanation),
-            Ending::Overloaded => ("The machine was overloaded during the run", None),
-        };
-        match detail.and_then(first_statement) {
-            Some(statement) => format!("{headline}: {statement}"),
-            None => headline.to_owned(),
+            Ending::BuildTool => self.with_warning(
+                "Valid, but Maelstrom would ignore the node",
+                WarningKind::BuildToolOutput,
+            ),
+            Ending::ScheduleMismatch => self.with_warning(
+                "The schedule no longer matches the run",
+                WarningKind::ScheduleMismatch,
+            ),
+            Ending::NotSimulated => self.describe_failure_to_simulate(),
+            Ending::HarnessError => self.with_explanation("The test harness failed"),
+            Ending::CheckerCrash => self.with_explanation("No verdict on Maelstrom"),
+            Ending::Overloaded => "The machine was overloaded during the run".to_owned(),
         }
+    }
+
+    /// Returns `headline`, followed by the start of the run's explanation.
+    fn with_explanation(&self, headline: &str) -> String {
+        let explanation = self.main_reason.as_deref().or(self.explanation.as_deref());
+        with_detail(headline, explanation)
+    }
+
+    /// Returns `headline`, followed by the first occurrence of a warning.
+    fn with_warning(&self, headline: &str, kind: WarningKind) -> String {
+        with_detail(headline, self.warning(kind).map(|warning| &*warning.first))
+    }
+
+    fn describe_late_values(&self) -> String {
+        // The values may be late only because the clients' requests hung.
+        if self.warning(WarningKind::UnansweredRequest).is_some() {
+            self.with_warning(
+                "Invalid, with requests that got no reply",
+                WarningKind::UnansweredRequest,
+            )
+        } else {
+            self.with_warning("Slow, which makes the run invalid", WarningKind::LateValues)
+        }
+    }
+
+    fn describe_proven_bug(&self) -> String {
+        let headline = match self.verdict() {
+            Some(Verdict::Valid) => "Valid, but a warning proves a bug",
+            _ => "A warning proves a bug",
+        };
+        with_detail(headline, self.bug_warning().map(|warning| &*warning.first))
+    }
+
+    fn describe_anomaly(&self) -> String {
+        let headline = match self.verdict() {
+            Some(Verdict::Valid) => "Valid on Maelstrom, but the history proves a bug",
+            Some(Verdict::Unknown) => {
+                "An anomaly, but no verdict because Maelstrom's checker crashes on this run"
+            }
+            _ => "Invalid",
+        };
+        self.with_explanation(headline)
+    }
+
+    fn describe_unobserved_recovery(&self) -> String {
+        let Some(warning) = self.warning(WarningKind::PossiblyStuck) else {
+            return self.with_warning("No recovery was seen", WarningKind::UnfinishedCheck);
+        };
+        let finding = self.stall_headline.as_deref().unwrap_or(&warning.first);
+        format!(
+            "Possibly stuck: {}. Only a swarm or a simulation waits long enough to prove it.",
+            finding.trim_end_matches('.')
+        )
+    }
+
+    fn describe_suspicion(&self) -> String {
+        let evidence = self
+            .warnings
+            .iter()
+            .find(|warning| warning.kind.weight() == Weight::Suspicion)
+            .map(|warning| &*warning.first);
+        with_detail(
+            "A suspicion that only Eddy's recovery check can confirm",
+            evidence,
+        )
+    }
+
+    fn describe_failure_to_simulate(&self) -> String {
+        // The lines after the first contain advice that applies only to `eddy test -w`.
+        let cause = self
+            .explanation
+            .as_ref()
+            .and_then(|text| text.lines().next())
+            .unwrap_or_default();
+        format!("{cause} With --bench eddy, the test runs in real time.")
     }
 
     /// Describes a cluster that is stuck or has lost values. Returns `None` if it is neither, or if the run has a better
@@ -173,6 +202,14 @@ impl RunResult {
             }
             _ => None,
         }
+    }
+}
+
+/// Returns `headline`, followed by the first statement of `detail` if there is one.
+fn with_detail(headline: &str, detail: Option<&str>) -> String {
+    match detail.and_then(first_statement) {
+        Some(statement) => format!("{headline}: {statement}"),
+        None => headline.to_owned(),
     }
 }
 

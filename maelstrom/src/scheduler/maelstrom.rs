@@ -24,10 +24,10 @@ mod process;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, ExitStatus, Output};
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Error, Result, anyhow, bail};
 use eddy_harness::ending::Ending;
 use eddy_harness::host::Interrupted;
 use eddy_harness::stderr::eprint_line;
@@ -38,7 +38,7 @@ use eddy_harness::store::{
 
 use crate::history::History;
 use crate::report::write_maelstrom_report;
-use crate::results::{LoadMeter, RunResult};
+use crate::results::{LoadMeter, MachineLoad, RunResult};
 use crate::run::housekeeping;
 use crate::spec::{SuiteTag, TestConfig, TestSpec, shell_quote};
 use crate::stored::{
@@ -89,80 +89,29 @@ impl Maelstrom {
         create_in_store(eddy_store, working_directory)
             .with_context(|| format!("cannot create {}", working_directory.display()))?;
         let earlier_runs = find_runs(&maelstrom_store);
-        let maelstrom_config = TestConfig {
-            bin: None,
-            node_args: Vec::new(),
-            lww_kv: None,
-            nodes_file: spec
-                .config
-                .nodes_file
-                .as_ref()
-                .map(std::path::absolute)
-                .transpose()?,
-            ..spec.config.clone()
-        };
-        let node_args = &spec.config.node_args;
-        let mut command = self.command();
-        command
-            .arg("test")
-            .args(maelstrom_config.to_args())
-            .arg("--bin")
-            .arg(&build.command.program)
-            .args((!node_args.is_empty()).then_some("--"))
-            .args(node_args.iter().map(|arg| with_absolute_path(arg)))
-            .current_dir(working_directory);
+
+        let mut command = self.test_command(spec, &build.command.program, working_directory)?;
         let mut command_line = to_shell(&command);
         let mut data_dir = None;
         if DataDir::is_needed(&spec.config) {
             data_dir = Some(DataDir::create(working_directory, &mut command)?);
             command_line = DataDir::add_to_command(&command_line);
         }
-        let mut load_meter = LoadMeter::default();
-        let cancellation = &spec.session.cancellation;
-        let output = process::run_to_completion(command, Duration::MAX, cancellation, |line| {
-            if line.contains(NODES_STARTED_LINE) || line.contains(RUN_COMPLETE_LINE) {
-                load_meter.mark();
-            }
-        });
-        let load = load_meter.finish();
+        let (output, load) = run_and_measure_load(command, spec);
+
         let mut new_runs = find_runs(&maelstrom_store);
         new_runs.retain(|run| !earlier_runs.contains(run));
         // There is no telling when Maelstrom started the nodes.
-        let output = match build.check_unchanged().map_err(Into::into).and(output) {
+        let transcript = match build.check_unchanged().map_err(Into::into).and(output) {
             Err(error) if error.is::<Interrupted>() => {
                 mark_as_interrupted(new_runs);
                 return Err(error);
             }
-            output => output?,
+            output => Transcript::new(&output?),
         };
-        let text = [&output.stdout, &output.stderr]
-            .map(|bytes| String::from_utf8_lossy(bytes))
-            .concat();
-        // Another process may be running Maelstrom at the same time, so there may be several new run directories.
-        // Prefer the directory whose name appears in our child's output.
-        let is_named_in_output = |run: &Path| {
-            run.file_name()
-                .is_some_and(|name| text.contains(&*name.to_string_lossy()))
-        };
-        let path = new_runs
-            .into_iter()
-            .max_by_key(|run| is_named_in_output(run));
-        let no_verdict_error = || {
-            let failure = MaelstromFailure::of_output(if path.is_some() {
-                output_after_last_log_line(&text)
-            } else {
-                &text
-            });
-            anyhow!("{failure} ({})", output.status)
-        };
-        let Some(run) = path.as_deref().map(RunDirectory::open) else {
-            return Err(no_verdict_error());
-        };
-        if is_named_in_output(run.path()) {
-            housekeeping::register_run(run.path());
-        }
-        // Update the store's symlinks, such as `latest`, to point to this run. Print a warning for any link that cannot
-        // be updated.
+        let run = transcript.find_own_run(new_runs)?;
+
+        // Point the store's symlinks, such as `latest`, to this run.
         print_warnings(&run, run.link_from(eddy_store, spec.workload.name()));
         if let Some(load) = load {
             load.store(run.path());
@@ -175,32 +124,130 @@ impl Maelstrom {
             fs::write(run.file(MAELSTROM_STAMP_FILE), &build.stamp).context(MAELSTROM_STAMP_FILE),
         ];
         print_warnings(&run, warnings_for_failed_writes(writes));
-        if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
-            bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
-        }
-        let history = if run.has_history() {
-            run.history()?
-        } else {
-            History::default()
-        };
-        let stored = StoredRun::as_stored(&run, &history);
-        let result = stored.result.filter(|_| !stored.is_interrupted);
-        let settings = stored.record.map_or_else(
-            || spec.settings.clone(),
-            |record| record.settings(&*spec.workload),
-        );
-        let analysis = Analysis::new(history, Source::Run(&run), &spec.workload, &settings);
-        let mut result = result
-            .ok_or_else(no_verdict_error)?
-            .explained_by(&analysis)
-            .with_bytes(|| analysis.trace.messages.clone());
-        result.has_failed_to_start =
-            result.ending() == Ending::Aborted && !have_nodes_started(&run);
-        let problems = write_maelstrom_report(&run, &*spec.workload, analysis)
-            .unwrap_or_else(|error| vec![format!("the report is missing: {error:#}")]);
-        print_warnings(&run, problems);
-        Ok(result)
+        analyze_and_report(&run, spec, &transcript)
     }
+
+    /// Returns the `maelstrom test` command that runs `spec` on `program`.
+    fn test_command(
+        &self,
+        spec: &TestSpec,
+        program: &Path,
+        working_directory: &Path,
+    ) -> Result<Command> {
+        let nodes_file = spec.config.nodes_file.as_ref();
+        let maelstrom_config = TestConfig {
+            bin: None,
+            node_args: Vec::new(),
+            lww_kv: None,
+            nodes_file: nodes_file.map(std::path::absolute).transpose()?,
+            ..spec.config.clone()
+        };
+        let mut command = self.command();
+        command
+            .arg("test")
+            .args(maelstrom_config.to_args())
+            .arg("--bin")
+            .arg(program)
+            .current_dir(working_directory);
+        let node_args = &spec.config.node_args;
+        if !node_args.is_empty() {
+            command
+                .arg("--")
+                .args(node_args.iter().map(|arg| with_absolute_path(arg)));
+        }
+        Ok(command)
+    }
+}
+
+/// Runs Maelstrom, and measures the machine's load while the nodes serve requests.
+fn run_and_measure_load(
+    command: Command,
+    spec: &TestSpec,
+) -> (Result<Output>, Option<MachineLoad>) {
+    let mut load_meter = LoadMeter::default();
+    let cancellation = &spec.session.cancellation;
+    let output = process::run_to_completion(command, Duration::MAX, cancellation, |line| {
+        if line.contains(NODES_STARTED_LINE) || line.contains(RUN_COMPLETE_LINE) {
+            load_meter.mark();
+        }
+    });
+    (output, load_meter.finish())
+}
+
+/// What a Maelstrom process has printed, and how it exited.
+struct Transcript {
+    text: String,
+    status: ExitStatus,
+}
+
+impl Transcript {
+    fn new(output: &Output) -> Transcript {
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        Transcript {
+            text: format!("{stdout}{stderr}"),
+            status: output.status,
+        }
+    }
+
+    /// Returns the run that this process has stored.
+    ///
+    /// There may be several new runs if another Maelstrom ran at the same time. A run that the
+    /// transcript names is preferred, and only such a run is registered for housekeeping.
+    fn find_own_run(&self, new_runs: Vec<PathBuf>) -> Result<RunDirectory> {
+        let Some(path) = new_runs.into_iter().max_by_key(|run| self.names(run)) else {
+            return Err(self.error(&self.text));
+        };
+        let run = RunDirectory::open(&path);
+        if self.names(run.path()) {
+            housekeeping::register_run(run.path());
+        }
+        Ok(run)
+    }
+
+    fn names(&self, run: &Path) -> bool {
+        run.file_name()
+            .is_some_and(|name| self.text.contains(&*name.to_string_lossy()))
+    }
+
+    /// Returns the failure that `excerpt`, a part of the transcript, describes.
+    fn error(&self, excerpt: &str) -> Error {
+        let failure = MaelstromFailure::of_output(excerpt);
+        anyhow!("{failure} ({})", self.status)
+    }
+}
+
+/// Reads Maelstrom's verdict, explains it with Eddy's checkers, and writes the HTML report.
+fn analyze_and_report(
+    run: &RunDirectory,
+    spec: &TestSpec,
+    transcript: &Transcript,
+) -> Result<RunResult> {
+    if let Some(MaelstromFailure::Harness(cause)) = run.maelstrom_failure() {
+        bail!("{cause}\nIts log is {}.", run.file("jepsen.log").display());
+    }
+    let history = if run.has_history() {
+        run.history()?
+    } else {
+        History::default()
+    };
+    let stored = StoredRun::as_stored(run, &history);
+    let settings = match stored.record {
+        Some(record) => record.settings(&*spec.workload),
+        None => spec.settings.clone(),
+    };
+    let analysis = Analysis::new(history, Source::Run(run), &spec.workload, &settings);
+    let mut result = match stored.result {
+        Some(result) if !stored.is_interrupted => result
+            .explained_by(&analysis)
+            .with_bytes(|| analysis.trace.messages.clone()),
+        _ => return Err(transcript.error(output_after_last_log_line(&transcript.text))),
+    };
+    result.has_failed_to_start = result.ending() == Ending::Aborted && !have_nodes_started(run);
+    let problems = write_maelstrom_report(run, &*spec.workload, analysis)
+        .unwrap_or_else(|error| vec![format!("the report is missing: {error:#}")]);
+    print_warnings(run, problems);
+    Ok(result)
 }
 
 /// Marks the run that an interrupted Maelstrom has left behind, which would otherwise seem to be still running. If
@@ -223,10 +270,11 @@ fn mark_as_interrupted(new_runs: Vec<PathBuf>) {
 /// another directory. A plain word such as `simple` is never taken for a path.
 fn with_absolute_path(argument: &str) -> PathBuf {
     let is_path = argument.contains(['.', '/']) && Path::new(argument).exists();
-    is_path
-        .then(|| std::path::absolute(argument).ok())
-        .flatten()
-        .unwrap_or_else(|| argument.into())
+    if is_path && let Ok(path) = std::path::absolute(argument) {
+        path
+    } else {
+        argument.into()
+    }
 }
 
 /// Replaces a bare `maelstrom` at the start of a shell command with the installed launcher, which may not be on the

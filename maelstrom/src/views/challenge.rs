@@ -94,7 +94,8 @@ impl ChallengeReport<'_> {
     }
 
     fn format_details(&self, index: usize, line: &ScorecardLine) -> String {
-        let (result, spec) = (&self.results[index], &self.jobs[index].spec);
+        let result = &self.results[index];
+        let spec = &self.jobs[index].spec;
         let assessment = result.assessment();
         // The details describe a single run. Pick the run that shows a problem best, or the first run if there is none.
         let featured_run = result.runs.get(result.notable_run_index().unwrap_or(0));
@@ -119,8 +120,11 @@ impl ChallengeReport<'_> {
             result.custom_options_caveat()
         };
         remarks.extend(caveat.map(|caveat| wrap_text(&caveat, "")));
-        let mismatch_note = result.mismatch_note().filter(|_| result.is_correct());
-        remarks.extend(mismatch_note.map(|note| wrap_text(&note, "")));
+        if result.is_correct()
+            && let Some(note) = result.mismatch_note()
+        {
+            remarks.push(wrap_text(&note, ""));
+        }
         let warnings = warning_lines(result).into_iter().take(WARNINGS_MAX);
         remarks.extend(warnings.map(|warning| wrap_text(&warning.text, "")));
         let mut sections = vec![String::from_iter(
@@ -132,9 +136,11 @@ impl ChallengeReport<'_> {
         }
         let mut footer_rows = Vec::new();
         let name = result.suite.short_name();
-        if let Some(command) = featured_run
-            .and_then(|run| replay_command(name, self.config, spec, run))
-            .filter(|_| assessment != Assessment::Solved || result.notable_run_index().is_some())
+        let is_worth_replaying =
+            assessment != Assessment::Solved || result.notable_run_index().is_some();
+        if is_worth_replaying
+            && let Some(run) = featured_run
+            && let Some(command) = replay_command(name, self.config, spec, run)
         {
             footer_rows.push(vec!["replay:".to_owned(), command]);
         }
@@ -163,96 +169,127 @@ impl ChallengeReport<'_> {
         result: &SuiteResult,
         featured_run: Option<&RunResult>,
     ) -> Vec<String> {
-        let (eddy, suite) = (own_program_name(), &result.suite);
-        let program = program_options(&spec.config);
-        let on_same_harness = |command: &str| command_on(result.bench, command);
-        let directory = featured_run.and_then(|run| run.directory.as_ref());
-        let directory = directory.map(|path| shell_quote(&path.to_string_lossy()));
-        let command_for_run = |command: &str, purpose: &str| {
-            directory
-                .as_ref()
-                .map(|directory| format!("{eddy} {command} {directory}  # {purpose}"))
-        };
-        let name = suite.short_name();
-        let protocol_command = format!(
-            "{eddy} workloads {}  # the messages, and what the checker requires",
-            spec.workload.name()
-        );
-        let steps = match result.assessment() {
-            Assessment::Solved => {
-                // Suggest a swarm, which is a search over many randomized runs. A program that has only run in real
-                // time may not work in simulation. For such a program, suggest a real-time swarm (`--bench eddy`).
-                let (flags, duration) = match result.bench {
-                    Bench::Simulated => ("--swarm", "a minute"),
-                    _ => ("--swarm --bench eddy", "three minutes"),
-                };
-                let swarm_command = format!(
-                    "{eddy} test {name} {flags} {program}  # a search for deeper bugs, for {duration}"
-                );
-                let next_step = match next_challenge(suite) {
-                    Some(next) => next_challenge_command(&spec.config, result, &next),
-                    None => format!("{}  # all challenges at once", on_same_harness("scorecard")),
-                };
-                vec![Some(swarm_command), Some(next_step)]
-            }
-            Assessment::Inconclusive(_)
-                if result.is_incomplete()
-                    || result.skip_reason.is_some()
-                    || featured_run.is_some_and(|run| run.ending() == Ending::BuildTool) =>
-            {
-                Vec::new()
-            }
-            // Maelstrom's checker crashed on these histories, but Eddy's checker accepts them.
-            Assessment::Inconclusive(_) if result.runs.iter().all(|run| run.is_valid_in_eddy) => {
-                vec![Some(protocol_command)]
-            }
-            Assessment::Inconclusive(_)
-                if featured_run.is_some_and(|run| run.stall_headline.is_some()) =>
-            {
-                vec![Some(format!("{eddy} test {name} --swarm {program}"))]
-            }
-            Assessment::Inconclusive(_) if featured_run.and_then(RunResult::metrics).is_some() => {
-                let command = on_same_harness(&format!("test {name}"));
-                vec![Some(format!("{command} --seeds 20 {program}"))]
-            }
+        match result.assessment() {
+            Assessment::Solved => steps_after_success(spec, result),
             Assessment::Inconclusive(_) => {
-                vec![Some(format!("{eddy} test {name} --bench eddy {program}"))]
+                Vec::from_iter(step_toward_verdict(spec, result, featured_run))
             }
             // The traffic of a run with timeouts says little.
             Assessment::NotSolved(_) if result.run_with_timeouts().is_some() => Vec::new(),
             // The program has no bug, but it exceeds a limit on messages or latency.
             Assessment::NotSolved(_) if result.is_correct() => {
-                vec![command_for_run(
-                    "traffic",
-                    "where the messages and the time go",
-                )]
+                let purpose = "where the messages and the time go";
+                Vec::from_iter(
+                    featured_run.and_then(|run| command_for_run(run, "traffic", purpose)),
+                )
             }
-            Assessment::NotSolved(_) => {
-                let can_shrink = result.bench == Bench::Simulated
-                    && !self.reporting.shrink
-                    && self.config.shrunk.is_none()
-                    && featured_run.is_some_and(|run| {
-                        run.has_shrinkable_finding()
-                            || !run.anomalies.is_empty() && !breaks_protocol(run)
-                    });
-                // The failure may depend on the user's options.
-                let options = self.config.to_shell();
-                let shrink_command =
-                    format!("{eddy} test {name} --shrink {options}  # the smallest run that fails");
-                let messages_command = command_for_run("messages", "every message of the run")
-                    .filter(|_| featured_run.is_some_and(|run| run.exchange_filter.is_none()));
-                vec![
-                    messages_command,
-                    Some(if can_shrink {
-                        shrink_command
-                    } else {
-                        protocol_command
-                    }),
-                ]
-            }
-        };
-        steps.into_iter().flatten().collect()
+            Assessment::NotSolved(_) => self.steps_after_bug(spec, result, featured_run),
+        }
     }
+
+    /// Returns the commands that help to understand a bug.
+    fn steps_after_bug(
+        &self,
+        spec: &TestSpec,
+        result: &SuiteResult,
+        featured_run: Option<&RunResult>,
+    ) -> Vec<String> {
+        let mut steps = Vec::new();
+        if let Some(run) = featured_run
+            && run.exchange_filter.is_none()
+        {
+            steps.extend(command_for_run(run, "messages", "every message of the run"));
+        }
+        let can_shrink = result.bench == Bench::Simulated
+            && !self.reporting.shrink
+            && self.config.shrunk.is_none()
+            && featured_run.is_some_and(|run| {
+                run.has_shrinkable_finding() || !run.anomalies.is_empty() && !breaks_protocol(run)
+            });
+        if can_shrink {
+            let eddy = own_program_name();
+            let name = result.suite.short_name();
+            // The failure may depend on the user's options.
+            let options = self.config.to_shell();
+            steps.push(format!(
+                "{eddy} test {name} --shrink {options}  # the smallest run that fails"
+            ));
+        } else {
+            steps.push(protocol_command(spec));
+        }
+        steps
+    }
+}
+
+/// Returns the commands that search for deeper bugs and that start the next challenge.
+fn steps_after_success(spec: &TestSpec, result: &SuiteResult) -> Vec<String> {
+    let eddy = own_program_name();
+    let name = result.suite.short_name();
+    let program = program_options(&spec.config);
+    // A program that has only run in real time may not work in simulation, so its swarm runs in
+    // real time too.
+    let (flags, duration) = match result.bench {
+        Bench::Simulated => ("--swarm", "a minute"),
+        _ => ("--swarm --bench eddy", "three minutes"),
+    };
+    let swarm_command =
+        format!("{eddy} test {name} {flags} {program}  # a search for deeper bugs, for {duration}");
+    let next_step = match next_challenge(&result.suite) {
+        Some(next) => next_challenge_command(&spec.config, result, &next),
+        None => format!(
+            "{}  # all challenges at once",
+            command_on(result.bench, "scorecard")
+        ),
+    };
+    vec![swarm_command, next_step]
+}
+
+/// Returns the command that is most likely to settle an inconclusive result, if any can.
+fn step_toward_verdict(
+    spec: &TestSpec,
+    result: &SuiteResult,
+    featured_run: Option<&RunResult>,
+) -> Option<String> {
+    if result.is_incomplete()
+        || result.skip_reason.is_some()
+        || featured_run.is_some_and(|run| run.ending() == Ending::BuildTool)
+    {
+        return None;
+    }
+    // Maelstrom's checker crashed on these histories, but Eddy's checker accepts them.
+    if result.runs.iter().all(|run| run.is_valid_in_eddy) {
+        return Some(protocol_command(spec));
+    }
+    let eddy = own_program_name();
+    let name = result.suite.short_name();
+    let program = program_options(&spec.config);
+    let step = match featured_run {
+        Some(run) if run.stall_headline.is_some() => {
+            format!("{eddy} test {name} --swarm {program}")
+        }
+        Some(run) if run.metrics().is_some() => {
+            let command = command_on(result.bench, &format!("test {name}"));
+            format!("{command} --seeds 20 {program}")
+        }
+        _ => format!("{eddy} test {name} --bench eddy {program}"),
+    };
+    Some(step)
+}
+
+/// Returns the command that describes the workload's protocol.
+fn protocol_command(spec: &TestSpec) -> String {
+    format!(
+        "{} workloads {}  # the messages, and what the checker requires",
+        own_program_name(),
+        spec.workload.name()
+    )
+}
+
+/// Returns the command that applies `subcommand` to a run, or `None` if the run was not stored.
+fn command_for_run(run: &RunResult, subcommand: &str, purpose: &str) -> Option<String> {
+    let eddy = own_program_name();
+    let directory = shell_quote(&run.directory.as_ref()?.to_string_lossy());
+    Some(format!("{eddy} {subcommand} {directory}  # {purpose}"))
 }
 
 /// Returns the command that reproduces what a run of the test `name` has shown. `config` holds the user's options,
@@ -283,7 +320,8 @@ pub(super) fn replay_command(
     } else {
         "--bench eddy "
     };
-    let (eddy, name) = (own_program_name(), shell_quote(name));
+    let eddy = own_program_name();
+    let name = shell_quote(name);
     Some(format!("{eddy} test {name} {bench}{}", config.to_shell()))
 }
 
@@ -317,7 +355,8 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
 
 /// Returns the command that tests the challenge `next`, or that describes it if the user has no program for it yet.
 fn next_challenge_command(config: &TestConfig, result: &SuiteResult, next: &Suite) -> String {
-    let (name, workload) = (next.short_name(), &next.bin);
+    let name = next.short_name();
+    let workload = &next.bin;
     let mut command = vec![config.program().display().to_string()];
     command.extend_from_slice(&config.node_args);
     let Some(mut command) = command_for_next(&command, &result.suite, next) else {
@@ -338,7 +377,11 @@ fn next_challenge_command(config: &TestConfig, result: &SuiteResult, next: &Suit
 
 /// Returns the output of a build tool that did not start its node.
 pub(super) fn build_error(run: &RunResult) -> Option<String> {
-    crash_details(run).filter(|_| run.ending() == Ending::BuildTool)
+    if run.ending() == Ending::BuildTool {
+        crash_details(run)
+    } else {
+        None
+    }
 }
 
 /// If a bug or a failed build aborted the run, returns the details from the run's explanation. Omits the first line and any indented
@@ -346,11 +389,14 @@ pub(super) fn build_error(run: &RunResult) -> Option<String> {
 /// been truncated.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     // A storm or a crash after the history aborts only the recovery check.
-    let abort = (run.warning(WarningKind::Storm)).or(run.warning(WarningKind::AbortedCheck));
+    let abort = run
+        .warning(WarningKind::Storm)
+        .or(run.warning(WarningKind::AbortedCheck));
     let has_failed = run.has_bug() || run.ending() == Ending::BuildTool;
     let explanation = match abort {
         Some(abort) => &abort.first,
-        None => (run.explanation.as_ref()).filter(|_| has_failed && run.metrics().is_none())?,
+        None if has_failed && run.metrics().is_none() => run.explanation.as_ref()?,
+        None => return None,
     };
     let lines: Vec<&str> = explanation
         .lines()

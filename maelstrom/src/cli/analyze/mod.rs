@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 use self::input::{Input, unfinished_run_warning};
 use super::console::stale_link_warning;
@@ -23,7 +23,7 @@ use crate::report;
 use crate::results::MachineLoad;
 use crate::run::{ConsoleSummary, LastLine};
 use crate::spec::{Output, SuiteTag};
-use crate::stored::Analysis;
+use crate::stored::{Analysis, Disagreement};
 use crate::workload::Decoder;
 use eddy_harness::evaluation::RunWriter;
 use eddy_harness::stderr::eprint_line;
@@ -78,6 +78,13 @@ pub(super) struct AnalyzeOptions {
     pub(super) workload_options: BTreeMap<String, String>,
 }
 
+impl AnalyzeOptions {
+    /// Returns whether the history is checked with other options than in the original run.
+    fn changes_test(&self) -> bool {
+        self.availability.is_some() || !self.workload_options.is_empty()
+    }
+}
+
 /// Runs `eddy analyze`, and returns the exit code.
 pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8> {
     let input = Input::find(options, workbench).map_err(usage_error)?;
@@ -90,7 +97,6 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .as_deref()
         .map(create_report_dir)
         .transpose()?;
-    let changes_options = options.availability.is_some() || !options.workload_options.is_empty();
     let Analysis {
         history,
         mut results,
@@ -100,7 +106,9 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         problems: input_problems,
         mut disagreement,
     } = Analysis::new(history, input.source(), &input.workload, &input.settings);
-    if let Some(disagreement) = disagreement.as_mut().filter(|_| changes_options) {
+    if options.changes_test()
+        && let Some(disagreement) = &mut disagreement
+    {
         disagreement.reason = "Eddy checked the history with your options".to_owned();
     }
     let directory = input.run.as_ref().map(RunDirectory::path);
@@ -114,75 +122,105 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         failure: None,
         warnings: &warnings,
     };
+
     let mut problems = Vec::new();
-    let stacks = input.run.as_ref().map(RunDirectory::stacks).transpose();
-    let stacks = stacks.unwrap_or_else(|error| {
-        problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
-        None
-    });
+    let stacks = match input.run.as_ref().map(RunDirectory::stacks) {
+        Some(Ok(stacks)) => stacks,
+        Some(Err(error)) => {
+            problems.push(format!("the nodes' stacks cannot be read: {error:#}"));
+            Default::default()
+        }
+        None => Default::default(),
+    };
     let mut page = None;
     if let Some(report_dir) = &report_dir {
+        problems.extend(store_inputs(&input, message_log, options, report_dir));
         let writer = RunWriter {
             directory: report_dir,
             run: &summary,
             record,
             draw_pages: Some(report::write_pages),
         };
-        problems.extend(copy_run_files(input.run.as_ref(), report_dir));
-        problems.extend(warnings_for_failed_writes(message_log.map(|log| {
-            fs::write(report_dir.file(MESSAGES_FILE), log).context(MESSAGES_FILE)
-        })));
-        if let Some(run) = &input.run {
-            MachineLoad::copy(run.path(), report_dir.path());
-            let mut tags = SuiteTag::of_run(run, record);
-            for tag in &mut tags {
-                tag.has_custom_options |= changes_options;
-            }
-            problems.extend(warnings_for_failed_writes([SuiteTag::store(
-                &tags, report_dir,
-            )]));
-        }
         problems.extend(writer.write_report(&trace, &mut results));
         problems.extend(writer.write_results(&results));
         page = writer.page();
     }
-    let json = || {
-        let mut json = summary.results_json(&results, record, page.as_deref());
-        if let Some(disagreement) = &disagreement {
-            json["maelstrom"] = json!({
-                "verdict": disagreement.maelstrom.name(),
-                "difference": disagreement.reason,
-            });
-        }
-        json
-    };
     // The summary has the problems with the input, but JSON has no place for them.
-    let unshown_problems = input_problems.iter().filter(|_| options.json);
-    for problem in problems.iter().chain(unshown_problems) {
+    if options.json {
+        problems.extend_from_slice(&input_problems);
+    }
+    for problem in &problems {
         eprint_line(format_args!("eddy: {problem}"));
     }
-    let input_warnings: Vec<String> = input
-        .run
-        .iter()
-        .filter_map(unfinished_run_warning)
-        .chain(input_problems)
-        .chain(stale_link_warning(&input.path))
-        .collect();
+
     let console_summary = ConsoleSummary {
         run: &summary,
         results: &results,
-        stacks: &stacks.unwrap_or_default(),
-        problems: &input_warnings,
-        page: page.clone().or_else(|| {
-            let stored_page = directory?.join("index.html");
-            stored_page.is_file().then_some(stored_page)
-        }),
+        stacks: &stacks,
+        problems: &input_warnings(&input, input_problems),
+        page: page.clone().or_else(|| stored_page(directory?)),
         directory,
         last_line: LastLine::Attributed,
         disagreement: disagreement.as_ref(),
     };
-    console_summary.print(Output::of(options.json, options.verbose), json);
+    console_summary.print(Output::of(options.json, options.verbose), || {
+        let json = summary.results_json(&results, record, page.as_deref());
+        with_disagreement(json, disagreement.as_ref())
+    });
     Ok(results.verdict().exit_code())
+}
+
+/// Stores what the report needs from the original run in `report_dir`. Returns a warning for each
+/// file that could not be written.
+fn store_inputs(
+    input: &Input,
+    message_log: Option<String>,
+    options: &AnalyzeOptions,
+    report_dir: &RunDirectory,
+) -> Vec<String> {
+    let mut problems = copy_run_files(input.run.as_ref(), report_dir);
+    if let Some(log) = message_log {
+        let write = fs::write(report_dir.file(MESSAGES_FILE), log).context(MESSAGES_FILE);
+        problems.extend(warnings_for_failed_writes([write]));
+    }
+    if let Some(run) = &input.run {
+        MachineLoad::copy(run.path(), report_dir.path());
+        let mut tags = SuiteTag::of_run(run, input.record.as_ref());
+        for tag in &mut tags {
+            tag.has_custom_options |= options.changes_test();
+        }
+        let write = SuiteTag::store(&tags, report_dir);
+        problems.extend(warnings_for_failed_writes([write]));
+    }
+    problems
+}
+
+/// Returns all warnings about the input, including the `problems` that the analysis found.
+fn input_warnings(input: &Input, problems: Vec<String>) -> Vec<String> {
+    input
+        .run
+        .iter()
+        .filter_map(unfinished_run_warning)
+        .chain(problems)
+        .chain(stale_link_warning(&input.path))
+        .collect()
+}
+
+/// Returns the HTML report that the original run wrote, if it exists.
+fn stored_page(directory: &Path) -> Option<PathBuf> {
+    let page = directory.join("index.html");
+    page.is_file().then_some(page)
+}
+
+/// Adds Maelstrom's verdict to the results, if it differs from Eddy's.
+fn with_disagreement(mut results: Json, disagreement: Option<&Disagreement>) -> Json {
+    if let Some(disagreement) = disagreement {
+        results["maelstrom"] = json!({
+            "verdict": disagreement.maelstrom.name(),
+            "difference": disagreement.reason,
+        });
+    }
+    results
 }
 
 /// Creates the directory of `--report`, unless the report would overwrite Maelstrom's files.

@@ -11,12 +11,11 @@ use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
 use crate::exit::{exit_code, usage_error};
 use crate::report::BuildComparison;
-use crate::results::{Bench, RunResult};
+use crate::results::{Bench, RunResult, SuiteResult};
 use crate::run::console::print;
 use crate::run::{run_in_memory, shrink};
 use crate::scheduler::{Challenge, HarnessChoice, RunPreferences};
 use crate::seed::Seed;
-use crate::simulation::Reduction;
 use crate::spec::{Reporting, TestArgs, TestConfig};
 use crate::suite::Suite;
 use crate::views::challenge::ChallengeReport;
@@ -87,55 +86,26 @@ pub(super) fn run(
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<u8> {
-    let tasks = challenge.tasks(config, workbench).map_err(usage_error)?;
-    let preferences = RunPreferences {
-        benches: Vec::from_iter(bench),
-        is_quiet: reporting.quiet,
-        max_concurrent_runs: reporting.jobs,
-        ..RunPreferences::default()
-    };
-    let mut harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
-    if let Some(problem) = harness.ineffective_options().first() {
-        return Err(usage_error(format_args!("{problem}: leave it out")));
-    }
-    if reporting.shrink && harness.jobs[0].bench != Bench::Simulated {
-        return Err(usage_error(SHRINK_NEEDS_SIMULATION));
-    }
-    let first_job = &harness.jobs[0];
+    let mut harness = choose_harness(challenge, config, bench, reporting, workbench)?;
     if !reporting.quiet {
-        eprint_line(&harness.announcement);
-        if config.swarm {
-            let search_limit = match first_job.time_limit() {
-                Some(limit) => format!("for {} s", limit.as_secs()),
-                None => first_job.seeds.to_string(),
-            };
-            eprint_line(format_args!(
-                "Searching {search_limit}, up to the first bug."
-            ));
-        }
+        announce(&harness, config);
     }
     let start_time = ZonedDateTime::now();
     harness.vary_replays()?;
     let results = harness.run()?;
-    // Show details for only one suite: the first that did not pass, or else the first with a handler problem, or else
-    // the last.
-    let detail_index = results
-        .iter()
-        .position(|result| !result.is_passing())
-        .or_else(|| {
-            results
-                .iter()
-                .position(|result| result.handler_problems().is_some())
-        })
-        .unwrap_or(results.len() - 1);
+
     if reporting.verbose {
-        results
-            .iter()
-            .for_each(|result| print(&seeds::format_seed_table(&result.runs)));
+        for result in &results {
+            print(&seeds::format_seed_table(&result.runs));
+        }
     }
-    let builds = (!config.swarm && !reporting.json)
-        .then(|| BuildComparison::of_result(Path::new("store"), &results[detail_index]))
-        .flatten();
+    let detail_index = suite_to_detail(&results);
+    let detailed_result = &results[detail_index];
+    let builds = if config.swarm || reporting.json {
+        None
+    } else {
+        BuildComparison::of_result(Path::new("store"), detailed_result)
+    };
     let report = ChallengeReport {
         challenge,
         config,
@@ -144,62 +114,128 @@ pub(super) fn run(
         results: &results,
         builds: builds.as_ref(),
     };
-    let failed_run = results[detail_index].runs.iter().find(|run| run.has_bug());
-    let seed_to_shrink = failed_run
-        .and_then(|run| run.seed)
-        .filter(|_| reporting.shrink);
+    let seed_to_shrink = match first_run_with_bug(detailed_result) {
+        Some(run) if reporting.shrink => run.seed.map(Seed),
+        _ => None,
+    };
     // Shrinking reduces a failed run to a minimal example, and prints that example's details. If a run is about to be
     // shrunk, omit the details here, so that the failure is not reported twice.
     report.print(seed_to_shrink.is_none().then_some(detail_index));
     let cases = junit::suite_cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
-    if let Some(seed) = seed_to_shrink.map(Seed) {
-        let spec = harness.jobs[detail_index].test_for_seed(seed);
-        // The summary of `eddy test -w` has more detail, but would end with Maelstrom's approval of a valid run.
-        let needs_assessment = |reduction: &Reduction| {
-            failed_run.is_some_and(RunResult::is_finding_beyond_verdict)
-                || run_in_memory(&spec.reduced(reduction), seed)
-                    .is_ok_and(|smallest| smallest.is_finding_beyond_verdict())
-        };
-        match shrink::find_smallest_run(&spec, seed, reporting)? {
-            Some(reduction) if needs_assessment(&reduction) => {
-                let config = TestConfig {
-                    seed: Some(seed.0),
-                    seeds: None,
-                    test_count: None,
-                    shrunk: Some(reduction),
-                    ..config.clone()
-                };
-                let reporting = Reporting {
-                    shrink: false,
-                    quiet: true,
-                    junit: None,
-                    ..reporting.clone()
-                };
-                // A swarm has one job, whatever the number of suites.
-                let suites = if config.swarm {
-                    challenge.suites.clone()
-                } else {
-                    vec![challenge.suites[detail_index].clone()]
-                };
-                let name = challenge.name.clone();
-                run(
-                    &Challenge { name, suites },
-                    &config,
-                    bench,
-                    &reporting,
-                    workbench,
-                )?;
-            }
-            Some(reduction) => shrink::store_and_print(&spec.reduced(&reduction), seed, reporting),
-            None => {
-                // No smaller run was found, so print the details of the original run after all.
-                print("");
-                report.print(Some(detail_index));
-            }
-        }
-    } else if reporting.shrink && !results[detail_index].is_passing() {
+
+    if let Some(seed) = seed_to_shrink {
+        shrink_and_print(&report, detail_index, seed, bench, workbench)?;
+    } else if reporting.shrink && !detailed_result.is_passing() {
         print("\nNOT SHRUNK: only a run that shows a bug can be shrunk.");
     }
     Ok(exit_code(&results))
+}
+
+/// Chooses the test harness, and rejects the options that it cannot honor.
+fn choose_harness(
+    challenge: &Challenge,
+    config: &TestConfig,
+    bench: Option<Bench>,
+    reporting: &Reporting,
+    workbench: &Workbench,
+) -> Result<HarnessChoice> {
+    let tasks = challenge.tasks(config, workbench).map_err(usage_error)?;
+    let preferences = RunPreferences {
+        benches: Vec::from_iter(bench),
+        is_quiet: reporting.quiet,
+        max_concurrent_runs: reporting.jobs,
+        ..RunPreferences::default()
+    };
+    let harness = HarnessChoice::choose(&tasks, preferences, workbench)?;
+    if let Some(problem) = harness.ineffective_options().first() {
+        return Err(usage_error(format_args!("{problem}: leave it out")));
+    }
+    if reporting.shrink && harness.jobs[0].bench != Bench::Simulated {
+        return Err(usage_error(SHRINK_NEEDS_SIMULATION));
+    }
+    Ok(harness)
+}
+
+/// Prints which harness will run the test and, for a swarm, how long it will search.
+fn announce(harness: &HarnessChoice, config: &TestConfig) {
+    eprint_line(&harness.announcement);
+    if config.swarm {
+        let job = &harness.jobs[0];
+        let search_limit = match job.time_limit() {
+            Some(limit) => format!("for {} s", limit.as_secs()),
+            None => job.seeds.to_string(),
+        };
+        eprint_line(format_args!(
+            "Searching {search_limit}, up to the first bug."
+        ));
+    }
+}
+
+/// Returns the index of the one suite whose details are shown: the first that did not pass, or else
+/// the first with a handler problem, or else the last.
+fn suite_to_detail(results: &[SuiteResult]) -> usize {
+    let has_handler_problems = |result: &SuiteResult| result.handler_problems().is_some();
+    results
+        .iter()
+        .position(|result| !result.is_passing())
+        .or_else(|| results.iter().position(has_handler_problems))
+        .unwrap_or(results.len() - 1)
+}
+
+fn first_run_with_bug(result: &SuiteResult) -> Option<&RunResult> {
+    result.runs.iter().find(|run| run.has_bug())
+}
+
+/// Shrinks the run of `seed` in the suite at `index`, and prints the smallest run that fails.
+fn shrink_and_print(
+    report: &ChallengeReport<'_>,
+    index: usize,
+    seed: Seed,
+    bench: Option<Bench>,
+    workbench: &Workbench,
+) -> Result<()> {
+    let spec = report.jobs[index].test_for_seed(seed);
+    let Some(reduction) = shrink::find_smallest_run(&spec, seed, report.reporting)? else {
+        // No smaller run was found, so print the details of the original run after all.
+        print("");
+        report.print(Some(index));
+        return Ok(());
+    };
+    // The summary of `eddy test -w` has more detail, but would end with Maelstrom's approval of a
+    // valid run.
+    let needs_assessment = first_run_with_bug(&report.results[index])
+        .is_some_and(RunResult::is_finding_beyond_verdict)
+        || run_in_memory(&spec.reduced(&reduction), seed)
+            .is_ok_and(|smallest| smallest.is_finding_beyond_verdict());
+    if !needs_assessment {
+        shrink::store_and_print(&spec.reduced(&reduction), seed, report.reporting);
+        return Ok(());
+    }
+
+    // A swarm has one job, whatever the number of suites.
+    let suites = if report.config.swarm {
+        report.challenge.suites.clone()
+    } else {
+        vec![report.challenge.suites[index].clone()]
+    };
+    let challenge = Challenge {
+        name: report.challenge.name.clone(),
+        suites,
+    };
+    let config = TestConfig {
+        seed: Some(seed.0),
+        seeds: None,
+        test_count: None,
+        shrunk: Some(reduction),
+        ..report.config.clone()
+    };
+    let reporting = Reporting {
+        shrink: false,
+        quiet: true,
+        junit: None,
+        ..report.reporting.clone()
+    };
+    run(&challenge, &config, bench, &reporting, workbench)?;
+    Ok(())
 }

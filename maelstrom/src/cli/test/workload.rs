@@ -10,10 +10,10 @@ use jiff::ZonedDateTime;
 use super::SHRINK_NEEDS_SIMULATION;
 use crate::Workbench;
 use crate::exit::{maelstrom_exit_code, usage_error};
-use crate::results::{Bench, RunResult};
+use crate::results::{Bench, RunResult, SuiteResult};
 use crate::run::console::print;
 use crate::run::shrink;
-use crate::scheduler::{HarnessChoice, Purpose, RunPreferences, Task};
+use crate::scheduler::{HarnessChoice, Job, Purpose, RunPreferences, Task};
 use crate::seed::Seed;
 use crate::spec::{Output, Reporting, TestConfig};
 use crate::suite::Suite;
@@ -31,6 +31,39 @@ pub(super) fn run(
     workbench: &Workbench,
 ) -> Result<u8> {
     config.simulate |= (config.seeds.is_some() && !config.swarm) || bench == Some(Bench::Simulated);
+    check_runnable(&config, bench)?;
+    let has_seeds = config.seeds.is_some();
+    let choice = choose_harness(config, bench, reporting, workbench)?;
+    // There is one job per task, and only one task.
+    let job = &choice.jobs[0];
+    // A *swarm* searches for a failure in many short random runs. If the user did not select a
+    // harness and the swarm will run in real time, explain why.
+    if bench.is_none() && job.is_real_time_swarm() && !reporting.quiet {
+        eprint_line(&choice.announcement);
+    }
+    // An option that has no effect gets a warning, not an error. Maelstrom accepts such options,
+    // and existing scripts that use them must keep working.
+    for problem in choice.ineffective_options() {
+        eprint_line(format_args!("warning: {problem}"));
+    }
+    if reporting.shrink && has_seeds && job.bench != Bench::Simulated {
+        return Err(usage_error(SHRINK_NEEDS_SIMULATION));
+    }
+    // Catch signals such as Ctrl-C until this function returns, that is, during all runs and while
+    // writing reports.
+    let _interrupts = Interrupts::watch()?;
+    let result = run_with_junit_report(&choice, reporting)?;
+    if has_seeds {
+        print_survey(job, &result, reporting)?;
+        if reporting.shrink {
+            shrink_stored_runs(job, &result, reporting)?;
+        }
+    }
+    Ok(maelstrom_exit_code(&result))
+}
+
+/// Returns an error if `bench` contradicts the other options, or if the test cannot start.
+fn check_runnable(config: &TestConfig, bench: Option<Bench>) -> Result<()> {
     match bench {
         Some(Bench::Eddy) if config.is_simulated() => {
             return Err(usage_error(
@@ -50,11 +83,24 @@ pub(super) fn run(
     if config.is_simulated() {
         SupervisedHost::check_available()?;
     }
+    Ok(())
+}
+
+/// Chooses the harness for the one task that `config` describes.
+fn choose_harness(
+    config: TestConfig,
+    bench: Option<Bench>,
+    reporting: &Reporting,
+    workbench: &Workbench,
+) -> Result<HarnessChoice> {
     let has_seeds = config.seeds.is_some();
+    let benches = match bench {
+        Some(bench) => vec![bench],
+        None if config.is_simulated() || config.swarm => Vec::new(),
+        None => vec![Bench::Eddy],
+    };
     let preferences = RunPreferences {
-        benches: Vec::from_iter(
-            bench.or((!config.is_simulated() && !config.swarm).then_some(Bench::Eddy)),
-        ),
+        benches,
         is_quiet: reporting.quiet || !has_seeds,
         max_concurrent_runs: reporting.jobs,
         ..RunPreferences::default()
@@ -69,24 +115,13 @@ pub(super) fn run(
             Purpose::Show(reporting.clone(), workbench.clone())
         },
     };
-    // Choose a harness for the task. The result has one job per task, so `jobs[0]` is the only job.
-    let choice = HarnessChoice::choose(&[task], preferences, workbench)?;
-    // A *swarm* searches for a failure in many short random runs. If the user did not select a harness and the swarm
-    // will run in real time, explain why.
-    if bench.is_none() && choice.jobs[0].is_real_time_swarm() && !reporting.quiet {
-        eprint_line(&choice.announcement);
-    }
-    // An option that has no effect gets a warning, not an error. Maelstrom accepts such options, and existing scripts
-    // that use them must keep working.
-    for problem in choice.ineffective_options() {
-        eprint_line(format_args!("warning: {problem}"));
-    }
-    if reporting.shrink && has_seeds && choice.jobs[0].bench != Bench::Simulated {
-        return Err(usage_error(SHRINK_NEEDS_SIMULATION));
-    }
-    // Catch signals such as Ctrl-C until this function returns, that is, during all runs and while writing reports.
-    let _interrupts = Interrupts::watch()?;
-    let (job, start_time) = (&choice.jobs[0], ZonedDateTime::now());
+    HarnessChoice::choose(&[task], preferences, workbench)
+}
+
+/// Runs the only job of `choice`, and writes the JUnit report if the user asked for one.
+fn run_with_junit_report(choice: &HarnessChoice, reporting: &Reporting) -> Result<SuiteResult> {
+    let job = &choice.jobs[0];
+    let start_time = ZonedDateTime::now();
     // While `is_incomplete` is true, the JUnit report includes a placeholder error. That error makes CI fail if Eddy is
     // killed before all runs have finished.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
@@ -100,21 +135,20 @@ pub(super) fn run(
     };
     write_junit(&[], true)?;
     let result = choice.run()?.remove(0);
+    write_junit(&result.runs, result.is_interrupted)?;
+    Ok(result)
+}
+
+/// Prints the results of a test with `--seeds`.
+fn print_survey(job: &Job, result: &SuiteResult, reporting: &Reporting) -> Result<()> {
     let runs = &result.runs;
-    write_junit(runs, result.is_interrupted)?;
-    if !has_seeds {
-        return Ok(maelstrom_exit_code(&result));
-    }
     // A run can fail without revealing a bug in the program, for example if the run has no verdict. If the last run
     // failed in that way, return an error.
     if let Some(last_run) = runs.last().filter(|run| run.has_failed() && !run.has_bug()) {
         let problem = last_run.explanation.as_deref().unwrap_or_default();
         bail!("seed {}: {problem}", last_run.seed.unwrap_or_default());
     }
-    let report = Report {
-        job,
-        result: &result,
-    };
+    let report = Report { job, result };
     match reporting.output() {
         Output::Json => print(&format!("{:#}", report.to_json())),
         Output::Verbose => print(&format!(
@@ -124,12 +158,13 @@ pub(super) fn run(
         )),
         Output::Summary => print(&report.to_text()),
     }
-    // With `--shrink`, shrink the failing runs that were stored on disk.
-    for run in runs
-        .iter()
-        .filter(|run| reporting.shrink && run.directory.is_some())
-    {
+    Ok(())
+}
+
+/// Shrinks the failing runs that were stored on disk.
+fn shrink_stored_runs(job: &Job, result: &SuiteResult, reporting: &Reporting) -> Result<()> {
+    for run in result.runs.iter().filter(|run| run.directory.is_some()) {
         shrink::shrink_simulated(&job.spec, Seed(run.seed.unwrap_or_default()), reporting)?;
     }
-    Ok(maelstrom_exit_code(&result))
+    Ok(())
 }

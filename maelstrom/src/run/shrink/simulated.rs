@@ -67,46 +67,22 @@ pub fn find_smallest_run(
         print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
         return Ok(None);
     }
-    let start_time = Instant::now();
-    let time_limit = reporting.shrink_for.map(Duration::from_secs);
-    let has_timed_out = Cell::new(false);
-    let original_size = Cell::new(None);
-    // The check takes time, so the trials skip it if the history alone shows the failure.
-    let needs_recovery_check = Cell::new(true);
+    let replayer = Replayer::new(spec, seed, reporting.shrink_for.map(Duration::from_secs));
     if !reporting.quiet {
         print_progress(&format!("replaying seed {seed} with parts left out"));
     }
     let spinner = progress::counter("runs", reporting.quiet);
     let initial = initial_reduction(spec);
     let shrunk = shrink_replays(replay_budget, initial.clone(), &|reduction| {
-        // The first replay is exempt from the time limit, because it is needed to measure the size of the original run.
-        if original_size.get().is_some()
-            && time_limit.is_some_and(|limit| start_time.elapsed() > limit)
-        {
-            has_timed_out.set(true);
-            return Err(Interrupted.into());
-        }
-        let reduced = spec.reduced(reduction);
-        let plan = RunPlan::new(&reduced, seed).map_err(Error::msg)?;
-        let run = plan.simulate(if needs_recovery_check.get() {
-            plan.runner_plan()
-        } else {
-            plan.replay_plan()
-        })?;
-        if original_size.get().is_none() {
-            needs_recovery_check
-                .set(run.failure().is_none() && !run.results().has_workload_anomaly());
-        }
-        let size = Size::of(&run);
-        original_size.set(original_size.get().or(Some(size)));
-        spinner.set_message(format!("the last with {size}"));
+        let run = replayer.replay(reduction)?;
+        spinner.set_message(format!("the last with {}", Size::of(&run)));
         spinner.inc(1);
         Ok(run)
     });
     drop(spinner);
 
     let is_canceled = cancellation.check().is_err();
-    let (Some(Shrunk { reduction, trials }), Some(original_size)) = (shrunk, original_size.get())
+    let (Some(Shrunk { reduction, trials }), Some(original)) = (shrunk, replayer.original.get())
     else {
         print(if is_canceled {
             "\nNOT SHRUNK: the search was interrupted."
@@ -126,7 +102,7 @@ pub fn find_smallest_run(
         ));
         return Ok(None);
     }
-    let timeout_note = if has_timed_out.get() {
+    let timeout_note = if replayer.has_timed_out.get() {
         " --shrink-for ended the search early, so another search may find a smaller run."
     } else {
         ""
@@ -139,9 +115,75 @@ pub fn find_smallest_run(
     }
     let size = Size::of(&smallest.simulate(seed)?);
     print(&format!(
-        "\nSHRUNK in {run_count}, from {original_size} to {size}.{timeout_note}"
+        "\nSHRUNK in {run_count}, from {} to {size}.{timeout_note}",
+        original.size
     ));
     Ok(Some(reduction))
+}
+
+/// Performs the replays of one search.
+struct Replayer<'a> {
+    spec: &'a TestSpec,
+    seed: Seed,
+    start_time: Instant,
+    time_limit: Option<Duration>,
+    /// This is `None` until the first replay, which repeats the original run, has ended.
+    original: Cell<Option<OriginalRun>>,
+    has_timed_out: Cell<bool>,
+}
+
+/// What the search needs to know about the run that it shrinks.
+#[derive(Clone, Copy)]
+struct OriginalRun {
+    size: Size,
+    /// The check takes time, so later replays skip it if the history alone shows the failure.
+    needs_recovery_check: bool,
+}
+
+impl<'a> Replayer<'a> {
+    fn new(spec: &'a TestSpec, seed: Seed, time_limit: Option<Duration>) -> Replayer<'a> {
+        Replayer {
+            spec,
+            seed,
+            start_time: Instant::now(),
+            time_limit,
+            original: Cell::new(None),
+            has_timed_out: Cell::new(false),
+        }
+    }
+
+    /// Simulates the parts of the run that `reduction` keeps. Fails with [`Interrupted`] once the
+    /// time limit has passed.
+    fn replay(&self, reduction: &Reduction) -> Result<Run> {
+        let Some(original) = self.original.get() else {
+            return self.replay_original(reduction);
+        };
+        if self
+            .time_limit
+            .is_some_and(|limit| self.start_time.elapsed() > limit)
+        {
+            self.has_timed_out.set(true);
+            return Err(Interrupted.into());
+        }
+        let reduced = self.spec.reduced(reduction);
+        let plan = RunPlan::new(&reduced, self.seed).map_err(Error::msg)?;
+        if original.needs_recovery_check {
+            plan.simulate(plan.runner_plan())
+        } else {
+            plan.simulate(plan.replay_plan())
+        }
+    }
+
+    /// Performs the first replay. It is exempt from the time limit, because the report needs the
+    /// size of the original run.
+    fn replay_original(&self, reduction: &Reduction) -> Result<Run> {
+        let run = self.spec.reduced(reduction).simulate(self.seed)?;
+        self.original.set(Some(OriginalRun {
+            needs_recovery_check: run.failure().is_none() && !run.results().has_workload_anomaly(),
+            size: Size::of(&run),
+        }));
+        Ok(run)
+    }
 }
 
 /// Returns the search's starting point. A test may have *commands*, which are requests or faults that the user
