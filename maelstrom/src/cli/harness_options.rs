@@ -77,7 +77,10 @@ impl HarnessOptions {
             "--topology applies only to broadcast, which none of these tests runs"
         );
         let apply_to_task = |task: Task| {
-            let topology = self.topology.filter(|_| has_topology(&task));
+            let topology = match self.topology {
+                Some(topology) if has_topology(&task) => Some(topology),
+                _ => None,
+            };
             task.with_overrides(TestConfig {
                 simulate: self.simulate,
                 seed: self.seed,

@@ -161,7 +161,8 @@ fn prepare_to_resume(
         ..user_config
     };
     let from = resolve_run_path(from)?;
-    let (from, at) = (from.display(), at.as_secs_f64());
+    let from = from.display();
+    let at = at.as_secs_f64();
     let bin = config.program().display();
     let command = format!(
         "{} live --from {from} --at {at} --bin {bin}",
@@ -281,7 +282,8 @@ fn reject_unsupported_options(
 
 /// Returns `spec` unchanged, or an error if a live cluster cannot run it.
 fn validate_for_live(spec: TestSpec) -> Result<TestSpec, String> {
-    let (threads, nodes) = (spec.settings.concurrency, spec.settings.nodes.len());
+    let threads = spec.settings.concurrency;
+    let nodes = spec.settings.nodes.len();
     if spec.config.schedule.is_some() && !spec.config.is_simulated() {
         return Err(
             "a real-time live cluster cannot follow a schedule: replay it with eddy test"

@@ -114,10 +114,8 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             .map(|index| invocation_index(directory, index)),
         ..options.clone()
     };
-    let (log, states) = (
-        options.read_log_lines(directory, &recovery)?,
-        options.read_states(directory)?,
-    );
+    let log = options.read_log_lines(directory, &recovery)?;
+    let states = options.read_states(directory)?;
     for warning in options.unmatched_filter_warnings(&table) {
         eprint_line(format_args!("warning: {warning}"));
     }

@@ -193,13 +193,13 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
         Command::Test(options) => test::run(*options, workbench),
         Command::Live(options) => live::run(*options, workbench),
         Command::Suite(options) => {
-            workbench.in_session(&Session::new(), |it| suite::run(&options, it))
+            workbench.in_session(&Session::new(), |workbench| suite::run(&options, workbench))
         }
-        Command::Scorecard(options) => {
-            workbench.in_session(&Session::new(), |it| scorecard::run(&options, it))
-        }
+        Command::Scorecard(options) => workbench.in_session(&Session::new(), |workbench| {
+            scorecard::run(&options, workbench)
+        }),
         Command::Rank(options) => {
-            workbench.in_session(&Session::new(), |it| rank::run(&options, it))
+            workbench.in_session(&Session::new(), |workbench| rank::run(&options, workbench))
         }
         Command::Traffic(options) => traffic::run(&options, workbench),
         Command::Analyze(options) => analyze::run(&options, workbench),
@@ -350,10 +350,11 @@ mod tests {
             .copied()
             .collect();
         let cli = Cli::command();
-        let visible = cli
+        let mut visible: Vec<&str> = cli
             .get_subcommands()
-            .filter(|command| !command.is_hide_set());
-        let mut visible: Vec<&str> = visible.map(clap::Command::get_name).collect();
+            .filter(|command| !command.is_hide_set())
+            .map(clap::Command::get_name)
+            .collect();
         grouped_names.sort_unstable();
         visible.sort_unstable();
         assert_eq!(grouped_names, visible);

@@ -96,7 +96,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         && options
             .harness
             .topology
-            .is_some_and(|it| it != Topology::default());
+            .is_some_and(|topology| topology != Topology::default());
     if !options.measure && !omits_steps {
         results.extend(shipped_results(
             &steps,
@@ -148,7 +148,10 @@ fn shipped_results(
                 .runs
                 .retain(|run| run.seed.is_some_and(|seed| seeds.contains(&seed)));
         }
-        if results.iter().all(|it| it.runs.len() as u64 == seed_count) {
+        if results
+            .iter()
+            .all(|result| result.runs.len() as u64 == seed_count)
+        {
             return results;
         }
         eprint_line(

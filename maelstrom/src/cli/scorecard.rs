@@ -100,9 +100,11 @@ fn build_tasks(
 ) -> Result<Vec<Task>> {
     // Eddy starts nodes in the current directory. Maelstrom starts them in a temporary directory whose path is unknown
     // here, so `node_directory` is `None` for Maelstrom.
-    let node_directory = std::env::current_dir()
-        .ok()
-        .filter(|_| options.bench != Some(Bench::Maelstrom));
+    let node_directory = if options.bench == Some(Bench::Maelstrom) {
+        None
+    } else {
+        std::env::current_dir().ok()
+    };
     let tasks = challenges.iter().filter_map(|(suite, program)| {
         let (program, args) = program
             .as_ref()?

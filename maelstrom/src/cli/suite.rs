@@ -129,7 +129,8 @@ impl BenchOption {
 /// to a second `--` is an option for the test harness, and the rest is for the node. However, an option that selects a
 /// lesson step goes to the node regardless of its position, so that `make test-NAME ARGS="--strategy star"` works.
 fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
-    let (mut options, mut node_args) = (Vec::new(), Vec::new());
+    let mut options = Vec::new();
+    let mut node_args = Vec::new();
     let mut words = words.iter().cloned();
     while let Some(word) = words.next() {
         if word == "--" {

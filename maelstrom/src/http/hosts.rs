@@ -39,11 +39,10 @@ impl Hosts {
 
     /// Returns whether `host` is accepted. `host` may include a port.
     pub fn accepts(&self, host: &str) -> bool {
-        let Some(authority) = host
-            .parse::<Authority>()
-            .ok()
-            .filter(|_| !host.contains('@'))
-        else {
+        if host.contains('@') {
+            return false;
+        }
+        let Ok(authority) = host.parse::<Authority>() else {
             return false;
         };
         let host_is = |name: &str| authority.host().eq_ignore_ascii_case(name);
@@ -82,7 +81,7 @@ mod tests {
     use super::*;
 
     fn is_admitted(address: &str, hosts: &[&str]) -> bool {
-        let request = (hosts.iter()).fold(Request::get("/"), |request, host| {
+        let request = hosts.iter().fold(Request::get("/"), |request, host| {
             request.header(HOST, *host)
         });
         let accepted_hosts = Hosts::for_server("laptop", address.parse().unwrap());

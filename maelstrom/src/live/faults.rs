@@ -14,10 +14,8 @@ pub(super) fn to_json(faults: &Faults) -> Json {
     // `Duration::MAX` is a placeholder for the end time of an active fault. It does not appear in the JSON.
     let mut intervals = faults.clone().intervals(Duration::MAX);
     intervals.sort_by_key(|fault| fault.index);
-    let recent_faults = intervals
-        .iter()
-        .skip(intervals.len().saturating_sub(MAX_DISPLAYED_FAULTS));
-    let recent_faults = recent_faults.map(|fault| {
+    let recent_faults = &intervals[intervals.len().saturating_sub(MAX_DISPLAYED_FAULTS)..];
+    let entries = recent_faults.iter().map(|fault| {
         let is_partition = !fault.blocked.is_empty();
         let mut entry = json!({
             "name": fault.name,
@@ -36,7 +34,7 @@ pub(super) fn to_json(faults: &Faults) -> Json {
         }
         entry
     });
-    recent_faults.collect()
+    entries.collect()
 }
 
 /// Returns the state of a node: `running`, `killed` or `paused`.

@@ -64,17 +64,19 @@ impl Metrics {
         // Early in a run, the window covers only the elapsed time. Its minimum length prevents a division by zero.
         let rate_window = RATE_WINDOW.min(now).max(MESSAGE_BUCKET_LENGTH);
         let rate_window_start = now.saturating_sub(rate_window);
-        let completions = self.recent_completions.iter().rev();
-        let completions = completions
+        let completions = self
+            .recent_completions
+            .iter()
+            .rev()
             .take_while(|(at, _)| *at >= rate_window_start)
             .count();
         let messages: u64 = self.recent_messages.iter().map(|(_, count)| count).sum();
         let invocations = self.recent_invocations.len();
-        let latencies = self
+        let mut latencies: Vec<Duration> = self
             .recent_completions
             .iter()
-            .filter_map(|(_, latency)| *latency);
-        let mut latencies: Vec<Duration> = latencies.collect();
+            .filter_map(|(_, latency)| *latency)
+            .collect();
         latencies.sort_unstable();
         let quantile_ms = |fraction: f64| {
             let latency = quantile(&latencies, fraction)?;

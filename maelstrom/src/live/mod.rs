@@ -96,7 +96,8 @@ impl Live {
             stream: Arc::default(),
         });
         // These threads run until the process exits.
-        let (live_for_server, live_for_updates) = (live.clone(), live.clone());
+        let live_for_server = live.clone();
+        let live_for_updates = live.clone();
         thread::spawn(move || server.run(live_for_server));
         thread::spawn(move || live_for_updates.process_updates());
         Ok((live, command_source))

@@ -58,8 +58,10 @@ fn summary(results: &Results, history_end: Duration) -> Json {
     let headline = results
         .diagnosis()
         .map(|diagnosis| diagnosis.headline() + "\n");
-    let explanation = results.reasons_so_far().filter(|_| is_invalid);
-    let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);
+    let explanation = match results.reasons_so_far() {
+        Some(reasons) if is_invalid => Some(headline.unwrap_or_default() + &reasons),
+        _ => None,
+    };
     // The checker reports an error if it cannot analyze the history, for example because the same element was appended
     // to a list twice. Such an error is permanent, so report "unknown" instead of `NO_ANOMALY_VERDICT`.
     let analysis = results.workload().to_edn();

@@ -105,6 +105,7 @@ pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> 
         .iter()
         .find(|(extension, _)| file.extension().is_some_and(|other| other == *extension))
         .map(|(_, interpreter)| *interpreter);
+    let needs_interpreter = kind == Kind::NotExecutable || format == Format::Shell;
     Some(Candidate {
         path: file.to_owned(),
         display_path,
@@ -113,7 +114,7 @@ pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> 
         kind,
         mentioned_challenges,
         is_shell_script: format == Format::Shell && interpreter.is_none(),
-        interpreter: interpreter.filter(|_| kind == Kind::NotExecutable || format == Format::Shell),
+        interpreter: if needs_interpreter { interpreter } else { None },
         is_external: false,
         modified_at: file.metadata().and_then(|file| file.modified()).ok()?,
     })

@@ -152,7 +152,9 @@ impl Programs {
             self.probe_nodes_of_unknown_purpose();
         }
         self.check_permissions(suites)?;
-        if let Some(terminal) = terminal.filter(|_| !self.config_path.exists()) {
+        if let Some(terminal) = terminal
+            && !self.config_path.exists()
+        {
             self.prompt_user(suites, terminal)?;
         }
         let programs: Vec<Option<Program>> =

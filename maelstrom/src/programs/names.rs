@@ -270,10 +270,8 @@ impl Words {
 
     /// Returns whether these words justify [`Confidence::Certain`].
     fn is_certain(&self) -> bool {
-        let (has_workload, has_number_prefix) = (
-            self.challenge_from_workload_name().is_some(),
-            self.contains_any(&NUMBER_PREFIXES),
-        );
+        let has_workload = self.challenge_from_workload_name().is_some();
+        let has_number_prefix = self.contains_any(&NUMBER_PREFIXES);
         let has_part = self.number_before_part_letter().is_some();
         self.has_only_known_words()
             && (self.contains_any(&SERIES_NAMES) && (has_workload || has_part)
@@ -335,7 +333,11 @@ impl Words {
             let is_prefix = words
                 .get(index + 1)
                 .is_some_and(|next| next.parse() == Ok(number));
-            part_letter(number, word).filter(|_| !is_prefix)
+            if is_prefix {
+                None
+            } else {
+                part_letter(number, word)
+            }
         });
         letter.or_else(|| {
             let &(_, _, part) = TITLE_WORDS.iter().find(|(title_number, title, _)| {

@@ -183,8 +183,8 @@ impl Programs {
     /// Suggests a `scorecard.toml` entry for a challenge. The entry names the most likely program, and ends with a
     /// comment that lists the alternatives. Returns `None` if the choice is unambiguous.
     fn suggested_entry(&self, suite: &Suite) -> Option<Suggestion> {
-        let (best_matches, mut possible_nodes) =
-            (self.best_matches(suite), self.unconfirmed_matches(suite));
+        let best_matches = self.best_matches(suite);
+        let mut possible_nodes = self.unconfirmed_matches(suite);
         if best_matches.is_empty() && possible_nodes.is_empty() {
             possible_nodes = self.non_executable_matches(suite);
             possible_nodes.retain(|file| file.interpreter.is_some());

@@ -33,7 +33,8 @@ pub(super) fn implemented_challenges(
     program: &Path,
     init_timeout: Option<Duration>,
 ) -> Result<Vec<u8>> {
-    let (init_timeout, start_time) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
+    let init_timeout = init_timeout.unwrap_or(INIT_TIMEOUT);
+    let start_time = Instant::now();
     // Start the program once on its own, to measure its startup time.
     Node::start(program, init_timeout)?;
     let probes = probes();
@@ -185,10 +186,8 @@ impl Node {
         loop {
             let remaining = deadline.checked_duration_since(Instant::now())?;
             let message = self.messages.recv_timeout(remaining).ok()?;
-            let (dest, body) = (
-                message["dest"].as_str().unwrap_or_default(),
-                &message["body"],
-            );
+            let dest = message["dest"].as_str().unwrap_or_default();
+            let body = &message["body"];
             if let Some((_, service)) = self.services.iter_mut().find(|(name, _)| *name == dest) {
                 if let Some(mut reply) = service.handle("n0", body, &mut self.service_rng) {
                     reply["in_reply_to"] = body["msg_id"].clone();

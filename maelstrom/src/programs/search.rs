@@ -62,7 +62,8 @@ pub(super) fn find_candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candida
         .filter_map(|file| inspect(&root.join(file), file.display().to_string(), file))
         .collect();
     let is_under_root = |directory: &Path| {
-        let (directory, root) = (directory.canonicalize().ok(), root.canonicalize().ok());
+        let directory = directory.canonicalize().ok();
+        let root = root.canonicalize().ok();
         directory
             .zip(root)
             .is_some_and(|(directory, root)| directory.starts_with(root))
@@ -92,7 +93,8 @@ fn list_files(root: &Path, depth: usize) -> Vec<PathBuf> {
 }
 
 fn should_search(entry: &DirEntry) -> bool {
-    let (path, name) = (entry.path(), entry.file_name().to_string_lossy());
+    let path = entry.path();
+    let name = entry.file_name().to_string_lossy();
     if name.starts_with('.') {
         return false;
     }

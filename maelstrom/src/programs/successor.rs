@@ -25,9 +25,14 @@ pub(crate) fn command_for_next(
     let Some(index) = command.iter().position(is_named_after_solved) else {
         return Some(command.to_vec());
     };
-    let (program, is_same_workload) = (Path::new(&command[index]), solved.number == next.number);
+    let program = Path::new(&command[index]);
+    let is_same_workload = solved.number == next.number;
     let sibling = sibling_for(program, next).or_else(|| {
-        sibling_for(program, Challenge { part: None, ..next }).filter(|_| !is_same_workload)
+        if is_same_workload {
+            None
+        } else {
+            sibling_for(program, Challenge { part: None, ..next })
+        }
     });
     match sibling.filter(|file| file != program) {
         Some(file) => Some([&command[..index], &[file.display().to_string()]].concat()),

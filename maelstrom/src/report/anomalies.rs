@@ -149,8 +149,10 @@ pub fn format_as_text(name: Option<&str>) -> String {
             text += &format!("{}\n\n", group.title.to_uppercase());
         }
         for anomaly in anomalies {
-            let (names, example) = (anomaly.names.join(", "), &anomaly.example);
-            let (meaning, mistake) = (&anomaly.meaning, &anomaly.mistake);
+            let names = anomaly.names.join(", ");
+            let example = &anomaly.example;
+            let meaning = &anomaly.meaning;
+            let mistake = &anomaly.mistake;
             let example = example.replace('\n', "\n      ");
             text += &format!(
                 "{names}\n  {meaning}\n  {MISTAKE_PREFIX}{mistake}\n\n      {example}\n\n"

@@ -122,7 +122,8 @@ fn draw_span_chart(
     let mut svg = new_canvas(title, bottom + 48.0, &[]);
     svg.text("title", (LEFT, 26.0), title);
     for fault in faults {
-        let (from, to) = (x_of(fault.from), x_of(fault.to).max(x_of(fault.from) + 1.0));
+        let from = x_of(fault.from);
+        let to = x_of(fault.to).max(x_of(fault.from) + 1.0);
         let rect = svg.rect("fault", (from, TOP), (to, bottom));
         rect.with("fill", fault_color(&fault.name))
             .close_with_children(|svg| {

@@ -162,7 +162,7 @@ impl Comparison {
 
     /// Like [`from_runs`](Comparison::from_runs), but a store or a test stands for all runs of its latest build.
     pub fn from_named_runs(names: &[NamedRun]) -> Result<Comparison> {
-        let paths = Vec::from_iter(names.iter().map(|it| it.path.clone()));
+        let paths = Vec::from_iter(names.iter().map(|name| name.path.clone()));
         let runs = ComparedRun::read_all(&paths)?;
         let measurements = runs
             .iter()

@@ -20,10 +20,13 @@ pub(super) fn from_results(results: &Results) -> Vec<Finding> {
 pub(super) fn from_json(results: &Json) -> Vec<Finding> {
     let findings = results["explanation"]["findings"].as_array();
     select_for_report(findings.into_iter().flatten().map(|finding| {
-        let operations = finding["operations"].as_array().into_iter().flatten();
-        let operations = operations.filter_map(|index| usize::try_from(index.as_u64()?).ok());
-        let [anomaly, text] =
-            ["anomaly", "text"].map(|name| finding[name].as_str().unwrap_or_default());
+        let operations = finding["operations"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|index| usize::try_from(index.as_u64()?).ok());
+        let anomaly = finding["anomaly"].as_str().unwrap_or_default();
+        let text = finding["text"].as_str().unwrap_or_default();
         Finding::new(anomaly, text, Vec::from_iter(operations))
     }))
 }

@@ -69,9 +69,11 @@ fn group_by_key(history: &History) -> OperationsByKey<'_> {
 /// Returns the operations on one key, interleaved with the nemesis operations. Each client operation's `[key value]`
 /// pair is replaced with just the value.
 fn history_for_key(key: &Value, operations: &OperationsByKey<'_>) -> Vec<Operation> {
-    let operations = [Some(key), None].map(|key| operations.get(&key));
-    let operations = operations.into_iter().flatten().flatten();
-    let stripped_operations = operations.map(|&op| match op.value.as_seq() {
+    let key_and_nemesis_operations = [Some(key), None]
+        .into_iter()
+        .filter_map(|key| operations.get(&key))
+        .flatten();
+    let stripped_operations = key_and_nemesis_operations.map(|&op| match op.value.as_seq() {
         Some([_, value]) if op.is_client() => Operation {
             value: value.clone(),
             ..op.clone()

@@ -53,8 +53,10 @@ pub(super) fn draw(title: &str, unit: &str, groups: &[Group]) -> Option<String> 
 /// Returns a logarithmic scale if the samples span a wide range, and otherwise a linear scale from 0.
 fn choose_scale(samples: impl Iterator<Item = f64> + Clone) -> Scale {
     let max_value = samples.clone().fold(0.0, f64::max);
-    let min_positive = samples.clone().filter(|sample| *sample > 0.0);
-    let min_positive = min_positive.fold(f64::INFINITY, f64::min);
+    let min_positive = samples
+        .clone()
+        .filter(|sample| *sample > 0.0)
+        .fold(f64::INFINITY, f64::min);
     if max_value / min_positive > MAX_RATIO_FOR_LINEAR_AXIS {
         Scale::log(samples)
     } else {

@@ -74,11 +74,14 @@ pub(super) fn render_page(
     files: &[String],
 ) -> String {
     let summary = inputs.summary;
-    let verdict = results
-        .filter(|_| summary.failure.is_none())
-        .map(Results::verdict);
+    let complete_results = if summary.failure.is_none() {
+        results
+    } else {
+        None
+    };
+    let verdict = complete_results.map(Results::verdict);
     let has_stall = results.and_then(Results::stall_diagnosis).is_some();
-    let ending = match results.filter(|_| verdict.is_some()) {
+    let ending = match complete_results {
         Some(results) => Ending::of(results, summary.warnings),
         None => Ending::of_aborted_run(
             summary.warnings,
@@ -162,9 +165,10 @@ fn render_failure_reason(
         .map(|main_explanation| &*main_explanation.anomaly);
     // A *term* is an entry in the glossary of anomalies, `anomalies.html`. Skip the term for the main explanation's
     // anomaly, because the top of the page already defines it.
-    let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
-    let terms = terms.filter(|term| Some(&**term) != explained_anomaly);
-    let terms: Vec<_> = terms
+    let terms: Vec<_> = results
+        .map_or_else(Vec::new, Results::terms)
+        .into_iter()
+        .filter(|term| Some(&**term) != explained_anomaly)
         .filter_map(|term| anomalies::find_by_name(summary.workload.name(), &term))
         .collect();
     html! {
@@ -283,10 +287,10 @@ fn render_metrics(results: &Results, history: &History) -> Markup {
     let lookup = |path| value_at(&edn, path);
     // These latencies cover only the values that reached every node, so they mislead if others were lost.
     let has_lost_values = lookup("workload lost-count").and_then(Value::as_number) > Some(0.0);
-    let stable_latencies = lookup("workload stable-latencies")
-        .and_then(Value::as_map)
-        .filter(|_| !has_lost_values);
-    let mut stable_latencies: Vec<_> = stable_latencies.into_iter().flatten().collect();
+    let mut stable_latencies = match lookup("workload stable-latencies").and_then(Value::as_map) {
+        Some(quantiles) if !has_lost_values => Vec::from_iter(quantiles),
+        _ => Vec::new(),
+    };
     let to_number = |value: &Value| value.as_number().unwrap_or(f64::NAN);
     stable_latencies.sort_by(|(a, _), (b, _)| to_number(a).total_cmp(&to_number(b)));
     let metric_paths = [

@@ -55,7 +55,8 @@ pub(super) fn draw_diagram(table: &MessageTable) -> String {
     let messages: Vec<&MessageRow> = shown_messages.by_ref().take(MESSAGES_MAX).collect();
     let total = messages.len() + shown_messages.count();
     let layout = Layout::new(table, &messages);
-    let (width, height) = (layout.width(), row_y(layout.row_count) + ROW_HEIGHT);
+    let width = layout.width();
+    let height = row_y(layout.row_count) + ROW_HEIGHT;
     let mut svg = Svg::new(width, height, &[], STYLE);
     svg.rect("page", (0.0, 0.0), (width, height)).empty();
     let title = format!(

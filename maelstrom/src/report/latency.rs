@@ -51,7 +51,8 @@ pub(super) struct Timings<'a> {
 impl<'a> Timings<'a> {
     /// Collects the timings of a history.
     pub fn from_history(history: &'a History) -> Timings<'a> {
-        let (by_function, end) = (timings(history), history.end());
+        let by_function = timings(history);
+        let end = history.end();
         let scale = Scale::log(
             by_function
                 .values()
@@ -89,7 +90,8 @@ impl<'a> Timings<'a> {
 
 /// Plots one point per operation: its invocation time and its latency.
 pub(super) fn draw_each_latency(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
-    let (end, scale) = (timings.end, timings.scale);
+    let end = timings.end;
+    let scale = timings.scale;
     let title = "Latency of each operation";
     let mut plot = Plot::over_time(title, "latency (ms)", end, scale, faults);
     for (series, series_timings) in timings.by_function_and_outcome() {
@@ -109,7 +111,8 @@ pub(super) fn draw_each_latency(timings: &Timings<'_>, faults: &[FaultInterval])
 pub(super) fn draw_quantiles(timings: &Timings<'_>, faults: &[FaultInterval]) -> String {
     let window_secs = window_seconds(timings, MAELSTROM_WINDOW_SECONDS);
     let title = format!("Latency: quantiles over {window_secs} s");
-    let (end, scale) = (timings.end, timings.scale);
+    let end = timings.end;
+    let scale = timings.scale;
     let mut plot = Plot::over_time(&title, "latency (ms)", end, scale, faults);
     for (shape_index, (f, function_timings)) in timings.by_function.iter().enumerate() {
         let windows = latencies_by_window(function_timings, window_secs);

@@ -67,7 +67,8 @@ impl<'a> Links<'a> {
             }
             Part::Time(digits) => match digits.parse::<f64>() {
                 Ok(time) if self.has_messages() => {
-                    let (from, to) = ((time - MARGIN_SECONDS).max(0.0), time + MARGIN_SECONDS);
+                    let from = (time - MARGIN_SECONDS).max(0.0);
+                    let to = time + MARGIN_SECONDS;
                     html! { a href=(format!("messages.html#t={from:.3}-{to:.3}")) { (digits) } }
                 }
                 _ => html! { (digits) },

@@ -42,8 +42,10 @@ pub(crate) fn render_scripts(entry_module: &str, extra_modules: &[Module]) -> Ma
     let mut next_index = 0;
     while let Some(&name) = required_modules.get(next_index) {
         next_index += 1;
-        let source = available_modules.get(name).copied();
-        let source = source.unwrap_or_else(|| panic!("there is no module {name}"));
+        let source = available_modules
+            .get(name)
+            .copied()
+            .unwrap_or_else(|| panic!("there is no module {name}"));
         let (rewritten_source, imported_names) = rewrite_imports(source);
         for name in imported_names {
             if !required_modules.contains(&name) {

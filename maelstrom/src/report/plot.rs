@@ -318,10 +318,12 @@ impl Plot {
         kinds.dedup();
         let height = (BOTTOM - self.top) / kinds.len() as f64;
         for fault in faults {
-            let (name, place) = (&fault.name, &fault.place);
+            let name = &fault.name;
+            let place = &fault.place;
             let strip = kinds.iter().position(|kind| kind == name);
             let top = self.top + height * strip.unwrap_or_default() as f64;
-            let (from, to) = (fault.from.as_secs_f64(), fault.to.as_secs_f64());
+            let from = fault.from.as_secs_f64();
+            let to = fault.to.as_secs_f64();
             let [left, right] = [from, to].map(|at| self.to_pixels((at, 0.0)).0);
             let corner = (right.max(left + 1.0), top + height);
             let rect = self.svg.rect("fault", (left, top), corner);

@@ -41,7 +41,9 @@ impl RunResult {
             && let Some(messages) = read_messages()
         {
             let bytes = measure_bytes_per_op(&messages, metrics.operations);
-            metrics.values.extend(bytes.map(|it| (bytes_per_op(), it)));
+            metrics
+                .values
+                .extend(bytes.map(|bytes| (bytes_per_op(), bytes)));
         }
         self
     }

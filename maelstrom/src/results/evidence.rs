@@ -18,13 +18,14 @@ impl RunResult {
         warnings: &[Warning],
         stacks: &Stacks,
     ) -> RunResult {
-        let (diagnosis, stall) = (results.diagnosis(), results.stall_diagnosis());
+        let diagnosis = results.diagnosis();
+        let stall = results.stall_diagnosis();
         // If the diagnosis explains a warning, its headline is that warning's text with the cause.
         let mut warnings = warnings.to_vec();
         let explained_warning = diagnosis.and_then(|diagnosis| {
             let position = warnings
                 .iter()
-                .position(|it| it.kind.name() == diagnosis.anomaly)?;
+                .position(|warning| warning.kind.name() == diagnosis.anomaly)?;
             Some((position, diagnosis.cause.as_ref()?))
         });
         if let Some((position, cause)) = explained_warning {
@@ -48,7 +49,11 @@ impl RunResult {
             cause_name,
             has_lock_wait: stacks.has_lock_wait(),
             covered_warnings: results.covered_warnings(stacks),
-            aside: diagnosis.filter(|_| is_aside).map(Explanation::headline),
+            aside: if is_aside {
+                diagnosis.map(Explanation::headline)
+            } else {
+                None
+            },
             evidence,
             exchange_filter: results.exchange().filter(),
             stacks: results.stack_lines(stacks),

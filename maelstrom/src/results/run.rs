@@ -120,10 +120,12 @@ impl RunResult {
         history: &History,
         mut warnings: Vec<Warning>,
     ) -> RunResult {
-        let (edn, breach) = (results.to_edn(), results.breach());
-        warnings.retain(|it| {
-            let decides_ending = it.kind.proves_bug() || it.kind == WarningKind::LateValues;
-            decides_ending || !breach.is_some_and(|breach| breach.causes(it))
+        let edn = results.to_edn();
+        let breach = results.breach();
+        warnings.retain(|warning| {
+            let decides_ending =
+                warning.kind.proves_bug() || warning.kind == WarningKind::LateValues;
+            decides_ending || !breach.is_some_and(|breach| breach.causes(warning))
         });
         let timeouts = match (results.timeout_diagnosis(), results.timeouts()) {
             (Some(story), _) => Some(story.headline()),
@@ -248,7 +250,9 @@ impl RunResult {
 
     /// Returns whether `warning` adds nothing to the headline of a protocol error.
     pub(super) fn is_covered_by_breach(&self, warning: &Warning) -> bool {
-        self.breach.as_ref().is_some_and(|it| it.covers(warning))
+        self.breach
+            .as_ref()
+            .is_some_and(|breach| breach.covers(warning))
     }
 
     /// Returns whether the run has a finding beyond the checkers' that a smaller run would make easier to understand.

@@ -37,7 +37,8 @@ const RATE_TOLERANCE_STD_DEVS: f64 = 4.0;
 
 /// Returns the rate of a run with this number of operations, in ops/s, if it is well below `requested_rate`.
 pub fn low_rate(requested_rate: f64, seconds: f64, operations: usize) -> Option<f64> {
-    let (expected_operations, operations) = (requested_rate * seconds, operations as f64);
+    let expected_operations = requested_rate * seconds;
+    let operations = operations as f64;
     let threshold = (MIN_RATE_FRACTION * expected_operations)
         .min(expected_operations - RATE_TOLERANCE_STD_DEVS * expected_operations.sqrt());
     (operations < threshold).then_some(operations / seconds)
@@ -222,7 +223,10 @@ impl SuiteResult {
     /// Returns the lowest request rate of any run, in operations per second. Returns `None` if every run came close to
     /// the configured rate, or if an interrupt may have cut a run short.
     pub fn actual_rate_if_low(&self) -> Option<f64> {
-        let settings = self.settings.as_ref().filter(|_| !self.is_interrupted)?;
+        if self.is_interrupted {
+            return None;
+        }
+        let settings = self.settings.as_ref()?;
         let checked_runs = self.runs.iter().filter(|run| run.metrics().is_some());
         let min_operations = checked_runs.map(|run| run.operations).min()?;
         low_rate(
@@ -234,8 +238,8 @@ impl SuiteResult {
 
     /// Returns a note for the user if the actual request rate was well below the configured rate.
     fn rate_caveat(&self) -> Option<String> {
-        let (actual_rate, requested_rate) =
-            (self.actual_rate_if_low()?, self.settings.as_ref()?.rate);
+        let actual_rate = self.actual_rate_if_low()?;
+        let requested_rate = self.settings.as_ref()?.rate;
         Some(format!(
             "The clients reached only {actual_rate:.0} of {requested_rate} ops/s."
         ))
@@ -288,8 +292,9 @@ impl SuiteResult {
         // A swarm's faults are so frequent that a correct node may refuse most requests.
         let regular_runs = self.runs.iter().filter(|run| !run.is_swarm_run);
         let refusals = Vec::from_iter(regular_runs.map(|run| run.refusals));
-        format_handler_problems(self.runs.iter().flat_map(|run| &run.warnings), &refusals)
-            .filter(|_| self.assessment() == Assessment::Solved)
+        let warnings = self.runs.iter().flat_map(|run| &run.warnings);
+        let problems = format_handler_problems(warnings, &refusals)?;
+        (self.assessment() == Assessment::Solved).then_some(problems)
     }
 
     /// Returns a note for the user if the suite is solved although handlers hung, panicked or refused most requests.
@@ -334,7 +339,8 @@ impl SuiteResult {
         // `is_valid_in_eddy` marks a history that Eddy's checker accepts but Maelstrom's checker crashes on.
         let runs_without_verdict = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
         let cause = runs_without_verdict().next()?.problem()?;
-        let (count, total) = (runs_without_verdict().count(), self.runs.len());
+        let count = runs_without_verdict().count();
+        let total = self.runs.len();
         (self.assessment() == Assessment::Solved).then(|| {
             format!("Maelstrom would give no verdict on {count} of {total} runs: {cause}.")
         })

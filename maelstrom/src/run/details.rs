@@ -17,7 +17,8 @@ pub fn detail_lines(run: &RunResult) -> Vec<String> {
 
 /// Returns the line with the command that prints a whole exchange, if its run is stored.
 pub(super) fn rest_of_exchange(directory: Option<&Path>, filter: Option<&str>) -> Option<String> {
-    let (run, filter) = (shell_quote(&directory?.to_string_lossy()), filter?);
+    let run = shell_quote(&directory?.to_string_lossy());
+    let filter = filter?;
     let eddy = own_program_name();
     Some(format!(
         "The whole exchange: {eddy} messages {run} {filter}"

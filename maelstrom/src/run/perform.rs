@@ -158,7 +158,9 @@ pub fn run_and_check(
         run.write_report(&mut finished, console);
         return Ok(finished);
     }
-    if let Some(crash) = (outcome.failure.as_ref()).filter(|it| !is_fatal_to_all_runs(it)) {
+    if let Some(crash) = &outcome.failure
+        && !is_fatal_to_all_runs(crash)
+    {
         spec.monitor.publish(RunResult::from_failure(crash));
     }
     let stacks = run.stop_nodes(host, &outcome, None);
@@ -307,7 +309,11 @@ impl StartedRun<'_> {
             anyhow::Error::new(Crashed {
                 cause: failure,
                 stacks,
-                replay: self.record.command.filter(|_| is_replayable),
+                replay: if is_replayable {
+                    self.record.command
+                } else {
+                    None
+                },
                 directory: directory.path().to_owned(),
             })
         } else {
@@ -334,10 +340,8 @@ impl StartedRun<'_> {
         let stacks = self.stop_nodes(host, &outcome, Some(&results));
         let is_simulated = self.spec.config.is_simulated();
         if is_simulated && !is_interrupted && results.verdict() != Verdict::Valid {
-            let (verdict, reason) = (
-                results.verdict().name(),
-                results.summary().unwrap_or_default(),
-            );
+            let verdict = results.verdict().name();
+            let reason = results.summary().unwrap_or_default();
             console.info(&format!("The verdict is {verdict}. {reason}"));
         }
         if fails_only_by_warning(&results, &outcome.warnings)

@@ -41,16 +41,16 @@ pub fn explain_simulation_only_failure(
     }
     let next_seed = Seed(seed.0.wrapping_add(1));
     let passed_test = match compare_clocks(&short_test, &[seed, next_seed]) {
-        Finding::OnlySimulationFails => &short_test,
+        ClockComparison::OnlySimulationFails => &short_test,
         // A thread that polls for a message stops virtual time, whenever it starts to poll. It may belong to an
         // election, before which the cluster serves nobody.
-        Finding::Undecided
+        ClockComparison::Undecided
             if result.has_hung
-                && compare_clocks(spec, &[next_seed]) == Finding::OnlySimulationFails =>
+                && compare_clocks(spec, &[next_seed]) == ClockComparison::OnlySimulationFails =>
         {
             spec
         }
-        Finding::Undecided | Finding::BothFail => return None,
+        ClockComparison::Undecided | ClockComparison::BothFail => return None,
     };
     Some(format!(
         "The run {symptom} in simulation, but a real-time check of {} s passed, so the simulator may be the cause.",
@@ -78,7 +78,7 @@ fn has_stalled(result: &RunResult) -> bool {
 
 /// What running a test with both clocks has shown.
 #[derive(PartialEq)]
-enum Finding {
+enum ClockComparison {
     OnlySimulationFails,
     BothFail,
     /// The simulation does not fail with every seed, or the nodes answered in real time but did not serve yet.
@@ -86,13 +86,13 @@ enum Finding {
 }
 
 /// Simulates `test` with `seeds`. If all of those runs crash or stall, runs the first seed in real time.
-fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> Finding {
+fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> ClockComparison {
     let fails_in_simulation = |seed: &Seed| {
         test.simulate(*seed)
             .is_ok_and(|run| crashes_or_stalls(&run))
     };
     if !seeds.iter().all(fails_in_simulation) {
-        return Finding::Undecided;
+        return ClockComparison::Undecided;
     }
     let run = RunPlan::new(test, seeds[0]).ok().and_then(|plan| {
         // The recovery check of a stuck cluster would take much longer than the short test itself.
@@ -104,18 +104,22 @@ fn compare_clocks(test: &TestSpec, seeds: &[Seed]) -> Finding {
         plan.run_in_real_time(runner_plan).ok()
     });
     let Some(run) = run else {
-        return Finding::Undecided;
+        return ClockComparison::Undecided;
     };
     // In real time, a handler in an endless loop leaves its request unanswered.
-    let has_unanswered_request =
-        (run.warnings().iter()).any(|warning| warning.kind == WarningKind::UnansweredRequest);
+    let has_unanswered_request = run
+        .warnings()
+        .iter()
+        .any(|warning| warning.kind == WarningKind::UnansweredRequest);
     match run.ending() {
-        _ if has_unanswered_request || crashes_or_stalls(&run) => Finding::BothFail,
+        _ if has_unanswered_request || crashes_or_stalls(&run) => ClockComparison::BothFail,
         // A short run may have too few operations for a verdict.
-        Ending::Unserved if run.verdict() == Verdict::Unknown => Finding::OnlySimulationFails,
-        Ending::Unserved => Finding::Undecided,
-        ending if ending.conclusion() == Conclusion::Passed => Finding::OnlySimulationFails,
-        _ => Finding::BothFail,
+        Ending::Unserved if run.verdict() == Verdict::Unknown => {
+            ClockComparison::OnlySimulationFails
+        }
+        Ending::Unserved => ClockComparison::Undecided,
+        ending if ending.conclusion() == Conclusion::Passed => ClockComparison::OnlySimulationFails,
+        _ => ClockComparison::BothFail,
     }
 }
 

@@ -87,7 +87,9 @@ fn with_bytes_if_assessed(
 pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResult> {
     let run = spec.simulate_for_verdict(seed)?;
     let mut result = result_from_in_memory_run(spec, seed, &run);
-    if let Some(messages) = run.message_log().filter(|_| result.has_failed()) {
+    if let Some(messages) = run.message_log()
+        && result.has_failed()
+    {
         spec.monitor.publish(result.clone());
         let difference = match find_replay_difference(spec, seed, &messages) {
             Err(error) if error.is::<Interrupted>() => None,

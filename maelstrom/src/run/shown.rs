@@ -36,7 +36,8 @@ pub fn run_and_print(
     spec.monitor.restart();
     let spec = variation.as_ref().unwrap_or(spec);
     let output = reporting.output();
-    let (mut will_shrink, mut printed_error_count) = (false, None);
+    let mut will_shrink = false;
+    let mut printed_error_count = None;
     let on_verdict = |run: &FinishedRun| {
         let result = run.to_result();
         warn_if_simulator_is_at_fault(spec, seed, &result);

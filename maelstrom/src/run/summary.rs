@@ -166,7 +166,7 @@ impl ConsoleSummary<'_> {
         );
         lines.extend(
             self.disagreement
-                .map(|it| Line::colored(Color::Yellow, it.to_string())),
+                .map(|disagreement| Line::colored(Color::Yellow, disagreement.to_string())),
         );
         if Ending::of(self.results, self.run.warnings).conclusion() == Conclusion::Inconclusive {
             let warnings = self.run.warnings.to_vec();
@@ -187,11 +187,11 @@ impl ConsoleSummary<'_> {
     /// Returns the run's warnings, except for those that have this relation to a protocol error.
     fn warnings_without(&self, relation: fn(&Breach, &Warning) -> bool) -> Vec<Warning> {
         let mut warnings = self.run.warnings.to_vec();
-        warnings.retain(|it| {
+        warnings.retain(|warning| {
             !self
                 .results
                 .breach()
-                .is_some_and(|breach| relation(breach, it))
+                .is_some_and(|breach| relation(breach, warning))
         });
         warnings
     }
@@ -263,7 +263,7 @@ impl ConsoleSummary<'_> {
         let is_invalid = self.results.verdict() == Verdict::Invalid
             || self
                 .disagreement
-                .is_some_and(|it| it.maelstrom == Verdict::Invalid);
+                .is_some_and(|disagreement| disagreement.maelstrom == Verdict::Invalid);
         (conclusion == Conclusion::Failed && !is_invalid).then_some(bug)
     }
 
@@ -286,7 +286,7 @@ impl ConsoleSummary<'_> {
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
         let abort_lines = self.results.abort_reason().unwrap_or_default().lines();
         let mut lines = Vec::from_iter(abort_lines.map(str::to_owned));
-        lines.extend(self.results.breach().map(|it| it.headline.clone()));
+        lines.extend(self.results.breach().map(|breach| breach.headline.clone()));
         lines.extend(self.headline());
         lines.extend(self.results.stack_lines(self.stacks));
         lines.extend(self.stacks.note());
@@ -363,8 +363,12 @@ impl ConsoleSummary<'_> {
             text += &format!(", {}% ok", rounded(100.0 * ok_fraction));
             // The Kafka workload crashes its clients on purpose. Those `crash` operations lower the percentage of ok
             // operations, but do not indicate a problem in the nodes.
-            let crashes = self.results.stats().by_f.get("crash");
-            let crashes = crashes.map_or(0, |crashes| crashes.total());
+            let crashes = self
+                .results
+                .stats()
+                .by_f
+                .get("crash")
+                .map_or(0, |crashes| crashes.total());
             if crashes > 0 && crashes == stats.total() - stats.ok {
                 text += " (the rest are planned client crashes)";
             }
@@ -399,7 +403,7 @@ impl ConsoleSummary<'_> {
             // between reads. There is a long gap before the final reads, while the cluster recovers, so the bounds look
             // alarmingly high. The HTML report still shows the bounds.
             let is_bound = metric.name.starts_with("stable-latency-bound");
-            if let Some(value) = metric.value.filter(|_| !is_bound) {
+            if !is_bound && let Some(value) = metric.value {
                 text += &format!("; {} {}", metric.name, rounded(value));
             }
         }

@@ -37,7 +37,7 @@ impl Unfinished {
         }
         let verdict = [Verdict::Valid, Verdict::Invalid]
             .into_iter()
-            .find(|it| json["verdict"] == it.name());
+            .find(|verdict| json["verdict"] == verdict.name());
         let reason = match verdict {
             Some(_) => json["explanation"]["text"].as_str().map(str::to_owned),
             None => Some(self.reason()),

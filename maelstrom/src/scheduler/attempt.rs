@@ -30,9 +30,9 @@ impl Job {
         if let Ok(program) = spec.program() {
             program.count_run();
         }
-        let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
-            Some(maelstrom) => maelstrom.run(spec),
-            None => self.purpose.perform(spec, seed, is_first_run),
+        let attempt = match maelstrom {
+            Some(maelstrom) if self.bench == Bench::Maelstrom => maelstrom.run(spec),
+            _ => self.purpose.perform(spec, seed, is_first_run),
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
@@ -68,8 +68,10 @@ impl Job {
         let mut line = status.interruption()?;
         if let Some(run) = &unfinished {
             // The run's own thread writes its verdict under the same lock.
-            let _ = Interrupts::watch().map(|it| it.run_uninterrupted(|| run.store()));
-            let (eddy, path) = (own_program_name(), run.directory.display());
+            let _ =
+                Interrupts::watch().map(|interrupts| interrupts.run_uninterrupted(|| run.store()));
+            let eddy = own_program_name();
+            let path = run.directory.display();
             line += &format!(" Finish it with: {eddy} analyze {path} --report {path}");
         }
         print_above(line);
@@ -105,8 +107,9 @@ impl Job {
     /// If the job replays a failure that a change to the program has merely hidden, replaces the job's run with a
     /// [variation](run::find_failing_variation) that still fails.
     pub(super) fn vary_replay(&mut self, preferences: &RunPreferences) -> Result<()> {
-        let Some(seed) = self.seeds().next().filter(|_| self.seeds.count() == 1) else {
-            return Ok(());
+        let seed = match self.seeds().next() {
+            Some(seed) if self.seeds.count() == 1 => seed,
+            _ => return Ok(()),
         };
         if let Some(reduction) = self.find_failing_variation(seed, preferences)? {
             self.spec = self.spec.reduced(&reduction);

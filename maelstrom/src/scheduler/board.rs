@@ -195,7 +195,8 @@ impl State<'_> {
         let Some(run) = self.visible_runs().next() else {
             return;
         };
-        let (job, description) = (run.jobs[0], run.describe());
+        let job = run.jobs[0];
+        let description = run.describe();
         let finished_count = self.finished_count;
         let finished = match self.total {
             Some(total) => format!("{finished_count} of {}", counted(total as usize, "run")),

@@ -58,10 +58,8 @@ pub(super) fn other_failure_line(
     if !matches!(job.purpose, Purpose::Assess(_) | Purpose::Search(_)) {
         return None;
     }
-    let (name, seed) = (
-        job.suite.label(),
-        result.runs[result.failing_run_index()?].seed?,
-    );
+    let name = job.suite.label();
+    let seed = result.runs[result.failing_run_index()?].seed?;
     (seed != announced.0)
         .then(|| format!("{name}: seed {seed} failed too, and the report describes that run."))
 }
@@ -80,7 +78,7 @@ fn describe_bug(result: &RunResult) -> Option<String> {
         Ending::Stuck if result.warning(WarningKind::LostValues).is_some() => {
             "Acknowledged values could not be read back.".to_owned()
         }
-        Ending::Stuck => match result.bug_warning().map(|it| it.kind) {
+        Ending::Stuck => match result.bug_warning().map(|warning| warning.kind) {
             Some(WarningKind::DivergedReplicas | WarningKind::UnreplicatedOffset) => {
                 "The replicas did not converge."
             }

@@ -202,7 +202,8 @@ impl Job {
 
     /// Returns whether this job starts its nodes with the command of `other`, possibly with more arguments.
     pub(super) fn extends_command_of(&self, other: &Job) -> bool {
-        let (config, other_config) = (&self.spec.config, &other.spec.config);
+        let config = &self.spec.config;
+        let other_config = &other.spec.config;
         config.bin == other_config.bin && config.node_args.starts_with(&other_config.node_args)
     }
 

@@ -115,10 +115,10 @@ pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResu
     // A program that is merely not deterministic keeps its report if it fails again.
     let finding = |run: &RunResult| {
         let problem = run.summary.clone().or_else(|| run.problem());
-        (problem, run.bug_warning().map(|it| it.kind))
+        (problem, run.bug_warning().map(|warning| warning.kind))
     };
     let differs = stored_run.status() != result.status()
-        || spec.program().is_ok_and(|it| it.has_changed())
+        || spec.program().is_ok_and(|program| program.has_changed())
             && finding(&stored_run) != finding(result);
     if stored_run.ending() == Ending::HarnessError {
         let problem = stored_run.reason();

@@ -75,7 +75,8 @@ impl HarnessChoice {
         &self,
         mut on_finished: impl FnMut(usize, &SuiteResult),
     ) -> Result<Vec<SuiteResult>> {
-        let (_interrupts, start_time) = (Interrupts::watch()?, Instant::now());
+        let _interrupts = Interrupts::watch()?;
+        let start_time = Instant::now();
         let cores = thread::available_parallelism().map_or(1, usize::from);
         raise_file_limit(nodes_max(cores));
         let series = Series::of(&self.jobs);
@@ -108,7 +109,10 @@ impl HarnessChoice {
         let mut results = BTreeMap::new();
         for (series_index, series) in scheduler.series.iter().enumerate() {
             series.log_metrics(is_reported);
-            for &job_index in series.job_indices.iter().filter(|_| is_reported) {
+            if !is_reported {
+                continue;
+            }
+            for &job_index in &series.job_indices {
                 let mut result = series.result(&self.jobs[job_index]);
                 result.wall_time = start_time.elapsed();
                 self.jobs[job_index].record_shard_result(&result)?;
@@ -173,7 +177,7 @@ impl Scheduler<'_, '_> {
                 && self
                     .load_gauge
                     .as_ref()
-                    .is_some_and(|it| !it.has_capacity())
+                    .is_some_and(|gauge| !gauge.has_capacity())
             {
                 self.wait_for_capacity(demand)?;
             }
@@ -202,7 +206,8 @@ impl Scheduler<'_, '_> {
         let monitor = self.report_run_start(key, seed);
         let series = &mut self.series[series_index];
         let spec = series.begin_run(run_index, seed, monitor.clone());
-        let (job, maelstrom) = (series.job.clone(), self.harness.maelstrom.clone());
+        let job = series.job.clone();
+        let maelstrom = self.harness.maelstrom.clone();
         self.workers.spawn(move || {
             let result = job.perform(&spec, seed, run_index == 0, maelstrom.as_ref());
             let reason = spec.session.cancellation.reason();
@@ -260,8 +265,11 @@ impl Scheduler<'_, '_> {
             name = format!("{}, {time_left}", series.job.suite.label());
             self.board.print_if_hidden(&format!("Running {name}."));
         }
-        let jobs = series.job_indices.iter();
-        let jobs = jobs.map(|&index| &self.harness.jobs[index]).collect();
+        let jobs = series
+            .job_indices
+            .iter()
+            .map(|&index| &self.harness.jobs[index])
+            .collect();
         self.board
             .start((series_index, run_index), jobs, seed, name)
     }
@@ -322,10 +330,8 @@ impl Scheduler<'_, '_> {
     /// Writes the files of a run that was simulated in memory, by simulating it again. The replay
     /// takes the capacity that the last run of its series has freed.
     fn store_run(&mut self, job_index: usize, key: RunKey) -> Result<()> {
-        let (job, run) = (
-            &self.harness.jobs[job_index],
-            &mut self.series[key.0].runs[key.1],
-        );
+        let job = &self.harness.jobs[job_index];
+        let run = &mut self.series[key.0].runs[key.1];
         let (Bench::Simulated, Some(seed), None) = (job.bench, run.seed.map(Seed), &run.directory)
         else {
             return Ok(());
@@ -336,8 +342,8 @@ impl Scheduler<'_, '_> {
             monitor: monitor.clone(),
             ..job.test_for_seed(seed)
         };
-        let (worker, mut stored_run) =
-            (Workers::new(self.harness.cancellation.clone()), run.clone());
+        let worker = Workers::new(self.harness.cancellation.clone());
+        let mut stored_run = run.clone();
         worker.spawn(move || {
             purpose::replay_and_store(&spec, seed, &mut stored_run);
             stored_run

@@ -77,9 +77,11 @@ impl SeedList {
 
     /// Iterates over the seeds. `spec` must be the test that this list was created for.
     pub fn iter<'a>(&'a self, spec: &'a TestSpec) -> impl Iterator<Item = Seed> + 'a {
-        let first_seed = spec
-            .seed_that_ends_split()
-            .filter(|_| self.skips_weak_seeds);
+        let first_seed = if self.skips_weak_seeds {
+            spec.seed_that_ends_split()
+        } else {
+            None
+        };
         let other_seeds = (*self.range.start()..=u64::MAX)
             .map(Seed)
             .filter(move |seed| Some(*seed) != first_seed)

@@ -151,8 +151,11 @@ impl<'a> Series<'a> {
     /// Appends the runs to the store's metrics log. They can be a later test's baseline only if the user sees the complete
     /// series. The log lists the other runs too, because a comparison would otherwise find them in the store.
     pub fn log_metrics(&self, is_reported: bool) {
-        let later_runs = self.out_of_order.iter().chain(&self.canceled);
-        let later_runs = later_runs.map(|(index, run)| (*index, run));
+        let later_runs = self
+            .out_of_order
+            .iter()
+            .chain(&self.canceled)
+            .map(|(index, run)| (*index, run));
         let id = format!(
             "{}/{}",
             ZonedDateTime::now().timestamp(),

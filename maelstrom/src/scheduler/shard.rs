@@ -13,8 +13,9 @@ impl Job {
     /// machine runs. Does nothing if the seeds are not sharded. Also does nothing if the shard is incomplete. Merging
     /// the results of all shards then reports this shard as missing.
     pub(super) fn record_shard_result(&self, result: &SuiteResult) -> Result<()> {
-        let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
-            return Ok(());
+        let shard = match self.seeds.shard {
+            Some(shard) if !result.is_incomplete() => shard,
+            _ => return Ok(()),
         };
         let failure = match self.purpose {
             Purpose::Survey => result.runs.iter().position(RunResult::has_failed),

@@ -102,7 +102,7 @@ impl Files {
         let inputs = stamped.iter().chain(files.guessed.iter().filter(is_input));
         let stamps = inputs
             .chain(&settings)
-            .filter_map(|it| file_stamp(it))
+            .filter_map(|path| file_stamp(path))
             .chain(variable_stamps(&files.text(arguments)));
         files.stamp = Vec::from_iter(stamps).join(" ");
         files
@@ -180,7 +180,7 @@ impl Files {
         }
         let mut files = Vec::from_iter(paths.into_iter().flat_map(files_at));
         if is_shell_script(text, extension)
-            && shell_words(text).any(|it| is_one_of(it, BUILD_WORDS))
+            && shell_words(text).any(|word| is_one_of(word, BUILD_WORDS))
         {
             self.compiles = true;
             let directories = ["", "src", "lib"].map(|name| directory.join(name));
@@ -198,7 +198,9 @@ pub fn is_code(file: &Path) -> bool {
         && (has_extension(file, CODE_EXTENSIONS)
             || is_source(file)
             || File::open(file).is_ok_and(|mut file| file.read_exact(&mut prefix).is_ok())
-                && CODE_PREFIXES.iter().any(|it| prefix.starts_with(it)))
+                && CODE_PREFIXES
+                    .iter()
+                    .any(|code_prefix| prefix.starts_with(code_prefix)))
 }
 
 /// Returns whether a file is for a compiler to read.
@@ -209,7 +211,7 @@ pub fn is_source(file: &Path) -> bool {
 /// Returns whether `program` is what its file name finds on the `PATH`.
 fn is_installed(program: &Path) -> bool {
     let name = Path::new(program.file_name().unwrap_or_default());
-    on_path(name).is_some_and(|it| it.canonicalize().ok() == program.canonicalize().ok())
+    on_path(name).is_some_and(|found| found.canonicalize().ok() == program.canonicalize().ok())
 }
 
 fn is_one_of(program: &Path, names: &[&str]) -> bool {
@@ -219,7 +221,7 @@ fn is_one_of(program: &Path, names: &[&str]) -> bool {
 fn has_extension(file: &Path, extensions: &[&str]) -> bool {
     extensions
         .iter()
-        .any(|it| file.extension() == Some(it.as_ref()))
+        .any(|extension| file.extension() == Some(extension.as_ref()))
 }
 
 /// Returns the entries of a directory, such as a package, or else the path itself.
@@ -243,7 +245,7 @@ fn read_shell_script(file: &Path) -> Option<String> {
 fn is_shell_script(text: &str, extension: Option<&OsStr>) -> bool {
     match text.lines().next().and_then(|line| line.strip_prefix("#!")) {
         Some(interpreter) => shell_words(interpreter).any(|word| is_one_of(word, SHELLS)),
-        None => extension.is_none_or(|it| is_one_of(it.as_ref(), SHELLS)),
+        None => extension.is_none_or(|extension| is_one_of(extension.as_ref(), SHELLS)),
     }
 }
 
@@ -272,7 +274,7 @@ mod tests {
         ] {
             fs::write(&script, text).unwrap();
             let tool = Files::of(&script, &["mix".to_owned()]).tool;
-            assert_eq!(tool.map(|it| it.name), expected, "{text}");
+            assert_eq!(tool.map(|tool| tool.name), expected, "{text}");
         }
     }
 }

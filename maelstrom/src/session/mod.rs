@@ -145,7 +145,8 @@ impl Builds {
 
     /// Lets each build look for changes until `end` is closed, and prints what follows from them.
     fn poll_until(&self, end: &mpsc::Receiver<()>) {
-        let (mut notices, mut is_running) = (BTreeSet::new(), true);
+        let mut notices = BTreeSet::new();
+        let mut is_running = true;
         while is_running {
             is_running = end.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout);
             let programs = self.programs().clone();

@@ -26,8 +26,11 @@ impl Program {
     /// Notes that a cluster has started, or has failed to start.
     pub fn finish_start(&self) {
         self.written_at_start.get_or_init(|| {
-            let touched = self.snapshots.iter().filter(|it| it.is_touched());
-            touched.map(|it| it.path.clone()).collect()
+            self.snapshots
+                .iter()
+                .filter(|snapshot| snapshot.is_touched())
+                .map(|snapshot| snapshot.path.clone())
+                .collect()
         });
     }
 
@@ -41,8 +44,12 @@ impl Program {
         let products = self.written_at_start.get();
         self.snapshots
             .iter()
-            .filter(move |it| products.is_some_and(|products| !products.contains(&it.path)))
-            .filter(|it| it.has_changed() && self.files.guessed.contains(&it.path))
-            .map(|it| &*it.path)
+            .filter(move |snapshot| {
+                products.is_some_and(|products| !products.contains(&snapshot.path))
+            })
+            .filter(|snapshot| {
+                snapshot.has_changed() && self.files.guessed.contains(&snapshot.path)
+            })
+            .map(|snapshot| &*snapshot.path)
     }
 }

@@ -112,8 +112,11 @@ impl SharedFiles {
             stem.split(|c: char| !c.is_alphabetic())
                 .all(|word| text.mentions(word.trim_end_matches('n')))
         };
-        let is_of_tool =
-            |entry: &DirEntry| TOOL_DIRECTORIES.iter().any(|it| entry.file_name() == *it);
+        let is_of_tool = |entry: &DirEntry| {
+            TOOL_DIRECTORIES
+                .iter()
+                .any(|name| entry.file_name() == *name)
+        };
         fs::read_dir(directory)
             .into_iter()
             .flatten()
@@ -127,7 +130,11 @@ impl SharedFiles {
                     .take(ENTRIES_MAX)
             })
             .flatten()
-            .filter(|entry| entry.metadata().is_ok_and(|it| self.is_written(&it)))
+            .filter(|entry| {
+                entry
+                    .metadata()
+                    .is_ok_and(|metadata| self.is_written(&metadata))
+            })
             .map(DirEntry::into_path)
             .filter(|file| !is_code(file) && !may_be_own_output(file, &output, text))
             .collect()

@@ -164,7 +164,8 @@ impl TestSpec {
         fn non_default<T: PartialEq>(default: T, value: T) -> Option<T> {
             (value != default).then_some(value)
         }
-        let (config, settings) = (self.config.clone(), &self.settings);
+        let config = self.config.clone();
+        let settings = &self.settings;
         // `with_unknown_nodes` returns the workload's default settings. The nodes are handled separately below.
         let defaults = Settings::with_unknown_nodes(&*self.workload);
         let node_count = settings.nodes.len();
@@ -172,6 +173,18 @@ impl TestSpec {
             self.workload.concurrency_for(settings),
             settings.concurrency,
         );
+        let rate = if self.workload.derived_rate(settings).is_some() {
+            None
+        } else {
+            non_default(defaults.rate, settings.rate)
+        };
+        let has_only_adversary =
+            config.periodic_faults().is_empty() && config.adversary().is_some();
+        let nemesis_interval = if has_only_adversary {
+            None
+        } else {
+            non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval())
+        };
         let mut canonical = TestConfig {
             simulate: config.is_simulated(),
             swarm: config.swarm,
@@ -182,12 +195,10 @@ impl TestSpec {
             concurrency: clients.map(Concurrency::total),
             time_limit: non_default(defaults.time_limit, settings.time_limit)
                 .map(|limit| limit.as_secs()),
-            rate: non_default(defaults.rate, settings.rate)
-                .filter(|_| self.workload.derived_rate(settings).is_none()),
+            rate,
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
-            nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval())
-                .filter(|_| !config.periodic_faults().is_empty() || config.adversary().is_none()),
+            nemesis_interval,
             // Omit an empty list of faults, because that is the default. The exception is `--swarm`, where the default
             // is all faults unless `--crashes` is given.
             nemesis: config

@@ -110,7 +110,8 @@ impl TestSpec {
 
     /// Returns whether a node may have run another build than the one under test. If so, the command is canceled.
     pub fn has_lost_build(&self) -> bool {
-        self.program().is_ok_and(|it| it.build.locate().is_err())
+        self.program()
+            .is_ok_and(|program| program.build.locate().is_err())
     }
 
     /// Returns the faults that are available to a run of this test with these settings.
@@ -242,7 +243,8 @@ impl TestConfig {
     /// If the test uses the *adversary*, checks that there is at least one client per node. The adversary is a nemesis
     /// that watches the run to choose its faults. It also uses the clients to send requests of its own.
     fn check_adversary(&self, settings: &Settings) -> Result<(), String> {
-        let (clients, nodes) = (settings.concurrency, settings.nodes.len());
+        let clients = settings.concurrency;
+        let nodes = settings.nodes.len();
         if self.adversary().is_some() && clients < nodes {
             return Err(format!(
                 "--nemesis adversary needs a client for each node, but --concurrency is {clients} with {nodes} nodes \
@@ -257,7 +259,8 @@ impl TestConfig {
         let Some(crashes) = self.crashes else {
             return Ok(());
         };
-        let (clients, nodes) = (settings.concurrency, settings.nodes.len());
+        let clients = settings.concurrency;
+        let nodes = settings.nodes.len();
         if workload
             .probe(Access::Write(0, 1), &settings.nodes[0], settings)
             .is_empty()

@@ -70,13 +70,12 @@ fn explicit_names(config: &TestConfig) -> Result<Vec<String>, String> {
 /// Returns the names in the text of a `--nodes-file`. Maelstrom expects one name per line. Eddy also accepts names that
 /// are quoted, or separated by spaces, commas or semicolons. A line that begins with `#` is a comment.
 fn names_in_file(text: &str) -> impl Iterator<Item = &str> {
-    let lines = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with('#'));
     let is_separator = |c: char| c.is_whitespace() || c == ',' || c == ';';
-    let names = lines.flat_map(move |line| line.split(is_separator));
-    let names = names.map(|name| name.trim_matches(['"', '\'']));
-    names.filter(|name| !name.is_empty())
+    text.lines()
+        .filter(|line| !line.trim_start().starts_with('#'))
+        .flat_map(move |line| line.split(is_separator))
+        .map(|name| name.trim_matches(['"', '\'']))
+        .filter(|name| !name.is_empty())
 }
 
 /// Rejects invalid names. Eddy uses a node's name in the paths of the node's log file and data directory. With a name

@@ -9,7 +9,8 @@ use eddy_harness::store::RunRecord;
 /// Builds the record for a run. The record gives the current time as the
 /// run's start time.
 pub fn build_record(run: &RunPlan<'_>, program: &Program) -> RunRecord {
-    let (spec, seed) = (run.test, run.seed);
+    let spec = run.test;
+    let seed = run.seed;
     let config = &spec.config;
     let command = &program.build.command;
     let path = command.program.display().to_string();

@@ -112,7 +112,8 @@ impl RunPlan<'_> {
     /// A reduction comes from the command line, so it can contain any value. This check is needed because the
     /// workload's client panics on values that the workload never generates.
     fn validate_pinned_operation(&self, operation: &PinnedOperation) -> Result<(), String> {
-        let (workload, invocation) = (&self.test.workload, operation.invocation());
+        let workload = &self.test.workload;
+        let invocation = operation.invocation();
         let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
         if workload.functions().contains(&&*invocation.f) && catch_unwind(invoke).is_ok() {
             return Ok(());
@@ -231,7 +232,11 @@ impl RunPlan<'_> {
             periodic_fault_names
                 .retain(|name| FaultKind::ALL.iter().all(|kind| kind.option_name() != name));
         }
-        let adversary = config.adversary().filter(|_| self.swarm_sample.is_none());
+        let adversary = if self.swarm_sample.is_some() {
+            None
+        } else {
+            config.adversary()
+        };
         let periodic_schedules = periodic_fault_names
             .iter()
             .map(|name| faults.find(name).expect("the test's faults exist"))
@@ -246,7 +251,8 @@ impl RunPlan<'_> {
 
     /// Returns a one-line description of the run's parameters, except for the seed.
     pub fn summary(&self) -> String {
-        let (config, settings) = (&self.test.config, &self.settings);
+        let config = &self.test.config;
+        let settings = &self.settings;
         let duration = if self.test.settings.time_limit == ENDLESS_TIME_LIMIT {
             "until it was ended".to_owned()
         } else {
@@ -332,7 +338,8 @@ mod tests {
         let test =
             TestSpec::example("-w lin-kv --swarm --node-count 4 --concurrency 4n --latency 20 --nemesis loss,latency-spike")
                 .unwrap();
-        let (mut cluster_sizes, mut clients_per_node) = (BTreeSet::new(), BTreeSet::new());
+        let mut cluster_sizes = BTreeSet::new();
+        let mut clients_per_node = BTreeSet::new();
         let mut faults = BTreeSet::new();
         for seed in 0..50 {
             let run_plan = RunPlan::new(&test, Seed(seed)).unwrap();

@@ -82,7 +82,8 @@ pub fn parse_node_count(text: &str) -> Result<u64, String> {
 /// Checks that the number of client threads does not exceed the limit `CLIENTS`. The parser for `--concurrency` cannot
 /// check this, because the total also depends on the node count and the workload.
 pub fn check_client_count(settings: &Settings) -> Result<(), String> {
-    let (clients, nodes) = (settings.concurrency, settings.nodes.len());
+    let clients = settings.concurrency;
+    let nodes = settings.nodes.len();
     if CLIENTS.is_exceeded_by(clients) {
         return Err(format!(
             "{clients} client threads for {nodes} nodes exceed the limit of {CLIENTS}: give a lower --concurrency"
@@ -114,9 +115,10 @@ pub fn parse_interval(text: &str) -> Result<Duration, String> {
     let number = |text: &str| text.parse::<f64>().ok();
     let (numerator, denominator) = text.split_once('/').unwrap_or((text, "1"));
     let seconds = number(numerator).zip(number(denominator));
-    let interval = seconds.and_then(|(n, d)| Duration::try_from_secs_f64(n / d).ok());
-    let interval = interval.filter(|interval| !interval.is_zero());
-    let interval = interval.ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?;
+    let interval = seconds
+        .and_then(|(n, d)| Duration::try_from_secs_f64(n / d).ok())
+        .filter(|interval| !interval.is_zero())
+        .ok_or("must be a positive number of seconds, such as 5, 0.5 or 1/2")?;
     // Cap the interval at about a century, so that sums of intervals cannot overflow.
     Ok(interval.min(Duration::from_secs(u32::MAX.into())))
 }

@@ -37,7 +37,10 @@ impl<'a> Source<'a> {
     }
 
     fn run(self) -> Option<&'a RunDirectory> {
-        self.directory().filter(|_| matches!(self, Source::Run(_)))
+        match self {
+            Source::Run(directory) => Some(directory),
+            Source::FileIn(_) | Source::File => None,
+        }
     }
 }
 
@@ -68,7 +71,10 @@ impl Analysis {
             workload,
             settings,
         };
-        match source.directory().filter(|it| it.has_maelstrom_files()) {
+        match source
+            .directory()
+            .filter(|directory| directory.has_maelstrom_files())
+        {
             Some(directory) => checker.analyze_maelstrom_run(directory, history),
             None => checker.analyze_own_run(history),
         }
@@ -113,7 +119,12 @@ impl RunResult {
                 result.summary = None;
             }
         }
-        remarks.extend(analysis.problems.iter().map(|it| format!("Note: {it}.")));
+        remarks.extend(
+            analysis
+                .problems
+                .iter()
+                .map(|problem| format!("Note: {problem}.")),
+        );
         RunResult {
             metrics: self.metrics,
             operations: self.operations,
@@ -136,12 +147,13 @@ impl Checker<'_> {
         let directory = self.source.directory();
         let mut warnings = directory.map_or_else(Vec::new, RunDirectory::warnings);
         let mut derived = audit_history(&**self.workload, &history, self.settings);
-        derived.retain(|warning| warnings.iter().all(|it| it.kind != warning.kind));
+        derived.retain(|warning| warnings.iter().all(|known| known.kind != warning.kind));
         warnings.append(&mut derived);
 
         let mut problems = Vec::new();
         let mut results = self.check(&history, &warnings, &mut problems);
-        let (run, summary) = (self.source.run(), self.summary(&history, &warnings));
+        let run = self.source.run();
+        let summary = self.summary(&history, &warnings);
         let trace = run.map_or_else(RunTrace::default, |run| {
             read_trace(run.path(), &summary, &mut problems)
         });
@@ -196,7 +208,10 @@ impl Checker<'_> {
             return results;
         };
         let actual_count = results.stats().overall.total() as u64;
-        if let Some(expected_count) = directory.operation_count().filter(|&it| it > actual_count) {
+        if let Some(expected_count) = directory
+            .operation_count()
+            .filter(|&count| count > actual_count)
+        {
             problems.push(format!(
                 "the history is truncated: it has {actual_count} of the run's {expected_count} operations. Was the disk full?"
             ));

@@ -41,7 +41,8 @@ impl Disagreement {
     /// Compares Eddy's `results` with those that Maelstrom stored in `directory`.
     pub(super) fn find(directory: &RunDirectory, results: &Results) -> Option<Disagreement> {
         let stored = directory.results_edn()?;
-        let (maelstrom, eddy) = (Verdict::of_results(&stored), results.verdict());
+        let maelstrom = Verdict::of_results(&stored);
+        let eddy = results.verdict();
         if maelstrom == eddy {
             return None;
         }

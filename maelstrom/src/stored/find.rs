@@ -43,7 +43,10 @@ pub fn runs_within(directory: &Path) -> Vec<PathBuf> {
     if runs.iter().all(|run| is_copied_link(run)) && directory.join("store").is_dir() {
         runs = find_runs(&directory.join("store"));
     }
-    let Some(workload) = directory.canonicalize().ok().filter(|_| runs.is_empty()) else {
+    if !runs.is_empty() {
+        return runs;
+    }
+    let Ok(workload) = directory.canonicalize() else {
         return runs;
     };
     let store = match directory.file_name().and(directory.parent()) {
@@ -58,10 +61,11 @@ pub fn runs_within(directory: &Path) -> Vec<PathBuf> {
 /// Returns the store of the run in `STORE/WORKLOAD/TIME`. If that is Maelstrom's store inside Eddy's, returns Eddy's.
 pub fn store_of(run: &Path) -> &Path {
     let store = run.ancestors().nth(2).unwrap_or(Path::new("/"));
-    let outer_store = store.ancestors().nth(2);
-    outer_store
-        .filter(|_| store.ends_with(MAELSTROM_STORE))
-        .unwrap_or(store)
+    if store.ends_with(MAELSTROM_STORE) {
+        store.ancestors().nth(2).unwrap_or(store)
+    } else {
+        store
+    }
 }
 
 /// Returns whether two paths lead to the same run, possibly through a link such as `latest`.

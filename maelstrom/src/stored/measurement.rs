@@ -69,7 +69,10 @@ impl Measurement {
             Some(_) => Status::Counted,
             None => Status::Unfinished,
         };
-        let values = result.metrics().into_iter().flat_map(|it| &it.values);
+        let values = result
+            .metrics()
+            .into_iter()
+            .flat_map(|metrics| &metrics.values);
         Measurement {
             time: ZonedDateTime::now()
                 .strftime("%Y%m%dT%H%M%S.%3f%z")
@@ -106,8 +109,10 @@ impl Measurement {
                 directory.maelstrom_failure(),
                 Some(MaelstromFailure::Harness(_))
             );
-        let result = run.result.clone().filter(|_| !is_unfinished);
-        let result = result.unwrap_or(RunResult::default().excuse(Ending::HarnessError));
+        let result = match &run.result {
+            Some(result) if !is_unfinished => result.clone(),
+            _ => RunResult::default().excuse(Ending::HarnessError),
+        };
         let name = path.file_name().unwrap_or_default();
         Measurement {
             time: name.to_string_lossy().into_owned(),
@@ -128,7 +133,7 @@ impl Measurement {
         {
             let bytes = measure_bytes_per_op(&messages, self.operations);
             self.metrics
-                .extend(bytes.map(|it| (bytes_per_op().name().to_owned(), it)));
+                .extend(bytes.map(|bytes| (bytes_per_op().name().to_owned(), bytes)));
         }
     }
 
@@ -148,7 +153,7 @@ impl Measurement {
     pub fn contradicts(&self, other: &Measurement) -> bool {
         let differs = |(name, value): (&String, &f64)| {
             let other_value = other.metrics.get(name);
-            other_value.is_some_and(|it| (it - value).abs() > ROUNDING_ERROR)
+            other_value.is_some_and(|other| (other - value).abs() > ROUNDING_ERROR)
         };
         // Whether a run fails also depends on its command, for example on `--deny-warnings`.
         let has_same_rules = self.series.is_some()
@@ -177,7 +182,10 @@ pub(super) fn bench_of(directory: &RunDirectory, record: &RunRecord) -> Bench {
     // A node without a program ran in the in-process simulator.
     if directory.is_maelstrom_run() {
         Bench::Maelstrom
-    } else if record.program.is_empty() || test_options(record).iter().any(|it| it == "--simulate")
+    } else if record.program.is_empty()
+        || test_options(record)
+            .iter()
+            .any(|option| option == "--simulate")
     {
         Bench::Simulated
     } else {

@@ -31,7 +31,8 @@ pub fn read_trace(directory: &Path, run: &RunSummary<'_>, problems: &mut Vec<Str
 ///
 /// Returns an error if the messages cannot be read or parsed.
 pub fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
-    let (log, maelstrom_journal) = (directory.join(MESSAGES_FILE), directory.join(NET_JOURNAL));
+    let log = directory.join(MESSAGES_FILE);
+    let maelstrom_journal = directory.join(NET_JOURNAL);
     if log.is_file() {
         read_message_log(&log).map(Some)
     } else if maelstrom_journal.is_dir() {
@@ -47,7 +48,8 @@ pub fn read_messages(directory: &Path, history: &History) -> Result<Option<Messa
 ///
 /// Returns an error if the log cannot be read or a line is malformed.
 pub fn read_message_log(log: &Path) -> Result<MessageTable> {
-    let result = File::open(log).map_err(Into::into);
-    let result = result.and_then(|file| MessageTable::read(BufReader::new(file)));
-    result.with_context(|| format!("{}", log.display()))
+    File::open(log)
+        .map_err(Into::into)
+        .and_then(|file| MessageTable::read(BufReader::new(file)))
+        .with_context(|| format!("{}", log.display()))
 }

@@ -63,7 +63,7 @@ impl StoredRun {
             && let Ok(workload) = Workloads::default().find(name)
             && let Some(result) = run
                 .result
-                .take_if(|it| it.verdict().is_none() || !history.is_empty())
+                .take_if(|result| result.verdict().is_none() || !history.is_empty())
         {
             let settings = record.map_or_else(
                 || Settings::with_unknown_nodes(&*workload),
@@ -78,7 +78,8 @@ impl StoredRun {
 
     /// Like [`with_history`](StoredRun::with_history), but without an analysis.
     pub fn as_stored(directory: &RunDirectory, history: &History) -> StoredRun {
-        let (state, results) = (directory.state(), directory.results_edn());
+        let state = directory.state();
+        let results = directory.results_edn();
         let record = read_record(directory).ok().flatten();
         let workload = workload_name(directory.path());
         let result = match (&results, &state) {
@@ -151,12 +152,13 @@ impl StoredRun {
 
     /// Returns the lines that support the cause: the events, the checkers' reports or that of a crash, and the warnings.
     pub fn details(&self) -> Option<String> {
-        let (result, cause) = (self.result.as_ref()?, self.cause().unwrap_or_default());
+        let result = self.result.as_ref()?;
+        let cause = self.cause().unwrap_or_default();
         let reports = result.explanation.iter().flat_map(|text| text.lines());
         let warnings = result
             .warnings
             .iter()
-            .filter(|it| !result.reason_covers(it));
+            .filter(|warning| !result.reason_covers(warning));
         result
             .evidence
             .iter()

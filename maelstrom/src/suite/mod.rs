@@ -281,10 +281,11 @@ impl Suite {
 
     /// Returns the strictest target that applies to a metric.
     pub fn target(&self, metric: &Metric) -> Option<f64> {
-        let goal = self
-            .goals
-            .get(metric)
-            .filter(|_| self.goal_policy.is_enforced());
+        let goal = if self.goal_policy.is_enforced() {
+            self.goals.get(metric)
+        } else {
+            None
+        };
         let targets = self.limits.get(metric).into_iter().chain(goal).copied();
         targets.reduce(|a, b| if metric.is_within(a, b) { a } else { b })
     }

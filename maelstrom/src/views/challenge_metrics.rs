@@ -75,11 +75,14 @@ pub(super) fn format_metrics(
             .first()
             .map(|(_, ours)| describe_our_runs(ours, result)),
     );
-    let notes = notes.iter().map(|note| wrap_text(note, "") + "\n");
-    let answer = builds
-        .filter(|_| result.is_correct())
-        .map(|builds| format!("\n{}\n", builds.to_summary()));
-    Some(table.to_text() + &String::from_iter(notes.chain(answer)))
+    let mut text = table.to_text();
+    text.extend(notes.iter().map(|note| wrap_text(note, "") + "\n"));
+    if let Some(builds) = builds
+        && result.is_correct()
+    {
+        text += &format!("\n{}\n", builds.to_summary());
+    }
+    Some(text)
 }
 
 /// Says how the measurement of our solutions differs from that of the user's program.

@@ -31,7 +31,10 @@ pub fn write(path: Option<&Path>, results: &[SuiteResult]) -> Result<PathBuf> {
         .partition(|result| result.suite.is_beside_hardened);
     let to_json = |result: &SuiteResult| {
         let mut json = suite_to_json(result);
-        if let Some(one_file) = one_file.iter().find(|it| it.is_same_test(result)) {
+        if let Some(one_file) = one_file
+            .iter()
+            .find(|candidate| candidate.is_same_test(result))
+        {
             json["one-file"] = suite_to_json(one_file);
         }
         json

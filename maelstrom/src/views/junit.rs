@@ -194,10 +194,11 @@ fn first_line(text: &str) -> String {
 
 /// Returns the host name. If it is unknown, returns `localhost`, as the JUnit schema requires.
 fn host_name() -> String {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
-    let name = name.or_else(|| std::env::var("HOSTNAME").ok());
-    let name = name.map(|name| name.trim().to_owned());
-    name.filter(|name| !name.is_empty())
+    std::fs::read_to_string("/proc/sys/kernel/hostname")
+        .ok()
+        .or_else(|| std::env::var("HOSTNAME").ok())
+        .map(|name| name.trim().to_owned())
+        .filter(|name| !name.is_empty())
         .unwrap_or_else(|| "localhost".to_owned())
 }
 
@@ -245,8 +246,8 @@ mod tests {
         assert_eq!(suite.attribute("time"), Some("0.020"));
         let failure = suite
             .descendants()
-            .find(|node| node.has_tag_name("failure"));
-        let failure = failure.unwrap();
+            .find(|node| node.has_tag_name("failure"))
+            .unwrap();
         assert_eq!(failure.attribute("type"), Some("verdict"));
         assert_eq!(failure.text(), Some("lost <1> & \"2\"\u{fffd}[0m\nmore"));
         assert!(

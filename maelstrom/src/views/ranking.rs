@@ -142,7 +142,8 @@ impl Ranking {
         }
         let challenges: Vec<&str> = self.suites.iter().map(Suite::short_name).collect();
         let plural = if challenges.len() > 1 { "s" } else { "" };
-        let (workload, challenges) = (&self.suites[0].bin, challenges.join(" and "));
+        let workload = &self.suites[0].bin;
+        let challenges = challenges.join(" and ");
         format!(
             "Challenge{plural} {challenges} ({workload}): {}",
             self.conditions
@@ -259,7 +260,8 @@ impl Ranking {
                             }
                             _ => String::new(),
                         };
-                        let (name, reason) = (suite.short_name(), assessment.reason()?);
+                        let name = suite.short_name();
+                        let reason = assessment.reason()?;
                         Some(format!("{}, {name}{scope}: {reason}", entry.name))
                     }),
             );
@@ -354,11 +356,8 @@ fn distinct_name(program: &Path, all_programs: &[PathBuf]) -> String {
     let programs_with_same_name = all_programs
         .iter()
         .filter(|other| other.file_name() == program.file_name());
-    match program
-        .file_name()
-        .filter(|_| programs_with_same_name.count() == 1)
-    {
-        Some(name) => name.to_string_lossy().into_owned(),
-        None => program.display().to_string(),
+    match program.file_name() {
+        Some(name) if programs_with_same_name.count() == 1 => name.to_string_lossy().into_owned(),
+        _ => program.display().to_string(),
     }
 }

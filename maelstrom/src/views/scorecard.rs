@@ -211,7 +211,8 @@ impl Scorecard {
                 .filter(|line| line.status() == status)
                 .count()
         };
-        let (solved, total) = (count("solved"), self.lines.len());
+        let solved = count("solved");
+        let total = self.lines.len();
         let mut summary = format!("{solved} of {total} solved {}", self.bench().phrase());
         for status in ["not solved", "inconclusive", "not attempted"] {
             if count(status) > 0 {

@@ -210,9 +210,8 @@ impl Report<'_> {
         let mut lines = Vec::new();
         for (kind, runs) in self.group_runs(warning_kinds) {
             lines.push(format!("warning: {}: {}", kind.label(), seed_list(&runs)));
-            if let Some(warning) = runs[0]
-                .warning(kind)
-                .filter(|_| kind.weight() != Weight::Note)
+            if let Some(warning) = runs[0].warning(kind)
+                && kind.weight() != Weight::Note
             {
                 // `warning.first` describes the first occurrence of the warning.
                 lines.push(format!("  {}", cut_off(&warning.first, MAX_LINE_CHARS)));
@@ -353,11 +352,12 @@ fn anomaly_lines(name: &str, runs: &[&RunResult]) -> String {
 
 /// Formats the number of seeds, and lists the first few seeds, for example `3 seeds (4, 17, 20)`.
 fn seed_list(runs: &[&RunResult]) -> String {
-    let listed_seeds = runs
+    let mut listed_seeds: Vec<String> = runs
         .iter()
         .take(MAX_LISTED_SEEDS)
-        .filter_map(|result| result.seed);
-    let mut listed_seeds: Vec<String> = listed_seeds.map(|seed| seed.to_string()).collect();
+        .filter_map(|result| result.seed)
+        .map(|seed| seed.to_string())
+        .collect();
     if runs.len() > MAX_LISTED_SEEDS {
         listed_seeds.push("…".to_owned());
     }

@@ -90,7 +90,7 @@ pub fn one_file_note(results: &[SuiteResult], names_harness: bool) -> Option<Str
         .filter(|result| result.suite.limits.contains_key(&Metric::MsgsPerOp));
     let candidates = with_limits.chain(results.iter().rev());
     let (stored, bench) = candidates
-        .filter(|it| it.has_own_options())
+        .filter(|candidate| candidate.has_own_options())
         .find_map(|result| {
             let reference = Reference::for_suite(&result.suite)
                 .into_iter()
@@ -194,11 +194,12 @@ fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
 
 fn metrics_with_targets(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     let suite = &result.suite;
-    let goals = suite
-        .goals
-        .keys()
-        .filter(|_| suite.goal_policy != GoalPolicy::Waived);
-    suite.limits.keys().chain(goals)
+    let goals = if suite.goal_policy == GoalPolicy::Waived {
+        None
+    } else {
+        Some(suite.goals.keys())
+    };
+    suite.limits.keys().chain(goals.into_iter().flatten())
 }
 
 /// The columns of one program's table.
@@ -293,7 +294,8 @@ fn abort_cause(result: &SuiteResult) -> Option<Vec<String>> {
 /// Formats the worst value of a metric, followed by its limit and its goal. For example, `1.06 ≤ 30 (1.1)` shows the
 /// value 1.06, the limit 30 and the goal 1.1. A `✗` marks a missed limit, or a missed goal that is enforced.
 fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
-    let (suite, value) = (&result.suite, result.worst(metric));
+    let suite = &result.suite;
+    let value = result.worst(metric);
     let mark = |target: f64| {
         if value.is_some_and(|value| !metric.is_within(value, target)) {
             " ✗"
@@ -305,10 +307,8 @@ fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
     if let Some(&limit) = suite.limits.get(metric) {
         text += &format!(" {}{}", format_bound(metric, limit), mark(limit));
     }
-    if let Some(&goal) = suite
-        .goals
-        .get(metric)
-        .filter(|_| suite.goal_policy != GoalPolicy::Waived)
+    if let Some(&goal) = suite.goals.get(metric)
+        && suite.goal_policy != GoalPolicy::Waived
     {
         let mark = if suite.goal_policy.is_enforced() {
             mark(goal)
@@ -356,8 +356,10 @@ fn add_notes(table: &mut Table, result: &SuiteResult) {
 
 /// Returns how many runs a value stands for, such as `1 to 10 runs`, unless every suite had one.
 fn run_count(results: &[SuiteResult]) -> Option<String> {
-    let run_counts = results.iter().map(|result| result.runs.len());
-    let run_counts = run_counts.filter(|runs| *runs > 0);
+    let run_counts = results
+        .iter()
+        .map(|result| result.runs.len())
+        .filter(|runs| *runs > 0);
     match (run_counts.clone().min()?, run_counts.max()?) {
         (_, 1) => None,
         (min_runs, max_runs) if min_runs == max_runs => Some(counted(max_runs, "run")),

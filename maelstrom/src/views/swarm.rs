@@ -57,7 +57,8 @@ struct Coverage {
 
 impl Coverage {
     fn record_run(&mut self, strategy: Strategy, plan: &RunPlan<'_>, run: &RunResult) {
-        let (settings, is_first) = (&plan.settings, self.runs == 0);
+        let settings = &plan.settings;
+        let is_first = self.runs == 0;
         let widen = |[low, high]: [usize; 2], value: usize| {
             [
                 if is_first { value } else { low.min(value) },
@@ -177,7 +178,7 @@ impl SwarmReport<'_> {
             let warnings = [WarningKind::StackTrace, WarningKind::ReplayDiffers]
                 .into_iter()
                 .filter_map(|kind| run.warning(kind));
-            remarks.extend(warnings.map(|it| wrap_text(&format!("warning: {it}"), "")));
+            remarks.extend(warnings.map(|warning| wrap_text(&format!("warning: {warning}"), "")));
             let seed = Seed(run.seed.unwrap_or_default());
             if let Ok(plan) = RunPlan::new(&self.strategies.test_for_seed(seed).1, seed) {
                 remarks.push(wrap_text(&format!("Seed {seed}: {}.", plan.summary()), ""));
@@ -296,7 +297,8 @@ impl SwarmReport<'_> {
                 seeds,
                 ..self.config.clone()
             };
-            let (eddy, name) = (own_program_name(), shell_quote(self.name));
+            let eddy = own_program_name();
+            let name = shell_quote(self.name);
             // `--crashes` implies the swarm.
             let swarm = if config.crashes.is_some() {
                 ""
@@ -328,9 +330,12 @@ impl SwarmReport<'_> {
                     format!("{shrink_command}  # the smallest run that fails"),
                 ));
             }
-        } else if let Some(last) = last_seed.filter(|_| !self.result.is_incomplete()) {
+        } else if let Some(last) = last_seed
+            && !self.result.is_incomplete()
+        {
             let extra_seeds = LONGER_SEARCH_FACTOR * self.result.runs.len() as u64;
-            let (from, to) = (last.saturating_add(1), last.saturating_add(extra_seeds));
+            let from = last.saturating_add(1);
+            let to = last.saturating_add(extra_seeds);
             let flags = if self.is_simulated() {
                 ""
             } else {

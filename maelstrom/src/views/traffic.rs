@@ -303,7 +303,8 @@ fn summary_rows(traffic: &Traffic) -> Vec<Vec<String>> {
     }
     rows.extend(traffic.busiest.as_ref().map(|busiest| {
         let factor = busiest.messages as f64 / busiest.mean;
-        let (node, share) = (&busiest.node, share(busiest.messages));
+        let node = &busiest.node;
+        let share = share(busiest.messages);
         (
             "busiest node",
             format!("{node} sends or receives {share}, {factor:.1} times the average"),
@@ -357,7 +358,8 @@ fn format_slowest_path(stats: &ValueStats) -> Option<String> {
     } else {
         ""
     };
-    let (network_ms, waiting_ms) = (path.network_ms(), path.waiting_ms());
+    let network_ms = path.network_ms();
+    let waiting_ms = path.waiting_ms();
     let heading = format!(
         "The slowest value{scope}, {}, took {:.0} ms: {network_ms:.0} ms in the network and {waiting_ms:.0} ms waiting at nodes.",
         path.value,

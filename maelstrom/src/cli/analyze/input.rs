@@ -56,8 +56,10 @@ impl Input {
                 .starts_with("history.")
                 .then(|| RunDirectory::open(directory_of(&path))),
         };
-        let record = source_run.as_ref().map_or(Ok(None), read_record);
-        let mut record = record.map_err(|error| format!("{error:#}"))?;
+        let mut record = source_run
+            .as_ref()
+            .map_or(Ok(None), read_record)
+            .map_err(|error| format!("{error:#}"))?;
         if let Some(record) = &mut record {
             record.command = record.command.take().map(with_installed_launcher);
         }
@@ -125,7 +127,8 @@ fn resolve_path(options: &AnalyzeOptions) -> Result<PathBuf, String> {
                 Ok(position) => runs.iter().rev().nth(position),
                 Err(_) => runs.get(index.unsigned_abs() as usize - 1),
             };
-            let (display_path, count) = (store.display(), runs.len());
+            let display_path = store.display();
+            let count = runs.len();
             let not_found = || format!("there is no run {index}: {display_path} has {count}");
             selected_run.cloned().ok_or_else(not_found)?
         }

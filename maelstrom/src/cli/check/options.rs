@@ -97,8 +97,9 @@ fn parse_model(name: &str) -> Result<&'static NamedModel, String> {
              rw-register) --consistency {consistency}"
         ),
         [] => {
-            let names = MODELS.iter();
-            let names = names.flat_map(|model| [&model.name].into_iter().chain(model.aliases));
+            let names = MODELS
+                .iter()
+                .flat_map(|model| [&model.name].into_iter().chain(model.aliases));
             let suggestion = nearest(name, names.copied()).unwrap_or("register");
             format!("did you mean {suggestion}? `eddy check --help` lists the models")
         }

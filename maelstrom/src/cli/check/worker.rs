@@ -153,7 +153,9 @@ impl Worker {
             start_time,
             timeout,
         } = self;
-        let (mut valid_key_count, mut invalid_key, mut is_searching) = (0, None, false);
+        let mut valid_key_count = 0;
+        let mut invalid_key = None;
+        let mut is_searching = false;
         loop {
             match reports.recv_timeout(timeout.saturating_sub(start_time.elapsed())) {
                 // Ignore late reports about an earlier file. The wait for that file has already timed out.

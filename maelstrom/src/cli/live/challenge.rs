@@ -36,12 +36,16 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         name => name,
     };
     let program = find_book_program()?;
-    let catalog = Command::new(&program).arg("--catalog").output();
-    let catalog = catalog.with_context(|| format!("{}", program.display()))?;
+    let catalog = Command::new(&program)
+        .arg("--catalog")
+        .output()
+        .with_context(|| format!("{}", program.display()))?;
     let catalog: Vec<Json> = serde_json::from_slice(&catalog.stdout).context("the catalog")?;
     let Some(challenge) = catalog.iter().find(|challenge| challenge["name"] == name) else {
-        let names = catalog.iter().filter_map(|entry| entry["name"].as_str());
-        let names: Vec<&str> = names.collect();
+        let names: Vec<&str> = catalog
+            .iter()
+            .filter_map(|entry| entry["name"].as_str())
+            .collect();
         bail!(
             "there is no challenge {name:?}: there are {}. To run your own program, use --bin",
             names.join(", ")

@@ -39,8 +39,10 @@ impl Source {
     }
 
     fn existing_clone(directory: &Path) -> Option<Source> {
-        let has_harness = directory.join("maelstrom/harness/Cargo.toml").exists();
-        let directory = directory.canonicalize().ok().filter(|_| has_harness)?;
+        if !directory.join("maelstrom/harness/Cargo.toml").exists() {
+            return None;
+        }
+        let directory = directory.canonicalize().ok()?;
         Some(Source::LocalClone(directory))
     }
 

@@ -36,10 +36,10 @@ fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
     // A contradiction describes an anomaly and cites the operations that prove it.
     let stored_contradictions = contradictions::from_json(&results);
     if name == "timeline.html" {
-        let cited_operations = stored_contradictions
+        let cited_operations: Vec<usize> = stored_contradictions
             .iter()
-            .flat_map(|contradiction| contradiction.operations.clone());
-        let cited_operations: Vec<usize> = cited_operations.collect();
+            .flat_map(|contradiction| contradiction.operations.clone())
+            .collect();
         return Ok(timeline::render_page(
             workload,
             &history,

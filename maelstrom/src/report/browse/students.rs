@@ -95,9 +95,8 @@ impl<'a> Attempt<'a> {
         let mut attempt = Attempt::from_run(representative);
         attempt.run_count = runs.len();
         let assessment = result.assessment();
-        if let Some(reason) = assessment
-            .reason()
-            .filter(|_| representative.stored.status() == "valid")
+        if let Some(reason) = assessment.reason()
+            && representative.stored.status() == "valid"
         {
             (attempt.status, attempt.cause) = (assessment.name(), Some(reason.to_owned()));
         }
@@ -174,11 +173,10 @@ fn attempted_tests<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Tes
 /// interrupted, because such a run says nothing about whether the build is correct.
 fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
     let build = |run: &ListedRun| {
-        let record = run
-            .stored
-            .record
-            .as_ref()
-            .filter(|_| !run.stored.is_interrupted)?;
+        if run.stored.is_interrupted {
+            return None;
+        }
+        let record = run.stored.record.as_ref()?;
         Some((record.program_stamp.clone()?, record.program.clone()))
     };
     build(a).is_some() && build(a) == build(b)

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::contrast::{Change, Contrast, Doubt, Finding};
+use super::contrast::{Change, Contrast, Doubt, Trend};
 use super::sides::similar_runs;
 use super::{ADVISED_RUNS, Build, BuildComparison, Selection};
 use crate::results::{Bench, Metric};
@@ -57,7 +57,7 @@ impl BuildComparison {
         self.contrasts().filter_map(|contrast| {
             let change = contrast
                 .changes(&Metric::MAIN)
-                .find(|change| change.finding() == Finding::Unsure)?;
+                .find(|change| change.trend() == Trend::Unsure)?;
             Some((contrast, change))
         })
     }

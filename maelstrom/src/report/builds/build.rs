@@ -87,14 +87,19 @@ impl Build {
 
     /// Returns whether a seed gave different results in the two builds.
     pub(super) fn contradicts(&self, other: &Build) -> bool {
-        self.runs
-            .iter()
-            .any(|run| other.runs.iter().any(|it| it.contradicts(run)))
+        self.runs.iter().any(|run| {
+            other
+                .runs
+                .iter()
+                .any(|other_run| other_run.contradicts(run))
+        })
     }
 
     /// Returns whether the stored run at `path` is one of this build's.
     pub(super) fn has_run(&self, path: &Path) -> bool {
-        self.directories.iter().any(|it| is_same_run(it, path))
+        self.directories
+            .iter()
+            .any(|directory| is_same_run(directory, path))
     }
 
     fn add(&mut self, run: Measurement) {
@@ -199,11 +204,13 @@ impl Build {
 
     /// Returns the simulated runs with these seeds, if the build has all of them.
     pub(super) fn runs_with_seeds(&self, seeds: &[u64]) -> Option<Vec<&Measurement>> {
+        if self.bench() != Bench::Simulated {
+            return None;
+        }
         seeds
             .iter()
             .map(|seed| self.counted_runs().find(|run| run.record.seed == *seed))
-            .collect::<Option<_>>()
-            .filter(|_| self.bench() == Bench::Simulated)
+            .collect()
     }
 
     /// Returns the worst value of a metric in the runs with `seeds`, or else in all runs.

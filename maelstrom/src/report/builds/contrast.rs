@@ -34,10 +34,10 @@ const CLEAR_STANDARD_ERRORS: f64 = 4.0;
 /// runs would settle a difference that is close to the threshold.
 const SAME_WITHIN_THRESHOLDS: f64 = 3.0;
 
-/// What the runs show about a metric.
+/// How a metric has moved between two builds, as far as the runs show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Finding {
+pub(super) enum Trend {
     Lower,
     Higher,
     #[serde(rename = "no-clear-change")]
@@ -46,7 +46,7 @@ pub(super) enum Finding {
     Unsure,
 }
 
-/// The likeliest reason why a metric is [`Finding::Unsure`].
+/// The likeliest reason why a metric is [`Trend::Unsure`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Doubt {
     UnequalFaults,
@@ -120,7 +120,7 @@ impl<'a> Contrast<'a> {
     pub fn change(self, metric: &Metric) -> Option<Change> {
         let values = self.builds().map(|build| build.values(metric));
         let run_count = values[0].len().min(values[1].len());
-        let means = (run_count > 0).then(|| values.each_ref().map(|it| mean(it)))?;
+        let means = (run_count > 0).then(|| values.each_ref().map(|sample| mean(sample)))?;
         let is_paired = self.is_paired() && run_count == self.build.run_count();
         let interval = Interval::new(&values, is_paired);
         let is_large = self.is_large(metric, means);
@@ -172,7 +172,10 @@ impl<'a> Contrast<'a> {
     /// sent in rounds are then shared among fewer operations. A rate that is much lower, or lower over many quiet runs,
     /// is the program's own doing.
     fn machine_effect(self, metric: &Metric, lower_mean: f64) -> f64 {
-        let rate_ratio = ratio(self.builds().map(|it| mean(&it.rates()) / it.record().rate));
+        let rate_ratio = ratio(
+            self.builds()
+                .map(|build| mean(&build.rates()) / build.record().rate),
+        );
         match (is_latency(metric), self.has_overload()) {
             _ if self.is_simulated() => 0.0,
             (true, true) if *metric == Metric::Median => {
@@ -203,22 +206,23 @@ impl Change {
 
     /// Returns the margin, unless it would seem to contradict a change that rests on the ratio.
     pub fn shown_margin(&self) -> Option<f64> {
-        let is_change = matches!(self.finding(), Finding::Lower | Finding::Higher);
+        let is_change = matches!(self.trend(), Trend::Lower | Trend::Higher);
         self.margin()
             .filter(|margin| !is_change || *margin < self.difference.abs())
     }
 
-    pub fn finding(&self) -> Finding {
-        let (size, threshold) = (self.difference.abs(), self.threshold());
+    pub fn trend(&self) -> Trend {
+        let size = self.difference.abs();
+        let threshold = self.threshold();
         let margin = self.margin().unwrap_or(f64::INFINITY);
         if size <= threshold && size + margin <= SAME_WITHIN_THRESHOLDS * threshold {
-            Finding::Same
+            Trend::Same
         } else if size <= self.chance_effect.max(threshold + self.machine_effect) {
-            Finding::Unsure
+            Trend::Unsure
         } else if self.difference < 0.0 {
-            Finding::Lower
+            Trend::Lower
         } else {
-            Finding::Higher
+            Trend::Higher
         }
     }
 

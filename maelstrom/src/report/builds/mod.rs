@@ -68,7 +68,7 @@ impl BuildComparison {
             .filter(|build| build.bench() == Bench::Simulated && build.is_comparable())
             .collect();
         let seeds: Vec<Vec<u64>> = paired.iter().map(|build| build.seeds()).collect();
-        let is_shared = |seed: &u64| seeds.iter().all(|it| it.contains(seed));
+        let is_shared = |seed: &u64| seeds.iter().all(|build_seeds| build_seeds.contains(seed));
         if seeds.iter().flatten().any(is_shared) {
             for build in &mut paired {
                 build.sample.retain(|run| is_shared(&run.record.seed));
@@ -135,7 +135,7 @@ impl BuildComparison {
         builds[..=position].rotate_right(1);
         let conditions = conditions_of(builds[0].record());
         builds.retain(|build| conditions_of(build.record()) == conditions);
-        BuildComparison::from_newest_first(builds).filter(|it| it.builds.len() > 1)
+        BuildComparison::from_newest_first(builds).filter(|comparison| comparison.builds.len() > 1)
     }
 
     fn from_newest_first(builds: Vec<Build>) -> Option<BuildComparison> {
@@ -228,7 +228,11 @@ impl BuildComparison {
                 metrics.push(metric.clone());
             }
         }
-        metrics.retain(|metric| self.builds.iter().any(|it| !it.values(metric).is_empty()));
+        metrics.retain(|metric| {
+            self.builds
+                .iter()
+                .any(|build| !build.values(metric).is_empty())
+        });
         metrics
     }
 
@@ -298,7 +302,7 @@ fn candidate_builds(
     let count = |builds: &[Build]| {
         builds
             .iter()
-            .filter(|it| it.bench() == newest.bench)
+            .filter(|build| build.bench() == newest.bench)
             .count()
     };
     if count(&close_builds) == 1 && count(&all_builds) > 1 {

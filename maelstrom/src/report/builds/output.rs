@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
 use super::advice::Advice;
-use super::contrast::{Change, Contrast, Finding, LARGE_FACTOR};
+use super::contrast::{Change, Contrast, LARGE_FACTOR, Trend};
 use super::statistics::{CONFIDENCE_PERCENT, mean};
 use super::wording::format_rate;
 use super::{Build, BuildComparison, plot};
@@ -86,7 +86,7 @@ impl BuildComparison {
                     let change = contrast.change(metric)?;
                     let is_comparable = contrast.builds().into_iter().all(Build::is_comparable);
                     let json = json!({
-                        "finding": if is_comparable { change.finding() } else { Finding::Unsure },
+                        "finding": if is_comparable { change.trend() } else { Trend::Unsure },
                         "difference": change.difference,
                         "margin": change.margin(),
                         "percent": change.percent(change.difference),
@@ -139,7 +139,12 @@ impl BuildComparison {
             let mut cells = vec![name.to_owned(), cell(self.baseline())];
             for contrast in self.contrasts() {
                 cells.push(cell(contrast.build));
-                cells.push(contrast.changes(metrics).map(|it| it.cell()).collect());
+                cells.push(
+                    contrast
+                        .changes(metrics)
+                        .map(|change| change.cell())
+                        .collect(),
+                );
             }
             table.push(cells);
         };
@@ -147,7 +152,10 @@ impl BuildComparison {
             add_row("result", &[], &Build::result);
         }
         add_row("runs", &[], &|build| build.run_count().to_string());
-        if self.contrasts().any(|it| it.rate_sentence().is_some()) {
+        if self
+            .contrasts()
+            .any(|contrast| contrast.rate_sentence().is_some())
+        {
             add_row("ops/s", &[], &|build| spread(build.rates(), format_rate));
         }
         for metric in self.metrics() {
@@ -167,14 +175,14 @@ impl BuildComparison {
         let mut legend = "Mean (range) of the runs that passed.".to_owned();
         let changes: Vec<Change> = self
             .contrasts()
-            .flat_map(|it| it.changes(&Metric::MAIN))
+            .flat_map(|contrast| contrast.changes(&Metric::MAIN))
             .collect();
         if changes.iter().any(|change| change.shown_margin().is_some()) {
             legend += &format!(" ± is the {CONFIDENCE_PERCENT} % confidence interval.");
         }
         if !changes.is_empty() {
             legend += "\nBy convention, a change must exceed 3 % (latency: 5 % and 1 ms; ok-fraction: 1 %)";
-            if changes.iter().any(|it| it.margin().is_none()) {
+            if changes.iter().any(|change| change.margin().is_none()) {
                 legend += &format!(", and a factor of {LARGE_FACTOR} if a build has a single run");
             }
             legend.push('.');

@@ -61,7 +61,8 @@ pub(super) fn render(comparison: &BuildComparison) -> Markup {
         rows.retain(|row| !row.values.is_empty());
         let limits = comparison.suites().filter_map(|suite| {
             let value = *suite.limits.get(&metric)?;
-            let (name, bound) = (suite.short_name(), format_bound(&metric, value));
+            let name = suite.short_name();
+            let bound = format_bound(&metric, value);
             Some(Limit {
                 label: format!("Fly.io's limit, {name}: {bound}"),
                 value,
@@ -105,7 +106,7 @@ fn render_metric(title: &str, metric: &Metric, rows: &[Row<'_>], limits: &[Limit
                 @for (index, tick) in scale.ticks().iter().enumerate() {
                     line.grid x1=(x(tick.value)) x2=(x(tick.value)) y1=(top) y2=(bottom) {}
                     // On a phone, only every other label fits.
-                    @if let Some(label) = tick.label.as_ref().filter(|_| index % 2 == 0) {
+                    @if index % 2 == 0 && let Some(label) = &tick.label {
                         text.tick x=(x(tick.value)) y=(bottom + 15) { (label) }
                     }
                 }

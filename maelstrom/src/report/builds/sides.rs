@@ -189,7 +189,7 @@ fn group(
     may_share_side: fn(&NamedRun, &NamedRun) -> bool,
 ) -> Vec<Build> {
     let named_runs = Vec::from_iter(names.iter().zip(runs));
-    let has_one_parent = names.iter().all(|it| it.is_listed_with(&names[0]));
+    let has_one_parent = names.iter().all(|name| name.is_listed_with(&names[0]));
     let mut sides = Vec::new();
     for list in named_runs.chunk_by(|(a, _), (b, _)| may_share_side(a, b)) {
         let (named, run) = list[0];
@@ -237,9 +237,13 @@ fn labels(builds: &[Build]) -> Vec<String> {
         .into_iter()
         .filter_map(|naming| builds.iter().map(naming).collect::<Option<Vec<_>>>())
         .find(|names| {
-            BTreeSet::from_iter(names.iter().filter(|it| !it.is_empty())).len() == builds.len()
+            BTreeSet::from_iter(names.iter().filter(|name| !name.is_empty())).len() == builds.len()
         })
-        .unwrap_or_else(|| (1..=builds.len()).map(|it| it.to_string()).collect())
+        .unwrap_or_else(|| {
+            (1..=builds.len())
+                .map(|number| number.to_string())
+                .collect()
+        })
 }
 
 /// Returns the name of a side's runs, if they all have the same.

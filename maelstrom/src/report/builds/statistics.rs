@@ -36,7 +36,7 @@ impl Interval {
         let paired = is_paired.then(|| Interval::paired(before, after));
         Some(
             paired
-                .filter(|it| it.margin < welch.margin)
+                .filter(|paired| paired.margin < welch.margin)
                 .unwrap_or(welch),
         )
     }
@@ -94,7 +94,7 @@ fn sum_of_squares(values: &[f64]) -> f64 {
 
 /// Interpolates a table. The logarithm of a value is almost linear in the reciprocal of the degrees of freedom.
 fn critical_value(table: &[f64; 8], degrees: f64) -> f64 {
-    let row = DEGREES[1..].partition_point(|it| *it < degrees);
+    let row = DEGREES[1..].partition_point(|row_degrees| *row_degrees < degrees);
     let (low, high) = (DEGREES[row], DEGREES[row + 1]);
     table[row] * (table[row + 1] / table[row]).powf((1.0 - low / degrees) / (1.0 - low / high))
 }

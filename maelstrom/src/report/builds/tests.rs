@@ -8,7 +8,7 @@ use broadcast::{Broadcast, Windows};
 use eddy_harness::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
-use super::contrast::Finding;
+use super::contrast::Trend;
 use super::*;
 use crate::results::{MachineLoad, Metrics, Reference, RunResult};
 use crate::seed::Seed;
@@ -67,8 +67,8 @@ fn compare(builds: &[Vec<Measurement>]) -> BuildComparison {
     BuildComparison::of_latest_builds(store.path(), &subject).unwrap()
 }
 
-fn finding(comparison: &BuildComparison, metric: &Metric) -> Option<Finding> {
-    Some(comparison.contrasts().next()?.change(metric)?.finding())
+fn trend(comparison: &BuildComparison, metric: &Metric) -> Option<Trend> {
+    Some(comparison.contrasts().next()?.change(metric)?.trend())
 }
 
 /// Simulates a build on the default seeds of a shortened challenge. `version` is its stamp, and varies its random numbers.
@@ -91,35 +91,35 @@ fn simulate_build<M: IntoNode + 'static>(
     reference
         .runs
         .iter()
-        .filter_map(|it| it.seed)
+        .filter_map(|run| run.seed)
         .map(run)
         .collect()
 }
 
-fn main_findings(builds: &[Vec<Measurement>]) -> [Finding; 3] {
+fn main_trends(builds: &[Vec<Measurement>]) -> [Trend; 3] {
     let comparison = compare(builds);
-    Metric::MAIN.map(|metric| finding(&comparison, &metric).unwrap())
+    Metric::MAIN.map(|metric| trend(&comparison, &metric).unwrap())
 }
 
 #[test]
 fn kafka_leader_sends_fewer_messages_on_two_seeds_and_in_one_real_time_run() {
     let mut builds = [kafka::Variant::CompareAndSet, kafka::Variant::Leader]
         .map(|step| simulate_build("5c", 2, step as u64, move |cx| step.node(cx)));
-    assert_eq!(main_findings(&builds)[0], Finding::Lower);
+    assert_eq!(main_trends(&builds)[0], Trend::Lower);
     for runs in &mut builds {
         runs.truncate(1);
         runs[0].bench = Bench::Eddy;
     }
-    assert_eq!(main_findings(&builds)[0], Finding::Lower);
+    assert_eq!(main_trends(&builds)[0], Trend::Lower);
 }
 
 #[test]
 fn counter_with_own_keys_has_more_messages_but_no_higher_latency() {
     let builds = [g_counter::Variant::ChangeFirst, g_counter::Variant::OwnKey]
         .map(|step| simulate_build("4", 20, step as u64, move |cx| step.node(cx)));
-    let [messages, median, max] = main_findings(&builds);
-    assert_eq!([messages, median], [Finding::Higher, Finding::Same]);
-    assert_ne!(max, Finding::Higher);
+    let [messages, median, max] = main_trends(&builds);
+    assert_eq!([messages, median], [Trend::Higher, Trend::Same]);
+    assert_ne!(max, Trend::Higher);
 }
 
 #[test]
@@ -128,22 +128,19 @@ fn shorter_rounds_show_more_messages_and_lower_latency_on_the_default_seeds() {
         let windows = Windows::every(Duration::from_millis(round_ms));
         simulate_build("3d", 10, round_ms, move |cx| Broadcast::new(cx, windows))
     });
-    assert_eq!(
-        main_findings(&builds)[..2],
-        [Finding::Higher, Finding::Lower]
-    );
+    assert_eq!(main_trends(&builds)[..2], [Trend::Higher, Trend::Lower]);
 }
 
 #[test]
 fn difference_without_spread_counts_only_above_its_threshold() {
     for (metric, values, expected) in [
-        (Metric::MsgsPerOp, [100.0, 98.0], Finding::Same),
-        (Metric::MsgsPerOp, [100.0, 96.0], Finding::Lower),
-        (Metric::MsgsPerOp, [0.0, 0.0], Finding::Same),
-        (Metric::MsgsPerOp, [0.0, 0.1], Finding::Higher),
-        (Metric::Median, [0.63, 0.67], Finding::Same),
-        (Metric::Median, [0.63, 2.0], Finding::Higher),
-        (Metric::Median, [200.0, 208.0], Finding::Same),
+        (Metric::MsgsPerOp, [100.0, 98.0], Trend::Same),
+        (Metric::MsgsPerOp, [100.0, 96.0], Trend::Lower),
+        (Metric::MsgsPerOp, [0.0, 0.0], Trend::Same),
+        (Metric::MsgsPerOp, [0.0, 0.1], Trend::Higher),
+        (Metric::Median, [0.63, 0.67], Trend::Same),
+        (Metric::Median, [0.63, 2.0], Trend::Higher),
+        (Metric::Median, [200.0, 208.0], Trend::Same),
     ] {
         let comparison = compare(&[0, 1].map(|index| {
             let mut runs = runs(Bench::Simulated, &index.to_string(), &[1.0; 2]);
@@ -152,11 +149,11 @@ fn difference_without_spread_counts_only_above_its_threshold() {
             }
             runs
         }));
-        assert_eq!(finding(&comparison, &metric), Some(expected), "{values:?}");
+        assert_eq!(trend(&comparison, &metric), Some(expected), "{values:?}");
     }
 }
 
-fn finding_of_values(metric: &Metric, values: [&[f64]; 2]) -> Option<Finding> {
+fn trend_of_values(metric: &Metric, values: [&[f64]; 2]) -> Option<Trend> {
     let builds = [0, 1].map(|index| {
         let mut runs = runs(Bench::Maelstrom, &index.to_string(), values[index]);
         for (run, value) in runs.iter_mut().zip(values[index]) {
@@ -164,7 +161,7 @@ fn finding_of_values(metric: &Metric, values: [&[f64]; 2]) -> Option<Finding> {
         }
         runs
     });
-    finding(&compare(&builds), metric)
+    trend(&compare(&builds), metric)
 }
 
 #[test]
@@ -179,11 +176,11 @@ fn large_change_stays_certain_with_each_run_that_agrees() {
     ] {
         for high in (1..=3).map(|count| &high[..count]) {
             for low in (1..=3).map(|count| &low[..count]) {
-                let findings =
-                    [[high, low], [low, high]].map(|values| finding_of_values(&metric, values));
+                let trends =
+                    [[high, low], [low, high]].map(|values| trend_of_values(&metric, values));
                 assert_eq!(
-                    findings,
-                    [Finding::Lower, Finding::Higher].map(Some),
+                    trends,
+                    [Trend::Lower, Trend::Higher].map(Some),
                     "{high:?} {low:?}"
                 );
             }
@@ -193,8 +190,8 @@ fn large_change_stays_certain_with_each_run_that_agrees() {
 
 #[test]
 fn second_run_that_disagrees_reopens_a_large_change() {
-    let finding = finding_of_values(&Metric::MsgsPerOp, [&[10.0, 25.0], &[4.0, 9.0]]);
-    assert_eq!(finding, Some(Finding::Unsure));
+    let trend = trend_of_values(&Metric::MsgsPerOp, [&[10.0, 25.0], &[4.0, 9.0]]);
+    assert_eq!(trend, Some(Trend::Unsure));
 }
 
 #[test]
@@ -263,14 +260,14 @@ fn aborted_run_keeps_its_own_reason_and_is_not_the_example() {
 #[test]
 fn equal_seeds_are_paired_only_in_simulation() {
     for (bench, expected) in [
-        (Bench::Simulated, Finding::Lower),
-        (Bench::Eddy, Finding::Unsure),
+        (Bench::Simulated, Trend::Lower),
+        (Bench::Eddy, Trend::Unsure),
     ] {
         let comparison = compare(&[
             runs(bench, "old", &[10.0, 20.0, 30.0]),
             runs(bench, "new", &[9.0, 18.99, 29.0]),
         ]);
-        assert_eq!(finding(&comparison, &Metric::MsgsPerOp), Some(expected));
+        assert_eq!(trend(&comparison, &Metric::MsgsPerOp), Some(expected));
     }
 }
 
@@ -278,10 +275,7 @@ fn equal_seeds_are_paired_only_in_simulation() {
 fn replays_of_one_seed_are_too_few_runs() {
     let replays = |stamp, value| vec![runs(Bench::Simulated, stamp, &[value]).remove(0); 5];
     let comparison = compare(&[replays("old", 10.0), replays("new", 7.0)]);
-    assert_eq!(
-        finding(&comparison, &Metric::MsgsPerOp),
-        Some(Finding::Unsure)
-    );
+    assert_eq!(trend(&comparison, &Metric::MsgsPerOp), Some(Trend::Unsure));
     let answer = comparison.answer();
     assert!(
         answer.starts_with("Not sure about msgs/op (-30 %), median latency (similar) and")
@@ -346,8 +340,8 @@ fn busy_runs(stamp: &str, rate: usize, msgs_per_op: f64) -> Vec<Measurement> {
 fn traffic_changes_only_beyond_what_the_machine_could_explain() {
     let same_program = compare(&[busy_runs("old", 59, 1.78), busy_runs("new", 82, 1.40)]);
     assert_eq!(
-        finding(&same_program, &Metric::MsgsPerOp),
-        Some(Finding::Unsure)
+        trend(&same_program, &Metric::MsgsPerOp),
+        Some(Trend::Unsure)
     );
     assert!(same_program.to_text().contains("on a quieter machine"));
 
@@ -360,13 +354,13 @@ fn traffic_changes_only_beyond_what_the_machine_could_explain() {
 
 #[test]
 fn overload_leaves_all_but_a_large_change_in_median_latency_open() {
-    for (median, expected) in [(330.0, Finding::Unsure), (715.0, Finding::Higher)] {
+    for (median, expected) in [(330.0, Trend::Unsure), (715.0, Trend::Higher)] {
         let mut slower = busy_runs("new", 100, 1.0);
         for run in &mut slower {
             run.metrics.insert(Metric::Median.name().to_owned(), median);
         }
         assert_eq!(
-            main_findings(&[busy_runs("old", 100, 1.0), slower])[1],
+            main_trends(&[busy_runs("old", 100, 1.0), slower])[1],
             expected
         );
     }
@@ -533,8 +527,8 @@ fn advice_never_chains_two_tests_of_one_file() {
 #[test]
 fn single_runs_show_a_doubled_median_only_if_it_is_long() {
     for (medians, expected) in [
-        ([0.0, 45.0], Finding::Unsure),
-        ([200.0, 450.0], Finding::Higher),
+        ([0.0, 45.0], Trend::Unsure),
+        ([200.0, 450.0], Trend::Higher),
     ] {
         let builds = medians.map(|median| {
             let mut runs = runs(Bench::Maelstrom, &median.to_string(), &[1.0]);
@@ -543,6 +537,6 @@ fn single_runs_show_a_doubled_median_only_if_it_is_long() {
                 .insert(Metric::Median.name().to_owned(), median);
             runs
         });
-        assert_eq!(main_findings(&builds)[1], expected);
+        assert_eq!(main_trends(&builds)[1], expected);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use eddy_harness::text::{counted, list, rounded};
 
 use super::build::Build;
-use super::contrast::{Change, Contrast, Doubt, Finding, is_latency, ratio};
+use super::contrast::{Change, Contrast, Doubt, Trend, is_latency, ratio};
 use super::statistics::mean;
 use super::{BuildComparison, Selection};
 use crate::results::{Bench, MISSING_BYTES_NOTE, Metric, bytes_per_op, format_metric_value};
@@ -22,13 +22,15 @@ impl Contrast<'_> {
     /// Returns sentences for those of these that exist: the changes, the open metrics, the equal metrics, and each
     /// build's problem. Metrics other than Fly.io's are mentioned only if they have changed.
     pub fn answer(self, metrics: &[Metric]) -> String {
-        let (mut changed, mut unsure, mut same) = (Vec::new(), Vec::new(), Vec::new());
+        let mut changed = Vec::new();
+        let mut unsure = Vec::new();
+        let mut same = Vec::new();
         for change in self.changes(metrics) {
-            match change.finding() {
-                Finding::Lower | Finding::Higher => changed.push(change),
+            match change.trend() {
+                Trend::Lower | Trend::Higher => changed.push(change),
                 _ if !Metric::MAIN.contains(&change.metric) => {}
-                Finding::Unsure => unsure.push(change),
-                Finding::Same => same.push(format!("{} ({})", change.noun(), change.bound())),
+                Trend::Unsure => unsure.push(change),
+                Trend::Same => same.push(format!("{} ({})", change.noun(), change.bound())),
             }
         }
         unsure.sort_by_key(|change| !change.is_large);
@@ -43,13 +45,15 @@ impl Contrast<'_> {
         );
         if !same.is_empty() {
             // A noisy maximum must not be the headline of a comparison in which all else is settled.
-            let leads = changed.is_empty() && unsure.iter().all(|it| it.metric == Metric::Max);
+            let leads =
+                changed.is_empty() && unsure.iter().all(|change| change.metric == Metric::Max);
             let position = if leads { 0 } else { sentences.len() };
             sentences.insert(position, format!("the same {}", list(same)));
         }
-        sentences.extend(self.rate_sentence().filter(|_| !sentences.is_empty()));
         if sentences.is_empty() {
             sentences.push("too few runs passed to compare the metrics".to_owned());
+        } else {
+            sentences.extend(self.rate_sentence());
         }
         for build in self.builds() {
             if let Some(problem) = build.problem() {
@@ -78,14 +82,17 @@ impl Contrast<'_> {
             let metrics = list(
                 changes
                     .iter()
-                    .map(|it| format!("{} ({})", it.noun(), it.measured())),
+                    .map(|change| format!("{} ({})", change.noun(), change.measured())),
             );
             format!("not sure about {metrics}, because {reason}")
         }
     }
 
     fn fault_noun(self) -> &'static str {
-        let mut faults = self.builds().into_iter().flat_map(|it| &it.record().faults);
+        let mut faults = self
+            .builds()
+            .into_iter()
+            .flat_map(|build| &build.record().faults);
         if faults.all(|fault| fault == "partition") {
             "partitions"
         } else {
@@ -107,7 +114,9 @@ impl Contrast<'_> {
     pub fn note_on_versions(self) -> Option<String> {
         let names = list(self.builds().map(Build::name));
         if !self.baseline.looks_like(self.build) {
-            let [before, after] = self.builds().map(|it| it.record().program_stamp.as_deref());
+            let [before, after] = self
+                .builds()
+                .map(|build| build.record().program_stamp.as_deref());
             let variables = changed_variables(before?, after?);
             (!variables.is_empty())
                 .then(|| format!("The environment of {names} differs in {}.", list(variables)))
@@ -125,7 +134,8 @@ impl Contrast<'_> {
 
     /// Returns the differences between the builds' runs that the programs do not explain.
     pub fn caveats(self) -> Vec<String> {
-        let (baseline, build) = (self.baseline, self.build);
+        let baseline = self.baseline;
+        let build = self.build;
         let mut caveats = Vec::from_iter(self.note_on_versions());
         if baseline.bench() != build.bench() {
             caveats.push(format!(
@@ -252,12 +262,12 @@ impl Change {
             .shown_margin()
             .map(|margin| format!(" ± {}", self.amount(margin, 1)));
         let measured = self.signed_amount(1) + margin.as_deref().unwrap_or_default();
-        match self.finding() {
-            Finding::Lower | Finding::Higher => measured,
-            Finding::Same => format!("same, {}", self.bound()),
-            Finding::Unsure if !self.is_slight() => format!("{measured}, not sure"),
-            Finding::Unsure if margin.is_some() => format!("{}, not sure", self.bound()),
-            Finding::Unsure => "similar, not sure".to_owned(),
+        match self.trend() {
+            Trend::Lower | Trend::Higher => measured,
+            Trend::Same => format!("same, {}", self.bound()),
+            Trend::Unsure if !self.is_slight() => format!("{measured}, not sure"),
+            Trend::Unsure if margin.is_some() => format!("{}, not sure", self.bound()),
+            Trend::Unsure => "similar, not sure".to_owned(),
         }
     }
 }
@@ -277,7 +287,7 @@ impl Build {
         let is_missed = |(metric, limit): &(&Metric, &f64)| {
             self.counted_runs()
                 .filter_map(|run| run.value(metric))
-                .any(|it| !metric.is_within(it, **limit))
+                .any(|value| !metric.is_within(value, **limit))
         };
         let misses: Vec<String> = self
             .tags()
@@ -367,7 +377,8 @@ impl BuildComparison {
             &|build| Some(build.overload()?.to_string()),
         );
         add_caveat("The clients reached only", &|build| {
-            let (rate, requested_rate) = (build.low_rate()?, build.record().rate);
+            let rate = build.low_rate()?;
+            let requested_rate = build.record().rate;
             Some(format!("{} of {requested_rate} ops/s", format_rate(rate)))
         });
         if self.selection == Selection::Sides {
@@ -401,7 +412,7 @@ impl BuildComparison {
         if self
             .builds
             .iter()
-            .any(|it| it.values(&bytes_per_op()).len() < it.run_count())
+            .any(|build| build.values(&bytes_per_op()).len() < build.run_count())
         {
             caveats.push(MISSING_BYTES_NOTE.to_owned());
         }

@@ -83,7 +83,7 @@ fn run_result(
     summary: &RunSummary<'_>,
     results: Option<&Results>,
 ) -> RunResult {
-    let Some(results) = results.filter(|_| summary.failure.is_none()) else {
+    let (Some(results), None) = (results, summary.failure) else {
         let result = summary
             .failure
             .map(RunResult::from_failure)

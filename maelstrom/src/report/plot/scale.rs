@@ -75,10 +75,8 @@ impl Scale {
         if max_value == 0.0 {
             return Scale::Log(-1, 1);
         }
-        let (from, to) = (
-            min_value.log10().floor() as i32,
-            max_value.log10().ceil() as i32,
-        );
+        let from = min_value.log10().floor() as i32;
+        let to = max_value.log10().ceil() as i32;
         Scale::Log(from, to.max(from + 2))
     }
 

@@ -268,10 +268,8 @@ impl Search {
             return;
         };
         trials.longest_duration = trials.longest_duration.max(start_time.elapsed());
-        let (failures, faults) = (
-            finished.results.failures(),
-            faults_cited_as_causes(&finished),
-        );
+        let failures = finished.results.failures();
+        let faults = faults_cited_as_causes(&finished);
         if is_same_failure(
             [&failures, &self.original_failures],
             [&faults, &self.original_faults],
@@ -285,7 +283,8 @@ impl Search {
 /// Returns the candidates to try after `spec`, as `(description, options)` pairs. Each candidate reduces one option of
 /// `spec`. Larger reductions come first.
 fn smaller_tests(spec: &TestSpec) -> Vec<(String, TestConfig)> {
-    let (options, settings) = (&spec.config, &spec.settings);
+    let options = &spec.config;
+    let settings = &spec.settings;
     let mut candidates = Vec::new();
     let mut add_candidate = |change: String, edit: &dyn Fn(&mut TestConfig)| {
         let mut options = options.clone();

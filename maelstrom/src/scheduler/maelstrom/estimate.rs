@@ -74,7 +74,8 @@ mod tests {
         reason = "the test uses only differences between instants"
     )]
     fn estimate_adapts_to_observed_run_durations() {
-        let (mut estimate, start_time) = (Estimate::default(), Instant::now());
+        let mut estimate = Estimate::default();
+        let start_time = Instant::now();
         // Each run is expected to take 40 s. The first run actually takes 80 s, and the second takes 4 s.
         for (elapsed_s, remaining_s, expected) in [
             (0, 320.0, "about 5 min left"),

@@ -106,7 +106,7 @@ proptest! {
     fn config_round_trips_through_command_line(config in config(), file in maybe(tricky_argument())) {
         let config = TestConfig {
             nodes_file: file.clone().map(Into::into),
-            schedule: file.filter(|_| !config.swarm).map(Into::into),
+            schedule: if config.swarm { None } else { file.map(Into::into) },
             ..config
         };
         prop_assert_eq!(parse(&config.to_shell()), config);
@@ -115,7 +115,8 @@ proptest! {
     #[test]
     fn layering_configs_is_equivalent_to_appending_options(base in config(), overrides in config()) {
         let without_seeds_and_node_args = |config| TestConfig { seeds: None, node_args: Vec::new(), ..config };
-        let (base, overrides) = (without_seeds_and_node_args(base), without_seeds_and_node_args(overrides));
+        let base = without_seeds_and_node_args(base);
+        let overrides = without_seeds_and_node_args(overrides);
         let appended = format!("{} {}", base.to_shell(), overrides.to_shell());
         prop_assert_eq!(overrides.layered_over(base), parse(&appended));
     }

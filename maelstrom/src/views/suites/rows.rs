@@ -61,7 +61,8 @@ impl RowPrinter {
         if ok_fraction.is_some_and(|fraction| fraction < 1.0)
             && !columns.metrics.contains(&Metric::Ok)
         {
-            let (name, value) = (Metric::Ok.name(), metric_cell(result, &Metric::Ok));
+            let name = Metric::Ok.name();
+            let value = metric_cell(result, &Metric::Ok);
             table.push_note(&format!("{name} is {value}"));
         }
         add_notes(&mut table, result);

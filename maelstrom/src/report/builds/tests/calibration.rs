@@ -60,8 +60,8 @@ fn log_normal(deviation: f64, rng: &mut ChaCha8Rng) -> f64 {
     (deviation * rng.sample::<f64, _>(StandardNormal)).exp()
 }
 
-fn is_change(finding: Finding) -> bool {
-    matches!(finding, Finding::Lower | Finding::Higher)
+fn is_change(trend: Trend) -> bool {
+    matches!(trend, Trend::Lower | Trend::Higher)
 }
 
 /// The results of comparing many pairs of builds, in percent.
@@ -80,7 +80,9 @@ fn measure_rates(bench: Bench, noise: Noise, run_counts: [usize; 2]) -> Rates {
     let rng = &mut Seed(1).stream(&format!("{noise:?} {run_counts:?}"));
     let [old, new] = run_counts.map(|count| vec![1.0; count]);
     let mut pair = compare(&[runs(bench, "old", &old), runs(bench, "new", &new)]);
-    let (mut false_changes, mut intervals, mut hits) = (0, 0, 0);
+    let mut false_changes = 0;
+    let mut intervals = 0;
+    let mut hits = 0;
     for _ in 0..PAIR_COUNT {
         let mut has_change = false;
         for metric in &metrics {
@@ -89,13 +91,13 @@ fn measure_rates(bench: Bench, noise: Noise, run_counts: [usize; 2]) -> Rates {
                 for run in pair
                     .builds
                     .iter_mut()
-                    .filter_map(|it| it.sample.get_mut(index))
+                    .filter_map(|build| build.sample.get_mut(index))
                 {
                     let value = noise.sample(metric, level, rng);
                     run.metrics.insert(metric.name().to_owned(), value);
                 }
             }
-            has_change |= is_change(finding(&pair, metric).unwrap());
+            has_change |= is_change(trend(&pair, metric).unwrap());
 
             for run in &mut pair.builds[1].sample {
                 *run.metrics.get_mut(metric.name()).unwrap() += TRUE_DIFFERENCE;
@@ -170,7 +172,7 @@ fn rebuilds_of_a_node_with_random_rounds_have_few_false_changes() {
             let metrics = pair.metrics();
             metrics
                 .iter()
-                .filter_map(|it| finding(&pair, it))
+                .filter_map(|metric| trend(&pair, metric))
                 .any(is_change)
         };
         let pairs =

@@ -70,7 +70,7 @@ impl<'a> Row<'a> {
 
 /// How a suite has ended, from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Outcome {
+enum SuiteStatus {
     Solved,
     Skipped,
     Inconclusive,
@@ -78,31 +78,31 @@ enum Outcome {
     NotSolved,
 }
 
-impl Outcome {
-    fn of(result: &SuiteResult) -> Outcome {
+impl SuiteStatus {
+    fn of(result: &SuiteResult) -> SuiteStatus {
         match result.assessment() {
-            _ if result.skip_reason.is_some() => Outcome::Skipped,
-            Assessment::NotSolved(_) => Outcome::NotSolved,
-            Assessment::Inconclusive(_) => Outcome::Inconclusive,
-            Assessment::Solved if result.is_passing() => Outcome::Solved,
-            Assessment::Solved => Outcome::MissedGoal,
+            _ if result.skip_reason.is_some() => SuiteStatus::Skipped,
+            Assessment::NotSolved(_) => SuiteStatus::NotSolved,
+            Assessment::Inconclusive(_) => SuiteStatus::Inconclusive,
+            Assessment::Solved if result.is_passing() => SuiteStatus::Solved,
+            Assessment::Solved => SuiteStatus::MissedGoal,
         }
     }
 
     fn label(self) -> &'static str {
         match self {
-            Outcome::Solved => "solved",
-            Outcome::Skipped => "skipped",
-            Outcome::Inconclusive => "inconclusive",
-            Outcome::MissedGoal => "MISSED GOAL",
-            Outcome::NotSolved => "NOT SOLVED",
+            SuiteStatus::Solved => "solved",
+            SuiteStatus::Skipped => "skipped",
+            SuiteStatus::Inconclusive => "inconclusive",
+            SuiteStatus::MissedGoal => "MISSED GOAL",
+            SuiteStatus::NotSolved => "NOT SOLVED",
         }
     }
 }
 
 /// Returns a line that says how a suite has ended, for a harness on which the table takes minutes.
 pub fn progress_line(result: &SuiteResult) -> String {
-    format!("{}: {}", full_name(result), Outcome::of(result).label())
+    format!("{}: {}", full_name(result), SuiteStatus::of(result).label())
 }
 
 /// Returns a name such as `hardened broadcast-3d`.
@@ -255,20 +255,20 @@ fn outcome(rows: &[Row<'_>], results: &[SuiteResult]) -> String {
         "Solved {solved_count} of {}.",
         counted(results.len(), "test")
     )];
-    for outcome in [
-        Outcome::Skipped,
-        Outcome::Inconclusive,
-        Outcome::MissedGoal,
-        Outcome::NotSolved,
+    for status in [
+        SuiteStatus::Skipped,
+        SuiteStatus::Inconclusive,
+        SuiteStatus::MissedGoal,
+        SuiteStatus::NotSolved,
     ] {
         let mut names: Vec<String> = results
             .iter()
-            .filter(|result| Outcome::of(result) == outcome)
+            .filter(|result| SuiteStatus::of(result) == status)
             .map(full_name)
             .collect();
         names.dedup();
         if !names.is_empty() {
-            lines.push(format!("{}: {}.", outcome.label(), list(names)));
+            lines.push(format!("{}: {}.", status.label(), list(names)));
         }
     }
     lines.join("\n")

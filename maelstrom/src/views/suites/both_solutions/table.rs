@@ -2,7 +2,7 @@
 
 use eddy_harness::text::counted;
 
-use super::{Outcome, Row, solution_name};
+use super::{Row, SuiteStatus, solution_name};
 use crate::results::{Metric, SuiteResult, format_bound, format_metric_or_dash};
 use crate::table::{LINE_WIDTH, Table};
 use crate::views::describe_network;
@@ -91,7 +91,7 @@ impl<'a> Layout<'a> {
         label: String,
         one_file: Vec<String>,
         hardened: Vec<String>,
-        outcome: &str,
+        status: &str,
     ) -> Vec<String> {
         let mut cells = vec![label];
         if self.has_one_file_columns {
@@ -100,7 +100,7 @@ impl<'a> Layout<'a> {
             cells.push(String::new());
         }
         cells.extend(hardened);
-        cells.push(outcome.to_owned());
+        cells.push(status.to_owned());
         cells
     }
 
@@ -134,15 +134,15 @@ impl<'a> Layout<'a> {
                 })
                 .collect()
         };
-        let outcome = row
+        let status = row
             .results()
-            .map(Outcome::of)
-            .fold(Outcome::Solved, Ord::max);
+            .map(SuiteStatus::of)
+            .fold(SuiteStatus::Solved, Ord::max);
         table.push(self.line(
             label,
             cells(row.one_file),
             cells(Some(row.hardened)),
-            outcome.label(),
+            status.label(),
         ));
     }
 
