@@ -96,10 +96,11 @@ fn each_link_carries_two_messages_per_round_at_any_cluster_size() {
 
 /// Returns the send time and the body of each `gossip` message, apart from the periodic offers of anti-entropy.
 fn gossip_messages(run: &Run) -> Vec<(Duration, serde_json::Value)> {
-    let send_events = run.journal().events().iter();
-    let send_events = send_events.filter(|event| event.kind == EventKind::Send);
-    let bodies = send_events.map(|event| (event.time, &event.message.body));
-    bodies
+    run.journal()
+        .events()
+        .iter()
+        .filter(|event| event.kind == EventKind::Send)
+        .map(|event| (event.time, &event.message.body))
         .filter(|(_, body)| body.contains(r#""gossip""#))
         .map(|(sent_at, body)| {
             (

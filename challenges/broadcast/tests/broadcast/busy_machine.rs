@@ -24,7 +24,8 @@ fn busy_machine_meets_challenge_3d_with_fewer_messages_than_the_one_file_solutio
         let run = on_busy_machine(cluster(seed, 25, Windows::balanced())).run(load());
         run.assert_valid();
         assert!(run.net().delayed > 500, "too few messages were delayed");
-        let (median, max) = (run.stable_latency(0.5), run.stable_latency(1.0));
+        let median = run.stable_latency(0.5);
+        let max = run.stable_latency(1.0);
         assert!(
             median < ms(400) && max < ms(600),
             "median {median:?}, max {max:?}"
@@ -32,10 +33,8 @@ fn busy_machine_meets_challenge_3d_with_fewer_messages_than_the_one_file_solutio
         let one_file = Simulation::new(seed)
             .nodes(25, |cx: &Context| Variant::Simple.node(cx))
             .latency(Latency::constant(ms(100)));
-        let (cost, one_file_cost) = (
-            run.messages_per_op(),
-            on_busy_machine(one_file).run(load()).messages_per_op(),
-        );
+        let cost = run.messages_per_op();
+        let one_file_cost = on_busy_machine(one_file).run(load()).messages_per_op();
         assert!(
             cost < one_file_cost,
             "{cost} msgs/op, not fewer than {one_file_cost}"
@@ -55,7 +54,8 @@ fn print_costs_on_demand() {
     let ring: Faults = |cluster| {
         cluster.nemesis(Partition::of([PartitionKind::MajoritiesRing]).between(secs(4), secs(12)))
     };
-    let (balanced, frugal) = (Windows::balanced(), Windows::frugal());
+    let balanced = Windows::balanced();
+    let frugal = Windows::frugal();
     let scenarios: [(&str, Windows, Faults); 9] = [
         ("3d", balanced, |cluster| cluster),
         ("3d, busy machine", balanced, on_busy_machine),

@@ -61,7 +61,8 @@ impl Targets {
     }
 
     fn assert_latency(&self, times: &DeliveryTimes) {
-        let (median, max) = (times.quantile(0.5), times.max());
+        let median = times.quantile(0.5);
+        let max = times.max();
         eprintln!("{}: median {median:?}, max {max:?}", self.profile);
         assert!(median < self.median_latency, "median {median:?}");
         assert!(max < self.max_latency, "max {max:?}");

@@ -47,12 +47,13 @@ fn ok_pairs<'a>(
     run: &'a Run,
     operation_name: &'a str,
 ) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
-    let pairs = run.history().pairs();
-    let pairs = pairs.filter(move |(invocation, _)| invocation.f == operation_name);
-    pairs.filter_map(|(invocation, completion)| {
-        let completion = completion.filter(|operation| operation.kind == Kind::Ok)?;
-        Some((invocation, completion))
-    })
+    run.history()
+        .pairs()
+        .filter(move |(invocation, _)| invocation.f == operation_name)
+        .filter_map(|(invocation, completion)| {
+            let completion = completion.filter(|operation| operation.kind == Kind::Ok)?;
+            Some((invocation, completion))
+        })
 }
 
 /// Returns the index of the node that an operation was sent to. Assumes that there is one client per node.
@@ -100,8 +101,7 @@ pub fn assert_converged_after(
     healed_at: Duration,
     max_delay: Duration,
 ) {
-    let earlier_values = acknowledged_values(run, node_count);
-    let earlier_values: Vec<_> = earlier_values
+    let earlier_values: Vec<_> = acknowledged_values(run, node_count)
         .into_iter()
         .filter(|value| value.acked_at <= healed_at)
         .collect();

@@ -50,9 +50,12 @@ impl DeliveryTimes {
         // `Journal::origin` is the time at which the history began. It is unrelated to the origin of a value.
         let start_time = run.journal().origin();
         let delivery_time = |(value, &(node, acked_at)): (&i64, &(EndpointId, Duration))| {
-            let arrivals = replay.arrivals.get(value).into_iter().flatten();
-            let arrivals =
-                arrivals.filter(|(receiver, _)| **receiver != node && !is_dead(receiver));
+            let arrivals = replay
+                .arrivals
+                .get(value)
+                .into_iter()
+                .flatten()
+                .filter(|(receiver, _)| **receiver != node && !is_dead(receiver));
             assert_eq!(
                 arrivals.clone().count() + 1 + dead_nodes.len(),
                 node_count,
@@ -64,9 +67,12 @@ impl DeliveryTimes {
                 last_arrival.unwrap_or(acked_at).saturating_sub(acked_at),
             )
         };
-        let live_values = replay.acknowledgements.iter();
-        let live_values = live_values.filter(|(_, (node, _))| !is_dead(node));
-        let mut times: Vec<_> = live_values.map(delivery_time).collect();
+        let mut times: Vec<_> = replay
+            .acknowledgements
+            .iter()
+            .filter(|(_, (node, _))| !is_dead(node))
+            .map(delivery_time)
+            .collect();
         times.sort_unstable_by_key(|(_, time)| *time);
         Self { times }
     }
@@ -86,9 +92,8 @@ impl DeliveryTimes {
     /// every node has all values that were acknowledged by `end`.
     pub fn catch_up_time(&self, end: Duration) -> Duration {
         let earlier_values = self.times.iter().filter(|(acked_at, _)| *acked_at <= end);
-        let delays = earlier_values
-            .map(|(acked_at, delivery_time)| (*acked_at + *delivery_time).saturating_sub(end));
-        delays
+        earlier_values
+            .map(|(acked_at, delivery_time)| (*acked_at + *delivery_time).saturating_sub(end))
             .max()
             .expect("a value was acknowledged before the fault ended")
     }

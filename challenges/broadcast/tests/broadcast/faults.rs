@@ -99,8 +99,9 @@ fn each_side_of_a_partition_delivers_its_own_values() {
                 (read.node < LEFT_SIDE_SIZE) == (value.node < LEFT_SIDE_SIZE)
                     && read.invoked_at > value.acked_at + secs(2)
             });
-            let missing = reads_on_same_side.find(|read| !read.values.contains(&value.value));
-            let missing = missing.map(|read| (read.node, read.invoked_at));
+            let missing = reads_on_same_side
+                .find(|read| !read.values.contains(&value.value))
+                .map(|read| (read.node, read.invoked_at));
             assert_eq!(missing, None, "{value:?} did not reach its side");
         }
     });
@@ -155,7 +156,8 @@ fn paused_hub_is_replaced_and_catches_up() {
 fn restarted_node_receives_the_full_state() {
     for target in [Target::Node(0), Target::Node(7)] {
         for_each_seed(|seed| {
-            let (killed_at, restarted_at) = (secs(6), secs(9));
+            let killed_at = secs(6);
+            let restarted_at = secs(9);
             let run = cluster(seed, 25, Windows::balanced())
                 .nemesis(Kill::of(target).between(killed_at, restarted_at))
                 .run(load());

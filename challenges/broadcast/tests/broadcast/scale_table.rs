@@ -48,8 +48,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     let (options, sizes): (Vec<String>, Vec<String>) = std::env::args()
         .skip(1)
         .partition(|argument| argument.starts_with("--"));
-    let sizes = sizes.iter().map(|size| size.parse());
-    let sizes: Vec<usize> = sizes.collect::<Result<_, _>>()?;
+    let sizes: Vec<usize> = sizes
+        .iter()
+        .map(|size| size.parse())
+        .collect::<Result<_, _>>()?;
     if options.iter().any(|option| option == "--plain") {
         print_resource_table(&sizes)
     } else {
@@ -219,8 +221,10 @@ impl ResourceUsage {
         let times = fields.split_whitespace().skip(11).take(2);
         let ticks: u64 = times.filter_map(|field| field.parse::<u64>().ok()).sum();
         let status = read("/proc/self/status");
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        let peak_kb = peak.and_then(|text| text.split_whitespace().next()?.parse::<u64>().ok());
+        let peak_kb = status
+            .lines()
+            .find_map(|line| line.strip_prefix("VmHWM:"))
+            .and_then(|text| text.split_whitespace().next()?.parse::<u64>().ok());
         Self {
             // Linux reports these times in ticks of 10 ms.
             cpu: Duration::from_millis(10 * ticks),

@@ -43,7 +43,9 @@ fn cluster_converges_within_three_seconds_after_a_partition() {
             .run(load().rate(20.0).time_limit(secs(12)));
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        let (node_count, healed_at, max_delay) = (5, secs(7), secs(3));
+        let node_count = 5;
+        let healed_at = secs(7);
+        let max_delay = secs(3);
         assert_converged_after(&run, node_count, healed_at, max_delay);
     });
 }
@@ -54,8 +56,11 @@ fn idle_cluster_stops_sending_messages() {
         .record_all_messages()
         .run(load().time_limit(secs(2)));
     run.assert_valid();
-    let mut events = run.journal().events().iter();
-    let last_batch = events.rfind(|event| event.message.body.contains("batch"));
+    let last_batch = run
+        .journal()
+        .events()
+        .iter()
+        .rfind(|event| event.message.body.contains("batch"));
     // The clients stop broadcasting after 2 s, and the final reads follow 10 s later. The nodes must send their last
     // batch of values within the first 4 s of that idle period.
     assert!(last_batch.expect("nodes send batches").time < secs(6));
