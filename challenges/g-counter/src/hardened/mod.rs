@@ -268,7 +268,8 @@ impl GCounter {
     async fn refresh_peer_shares(&self, cx: &Context) {
         let mut read_tasks = JoinSet::new();
         for node in cx.peers() {
-            let (node, cx) = (node.clone(), cx.clone());
+            let node = node.clone();
+            let cx = cx.clone();
             read_tasks.spawn_local(async move { (share::read_share(&node, &cx).await, node) });
         }
         while let Some(result) = read_tasks.join_next().await {

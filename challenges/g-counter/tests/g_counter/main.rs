@@ -195,7 +195,8 @@ fn concurrent_adds_are_batched() {
                 .latency(Latency::constant(ms(100)))
                 .run(load().rate(rate).concurrency(concurrency))
         };
-        let (light_run, heavy_run) = (run(3, 100.0), run(300, 1000.0));
+        let light_run = run(3, 100.0);
+        let heavy_run = run(300, 1000.0);
         print_metrics(&light_run);
         print_metrics(&heavy_run);
         light_run.assert_valid();
@@ -243,7 +244,8 @@ fn idle_counter_sends_no_periodic_messages() {
         // final read, each node makes three requests. It first writes its own key again, which keeps seq-kv from
         // returning stale values. It then reads the keys of the other two nodes. A request and its reply count as two
         // messages.
-        let (startup_messages, final_read_messages) = (2 * 2, 3 * 2);
+        let startup_messages = 2 * 2;
+        let final_read_messages = 3 * 2;
         assert_eq!(
             run.journal().servers.sent,
             3 * (startup_messages + final_read_messages)

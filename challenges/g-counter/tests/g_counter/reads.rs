@@ -12,8 +12,10 @@ fn completed_ops<'a>(
     run: &'a Run,
     f: &'a str,
 ) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
-    let pairs = run.history().pairs().filter(move |(op, _)| op.f == f);
-    pairs.filter_map(|(op, completion)| Some((op, completion?)))
+    run.history()
+        .pairs()
+        .filter(move |(op, _)| op.f == f)
+        .filter_map(|(op, completion)| Some((op, completion?)))
 }
 
 fn successful_ops<'a>(
@@ -39,8 +41,12 @@ fn int_value(op: &Operation) -> i64 {
 /// It must not include any add that was invoked after the read completed.
 pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     let acked_adds: Vec<_> = successful_ops(run, "add").collect();
-    let pairs = run.history().pairs();
-    let invoked_adds: Vec<_> = pairs.map(|(op, _)| op).filter(|op| op.f == "add").collect();
+    let invoked_adds: Vec<_> = run
+        .history()
+        .pairs()
+        .map(|(op, _)| op)
+        .filter(|op| op.f == "add")
+        .collect();
     for (read, completion) in successful_ops(run, "read") {
         let required_adds = acked_adds.iter().filter(|(_, ack)| {
             ack.index < read.index

@@ -34,8 +34,11 @@ fn adds_are_stored_even_if_round_trips_exceed_the_call_timeout() {
         .record_all_messages()
         .run(Load::of(workload::GCounter).rate(1.0).time_limit(secs(40)));
     run.assert_safe();
-    let events = run.journal().events().iter();
-    let cas_replies = events.filter(|event| format!("{event:?}").contains("cas_ok"));
+    let cas_replies = run
+        .journal()
+        .events()
+        .iter()
+        .filter(|event| format!("{event:?}").contains("cas_ok"));
     assert!(cas_replies.count() > 12);
 }
 

@@ -30,13 +30,18 @@ fn run(seed: Seed, strategy: Variant) -> Run {
 
 /// Returns the largest final read and the sum of all adds.
 fn max_read_and_expected_sum(run: &Run) -> (i128, i128) {
-    let analysis = run.results().workload_as::<CounterAnalysis>();
-    let analysis = analysis.expect("the workload is a counter");
+    let analysis = run
+        .results()
+        .workload_as::<CounterAnalysis>()
+        .expect("the workload is a counter");
     // Every add has a known outcome, so `analysis.certain` is the sum of all adds.
     assert_eq!(analysis.uncertain_count, 0);
-    let values = analysis.final_reads.iter();
-    let values = values.map(|read| read.value.as_int().expect("a counter is a number"));
-    let max_read = values.max().expect("every node is read in the end");
+    let max_read = analysis
+        .final_reads
+        .iter()
+        .map(|read| read.value.as_int().expect("a counter is a number"))
+        .max()
+        .expect("every node is read in the end");
     (max_read.into(), analysis.certain)
 }
 
@@ -96,10 +101,8 @@ fn own_key_strategy_needs_one_round_trip_per_add() {
     // The 1.0 quantile is the maximum.
     let max_add_latency = |strategy| run(Seed(1), strategy).latency_of("add", 1.0);
     // In the `ChangeFirst` strategy, all nodes still add to one shared key.
-    let (shared_key_latency, own_key_latency) = (
-        max_add_latency(Variant::ChangeFirst),
-        max_add_latency(Variant::OwnKey),
-    );
+    let shared_key_latency = max_add_latency(Variant::ChangeFirst);
+    let own_key_latency = max_add_latency(Variant::OwnKey);
     assert!(shared_key_latency > ms(60), "{shared_key_latency:?}");
     assert!(own_key_latency < ms(25), "{own_key_latency:?}");
 }
