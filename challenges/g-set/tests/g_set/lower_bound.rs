@@ -68,15 +68,18 @@ fn successful_ops<'a>(
     run: &'a Run,
     f: &'a str,
 ) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
-    let pairs = run.history().pairs().filter(move |(op, _)| op.f == f);
-    let pairs = pairs.filter_map(|(op, completion)| Some((op, completion?)));
-    pairs.filter(|(_, completion)| completion.kind == Kind::Ok)
+    run.history()
+        .pairs()
+        .filter(move |(op, _)| op.f == f)
+        .filter_map(|(op, completion)| Some((op, completion?)))
+        .filter(|(_, completion)| completion.kind == Kind::Ok)
 }
 
 /// Maps each element to the invocation time of the last read that missed the element.
 fn find_last_misses(run: &Run) -> BTreeMap<i64, Duration> {
-    let adds = successful_ops(run, "add").map(|(_, ack)| int_value(&ack.value));
-    let mut elements_not_yet_missed: BTreeSet<i64> = adds.collect();
+    let mut elements_not_yet_missed: BTreeSet<i64> = successful_ops(run, "add")
+        .map(|(_, ack)| int_value(&ack.value))
+        .collect();
     let mut misses = BTreeMap::new();
     let mut reads: Vec<_> = successful_ops(run, "read").collect();
     reads.sort_by_key(|(read, _)| std::cmp::Reverse(read.time));

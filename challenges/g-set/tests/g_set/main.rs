@@ -101,7 +101,8 @@ fn ring_partition_keeps_median_latency_under_one_second() {
 #[test]
 fn nodes_catch_up_within_two_seconds_after_a_partition_heals() {
     for_each_seed(|seed| {
-        let (from, to) = (secs(5), secs(12));
+        let from = secs(5);
+        let to = secs(12);
         let run = cluster(seed)
             .nemesis(Partition::halves().between(from, to))
             .run(load());
@@ -147,8 +148,9 @@ fn kills(run: &Run) -> Vec<(usize, Duration)> {
         Value::Map(nodes) => nodes.keys().cloned().collect(),
         _ => Vec::new(),
     };
-    let kills = run.history().iter().filter(|op| op.f == "kill");
-    kills
+    run.history()
+        .iter()
+        .filter(|op| op.f == "kill")
         .flat_map(|op| {
             killed_node_names(op)
                 .into_iter()
@@ -183,13 +185,14 @@ fn kill_loses_only_elements_from_the_last_round() {
                 && op.time + ROUND + ms(50) > kill_time
         };
         let is_ok = |op: &&Operation| op.kind == Kind::Ok;
-        let adds = run
+        let required_elements: BTreeSet<i64> = run
             .history()
             .clients()
             .filter(is_ok)
-            .filter(|op| op.f == "add");
-        let required_elements: BTreeSet<i64> =
-            adds.filter(|op| !is_at_risk(op)).map(element).collect();
+            .filter(|op| op.f == "add")
+            .filter(|op| !is_at_risk(op))
+            .map(element)
+            .collect();
         let reads = run
             .history()
             .clients()

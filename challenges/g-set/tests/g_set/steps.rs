@@ -38,9 +38,14 @@ fn partition_loses_elements_only_without_retransmission() {
 /// Returns the length in bytes of the longest gossip message.
 fn max_gossip_len(run: &Run) -> usize {
     let table = run.message_table();
-    let bodies = table.rows.iter().map(|row| table.body(row));
-    let gossip_bodies = bodies.filter(|body| body.contains("\"gossip\""));
-    gossip_bodies.map(str::len).max().unwrap_or_default()
+    table
+        .rows
+        .iter()
+        .map(|row| table.body(row))
+        .filter(|body| body.contains("\"gossip\""))
+        .map(str::len)
+        .max()
+        .unwrap_or_default()
 }
 
 #[test]
@@ -54,7 +59,8 @@ fn message_counts_and_sizes_match_the_lesson() {
     assert!(retry_run.messages_per_op() > 3.5);
     assert!(simple_run.messages_per_op() < 1.0);
     assert!(hardened_run.messages_per_op() < 0.25);
-    let (simple_len, rounds_len) = (max_gossip_len(&simple_run), max_gossip_len(&hardened_run));
+    let simple_len = max_gossip_len(&simple_run);
+    let rounds_len = max_gossip_len(&hardened_run);
     assert!(
         simple_len > 5 * rounds_len,
         "{simple_len} and {rounds_len} bytes"
