@@ -161,12 +161,13 @@ impl Balancer {
         request_number: Option<u64>,
     ) {
         let incarnation = Some(report.incarnation);
-        let last_received = &mut *self.last_received.borrow_mut();
-        let last_received = last_received.entry(from).or_default();
-        if last_received.0 != incarnation {
-            *last_received = (incarnation, 0);
+        let mut last_received = self.last_received.borrow_mut();
+        let (last_incarnation, last_number) = last_received.entry(from).or_default();
+        if *last_incarnation != incarnation {
+            *last_incarnation = incarnation;
+            *last_number = 0;
         }
-        last_received.1 = last_received.1.max(request_number.unwrap_or(0));
+        *last_number = request_number.unwrap_or(0).max(*last_number);
         self.peers.borrow_mut()[from].apply_report(report, Instant::now());
         self.request_scheduling_pass();
     }
@@ -218,7 +219,8 @@ impl Balancer {
         // Handle the job with the earliest deadline first.
         jobs.sort_by_cached_key(|job| (policy.due(job), job.arrived_at));
         let dispatcher = self.dispatcher(now);
-        let (mut still_waiting, mut assignments) = (Vec::new(), Vec::new());
+        let mut still_waiting = Vec::new();
+        let mut assignments = Vec::new();
         for job in jobs {
             if workers.is_empty() {
                 still_waiting.push(job);
@@ -278,8 +280,10 @@ impl Balancer {
         let workers = self.candidates(now);
         let send_times = workers.iter().flat_map(|worker| {
             let one_way = worker.one_way;
-            let free_at = worker.free_at.iter();
-            free_at.filter_map(move |at| at.checked_sub(one_way + ARRIVE_EARLY))
+            worker
+                .free_at
+                .iter()
+                .filter_map(move |at| at.checked_sub(one_way + ARRIVE_EARLY))
         });
         let next_send_time = send_times.filter(|&at| at > now).min();
         next_send_time.map_or(now + MAX_PASS_INTERVAL, |at| {
@@ -290,24 +294,26 @@ impl Balancer {
     /// Returns the workers that can currently be given a job.
     pub(crate) fn candidates(&self, now: Instant) -> Vec<Candidate> {
         let peers = self.peers.borrow();
-        let workers = peers.iter().enumerate();
-        let workers = workers.filter_map(|(index, peer)| {
-            if index == self.own_index {
-                Some(Candidate {
-                    position: index,
-                    capacity: self.worker.capacity()?,
-                    free_at: self.worker.free_at(now),
-                    outstanding: peer.outstanding,
-                    jobs: self.worker.job_count(),
-                    response: peer.decayed_response_time(now),
-                    one_way: Duration::ZERO,
-                })
-            } else {
-                peer.candidate(index, now)
-                    .filter(|worker| peer.health.is_usable(worker.outstanding))
-            }
-        });
-        workers.collect()
+        peers
+            .iter()
+            .enumerate()
+            .filter_map(|(index, peer)| {
+                if index == self.own_index {
+                    Some(Candidate {
+                        position: index,
+                        capacity: self.worker.capacity()?,
+                        free_at: self.worker.free_at(now),
+                        outstanding: peer.outstanding,
+                        jobs: self.worker.job_count(),
+                        response: peer.decayed_response_time(now),
+                        one_way: Duration::ZERO,
+                    })
+                } else {
+                    peer.candidate(index, now)
+                        .filter(|worker| peer.health.is_usable(worker.outstanding))
+                }
+            })
+            .collect()
     }
 
     /// Returns whether a worker is healthy enough to get another job. This node's own worker is always usable.

@@ -48,7 +48,8 @@ mod tests {
 
     #[test]
     fn expiry_bounds_memory_use() {
-        let (mut jobs, start) = (ExpiringMap::default(), Instant::now());
+        let mut jobs = ExpiringMap::default();
+        let start = Instant::now();
         for number in 0..1000 {
             let now = start + RETENTION / 10 * number;
             jobs.insert(&format!("j{number}").into(), number, now);
@@ -61,7 +62,8 @@ mod tests {
 
     #[test]
     fn reinsertion_extends_retention() {
-        let (mut jobs, start) = (ExpiringMap::default(), Instant::now());
+        let mut jobs = ExpiringMap::default();
+        let start = Instant::now();
         jobs.insert(&"a".into(), 1, start);
         jobs.insert(&"a".into(), 2, start + RETENTION);
         jobs.insert(&"b".into(), 3, start + RETENTION * 2);

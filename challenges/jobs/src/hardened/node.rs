@@ -83,8 +83,10 @@ impl Node for Jobs {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let balancer = &self.balancer;
         let sender_index = || {
-            let index = cx.nodes().iter().position(|node| **node == *cx.sender());
-            index.ok_or_else(|| Error::malformed_request("only nodes may send this request"))
+            cx.nodes()
+                .iter()
+                .position(|node| **node == *cx.sender())
+                .ok_or_else(|| Error::malformed_request("only nodes may send this request"))
         };
         let (from, outcome) = match request {
             Request::Capacity(capacity) => {

@@ -242,7 +242,8 @@ mod tests {
     /// the restart.
     #[test]
     fn stale_report_after_restart_does_not_block_new_reports() {
-        let (mut peer, now) = (Peer::default(), Instant::now());
+        let mut peer = Peer::default();
+        let now = Instant::now();
         peer.apply_report(&report(500, 9), now);
         let number = peer.record_sent_job(1, Mode::Queue, now);
         peer.apply_report(&report(number, 1), now);

@@ -181,14 +181,14 @@ pub fn probe_peers(balancer: &Rc<Balancer>) {
         (peer.health.is_suspected() || !peer.has_reported_capacity())
             && peer.health.try_start_probe(now)
     };
-    let due_peers: Vec<usize> = {
-        let peers = &mut *balancer.peers.borrow_mut();
-        let peers = peers.iter_mut().enumerate();
-        let others = peers.filter(|(index, _)| *index != balancer.own_index);
-        let due_peers =
-            others.filter_map(|(index, peer)| start_probe_if_due(peer).then_some(index));
-        due_peers.collect()
-    };
+    let due_peers: Vec<usize> = balancer
+        .peers
+        .borrow_mut()
+        .iter_mut()
+        .enumerate()
+        .filter(|(index, _)| *index != balancer.own_index)
+        .filter_map(|(index, peer)| start_probe_if_due(peer).then_some(index))
+        .collect();
     for node in due_peers {
         let this = Rc::clone(balancer);
         balancer.cx.spawn(async move {

@@ -88,8 +88,9 @@ impl Worker {
     /// Returns every job that has run, with its number of executions.
     pub fn executed_jobs(&self) -> Vec<(JobId, u64)> {
         let state = self.state.borrow();
-        let run_counts = state.run_counts.iter();
-        run_counts
+        state
+            .run_counts
+            .iter()
             .map(|(job, count)| (job.clone(), *count))
             .collect()
     }

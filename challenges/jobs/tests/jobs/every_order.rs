@@ -12,8 +12,10 @@ use jobs::policy::Kind;
 #[ignore = "an exhaustive search"]
 fn each_job_runs_once_in_every_schedule() {
     // Allow up to two timeouts per schedule, or three in long test runs such as `make sim`.
-    let scope = Scope::new().shared_clock().timeouts(2);
-    let scope = scope.in_long_runs(|scope| scope.timeouts(3));
+    let scope = Scope::new()
+        .shared_clock()
+        .timeouts(2)
+        .in_long_runs(|scope| scope.timeouts(3));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::Jobs)
             .client(0, [r#"job {:job "j0" :units 2 :node "n0"}"#])

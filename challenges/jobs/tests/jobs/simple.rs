@@ -57,7 +57,8 @@ fn unequal_workers_are_balanced_by_load() {
 
 #[test]
 fn dead_worker_gets_no_new_jobs_and_its_old_jobs_move() {
-    let (killed_at, suspected_at) = (secs(1), secs(2));
+    let killed_at = secs(1);
+    let suspected_at = secs(2);
     let run = cluster()
         .nemesis(Kill::of(Target::Node(3)).between(killed_at, secs(5)))
         .run(short_load(Scenario::Equal, 0.3));
@@ -65,12 +66,12 @@ fn dead_worker_gets_no_new_jobs_and_its_old_jobs_move() {
     let jobs = jobs_at(&run, "n0");
     assert!(jobs.iter().all(|(_, reply)| reply.kind == Kind::Ok));
     // A job that goes to the dead worker loses at least the call timeout of 1 s.
-    let latest_delayed_job = jobs
+    let latest_delayed_job: Duration = jobs
         .iter()
         .filter(|(job, reply)| reply.time - job.time >= secs(1))
         .map(|(job, _)| job.time)
-        .max();
-    let latest_delayed_job: Duration = latest_delayed_job.expect("n3 was sent jobs");
+        .max()
+        .expect("n3 was sent jobs");
     assert!(latest_delayed_job < suspected_at, "{latest_delayed_job:?}");
     // Nobody answers the clients of the dead node itself.
     let own_jobs = jobs_at(&run, "n3");
@@ -84,7 +85,7 @@ fn partition_can_make_a_job_run_twice() {
         .run(short_load(Scenario::Equal, 0.5));
     run.assert_valid();
     let metrics = analysis(&run).figures();
-    let repeated = metrics.iter().find(|it| it.name == "repeated-jobs");
+    let repeated = metrics.iter().find(|metric| metric.name == "repeated-jobs");
     assert!(repeated.expect("the checker counts them").value > Some(0.0));
 }
 

@@ -100,7 +100,8 @@ fn main() -> io::Result<()> {
     for scenario in SCENARIOS.into_iter().filter(is_selected) {
         for &policy in &arguments.policies {
             write!(out, "| {scenario:?} | {policy:?} |")?;
-            let (mut invalid_runs, mut unanswered_jobs) = (0, 0.0_f64);
+            let mut invalid_runs = 0;
+            let mut unanswered_jobs = 0.0_f64;
             for utilization in UTILIZATIONS {
                 let worst = measure(policy, scenario, utilization, arguments.seeds);
                 write!(

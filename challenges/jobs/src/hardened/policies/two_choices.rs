@@ -21,7 +21,8 @@ pub struct TwoChoices;
 impl Policy for TwoChoices {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {
         let count = situation.workers.len();
-        let [a, b] = [(); 2].map(|()| &situation.workers[rng.random_range(0..count)]);
+        let a = &situation.workers[rng.random_range(0..count)];
+        let b = &situation.workers[rng.random_range(0..count)];
         // Compare the two loads (`jobs / slots`). Cross-multiply to avoid a division.
         if a.jobs * b.capacity.slots <= b.jobs * a.capacity.slots {
             Choice::Run(a.position)

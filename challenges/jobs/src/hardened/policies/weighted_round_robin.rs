@@ -24,7 +24,8 @@ pub struct WeightedRoundRobin {
 impl Policy for WeightedRoundRobin {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, _: &mut Random<'_>) -> Choice {
         let mut total_weight = 0;
-        let (mut max_credit, mut chosen_worker) = (i64::MIN, 0);
+        let mut max_credit = i64::MIN;
+        let mut chosen_worker = 0;
         for worker in situation.workers {
             let weight = worker.capacity.slots as i64;
             let credit = self.credit.entry(worker.position).or_default();
