@@ -35,11 +35,13 @@ impl Logs {
     /// Returns the messages of each requested log, starting at the given offset.
     pub fn read(&self, offsets: &Offsets) -> MessagesByKey {
         let logs = self.0.borrow();
-        let messages = offsets.iter().filter_map(|(key, from)| {
-            let log = logs.get(key)?;
-            Some((key.clone(), messages_from(log, *from)))
-        });
-        messages.collect()
+        offsets
+            .iter()
+            .filter_map(|(key, from)| {
+                let log = logs.get(key)?;
+                Some((key.clone(), messages_from(log, *from)))
+            })
+            .collect()
     }
 
     /// Returns the number of messages in a log.
@@ -50,8 +52,12 @@ impl Logs {
     /// Returns the messages of a log starting at offset `from`, without their offsets.
     pub(crate) fn tail(&self, key: &Key, from: u64) -> Vec<Value> {
         let logs = self.0.borrow();
-        let log = logs.get(key).into_iter().flatten();
-        log.skip(from as usize).cloned().collect()
+        logs.get(key)
+            .into_iter()
+            .flatten()
+            .skip(from as usize)
+            .cloned()
+            .collect()
     }
 
     /// Stores consecutive messages that came from another node's log. The first message has offset `from`. Skips
@@ -80,8 +86,7 @@ impl Logs {
 
 /// Returns the `(offset, message)` pairs of a log, starting at offset `from`.
 pub(crate) fn messages_from(log: &[Value], from: u64) -> Vec<(u64, Value)> {
-    let log = (0..).zip(log.iter().cloned());
-    log.skip(from as usize).collect()
+    (0..).zip(log.iter().cloned()).skip(from as usize).collect()
 }
 
 #[derive(Serialize)]
@@ -95,7 +100,8 @@ mod tests {
 
     #[test]
     fn replica_never_has_a_gap() {
-        let (logs, key) = (Logs::default(), Key::from("a"));
+        let logs = Logs::default();
+        let key = Key::from("a");
         let replicate = |from, msgs: &[i64]| {
             logs.store_messages(&key, from, msgs.iter().map(|msg| (*msg).into()).collect());
             logs.length(&key)

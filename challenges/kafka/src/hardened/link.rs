@@ -90,11 +90,10 @@ impl Link {
     /// Resets the link after the peer has restarted and lost its state. `incarnation` is the peer's new incarnation
     /// number.
     pub fn reset_for_incarnation(&mut self, incarnation: u64, now: Instant) {
-        let (latest_number, round_trip) = (self.latest_number, self.round_trip);
         *self = Self {
             incarnation,
-            latest_number,
-            round_trip,
+            latest_number: self.latest_number,
+            round_trip: self.round_trip,
             ..Self::new(now)
         };
     }

@@ -349,7 +349,8 @@ impl Kafka {
                     break;
                 };
                 let outcome = leadership::propose(cx, &proposal).await;
-                let (mut broker, now) = (self.broker.borrow_mut(), Instant::now());
+                let mut broker = self.broker.borrow_mut();
+                let now = Instant::now();
                 match outcome {
                     Ok(leadership) => broker.on_proposal_decided(&proposal, leadership, now),
                     Err(e) => {

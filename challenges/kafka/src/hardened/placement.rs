@@ -71,7 +71,8 @@ mod tests {
     fn adding_a_shard_moves_keys_only_to_the_new_shard() {
         for key in 0..1000 {
             let key = key.to_string();
-            let (before, after) = (shard_of(&key, 4), shard_of(&key, 5));
+            let before = shard_of(&key, 4);
+            let after = shard_of(&key, 5);
             assert!(after == before || after == 4, "{key}: {before} to {after}");
         }
     }

@@ -57,11 +57,11 @@ impl Requests {
 
     /// Removes a request if it is still held, and returns whether it was removed.
     pub fn withdraw(&mut self, ticket: u64) -> bool {
-        let position = self
-            .held
+        self.held
             .iter()
-            .position(|request| request.ticket == ticket);
-        position.and_then(|index| self.held.remove(index)).is_some()
+            .position(|request| request.ticket == ticket)
+            .and_then(|index| self.held.remove(index))
+            .is_some()
     }
 
     /// Returns whether all requests are answered.

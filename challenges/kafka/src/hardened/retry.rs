@@ -62,7 +62,8 @@ mod tests {
 
     #[test]
     fn timer_backs_off_until_there_is_progress() {
-        let (mut timer, mut now) = (RetryTimer::default(), Instant::now());
+        let mut timer = RetryTimer::default();
+        let mut now = Instant::now();
         let mut delays = Vec::new();
         for _ in 0..4 {
             timer.update(true, false, Duration::ZERO, now);

@@ -153,7 +153,8 @@ impl MyNode {
         let mut from = log.len();
         log.push(msg.clone());
         while from < log.len() {
-            let (key, msgs) = (key.clone(), log[from..].to_vec());
+            let key = key.clone();
+            let msgs = log[from..].to_vec();
             let request = Request::Copy(Entries { key, from, msgs });
             let attempt = async || cx.call::<CopyOk>(node, &request).await;
             from = cx.retry(Backoff::default(), attempt).await?.length;

@@ -33,8 +33,9 @@ fn logs_stay_consistent_under_every_schedule() {
             .client(1, [r#"assign ["k"]"#, "poll [[:poll]]"]);
         let run = schedule.simulation().nodes(2, make_node).run(load);
         let ignored_errors = [ErrorType::Unseen, ErrorType::EmptyTransactionGraph];
-        let errors = analysis(&run).errors().keys();
-        let errors: Vec<_> = errors
+        let errors: Vec<_> = analysis(&run)
+            .errors()
+            .keys()
             .filter(|error| !ignored_errors.contains(error))
             .collect();
         assert!(errors.is_empty(), "{errors:?}");

@@ -132,8 +132,11 @@ fn cluster_without_a_quorum_keeps_its_leader_which_refuses_sends() {
         let bodies: Vec<Value> = bodies_sent(&run, secs(6)..secs(12)).collect();
         assert_eq!(bodies.iter().find(|body| body["type"] == "cas"), None);
         // The commit's error must be indefinite, or Maelstrom's client would skip messages.
-        let errors = bodies.iter().filter(|body| body["type"] == "error");
-        let codes: Vec<&Value> = errors.map(|error| &error["code"]).collect();
+        let codes: Vec<&Value> = bodies
+            .iter()
+            .filter(|body| body["type"] == "error")
+            .map(|error| &error["code"])
+            .collect();
         assert_eq!(codes, [11, 0]);
     });
 }

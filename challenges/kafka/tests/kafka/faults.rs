@@ -199,7 +199,8 @@ fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     (0..3).fold(simulation, |simulation, wave| {
         let mut at_random_times = |fault: fn(Duration, Duration) -> Schedule| {
             let mut time = || WAVE_PERIOD * wave + FAULT_WINDOW.mul_f64(rng.random());
-            let (first, second) = (time(), time());
+            let first = time();
+            let second = time();
             fault(first.min(second), first.max(second) + ms(300))
         };
         let kill = at_random_times(|from, to| Kill::one().between(from, to));

@@ -59,9 +59,10 @@ fn analysis(run: &Run) -> &LogAnalysis {
 /// Returns the invocation and completion of every client request. Skips the workload's `crash` operations, which only
 /// simulate a client crash and are not requests.
 fn requests(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
-    let pairs = run.history().pairs();
-    let pairs = pairs.filter(|(invocation, _)| invocation.is_client() && invocation.f != "crash");
-    pairs.filter_map(|(invocation, completion)| Some((invocation, completion?)))
+    run.history()
+        .pairs()
+        .filter(|(invocation, _)| invocation.is_client() && invocation.f != "crash")
+        .filter_map(|(invocation, completion)| Some((invocation, completion?)))
 }
 
 /// The outcome counts for one kind of operation.

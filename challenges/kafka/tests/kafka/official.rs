@@ -105,7 +105,8 @@ fn same_seed_produces_same_messages() {
             .record_all_messages()
             .run(load(3, 300.0).time_limit(secs(5)))
     };
-    let (first_run, second_run) = (run(Settings::default()), run(Settings::default()));
+    let first_run = run(Settings::default());
+    let second_run = run(Settings::default());
     assert!(first_run.journal().events() == second_run.journal().events());
     assert!(first_run.journal().events() != run(one_replica()).journal().events());
 }

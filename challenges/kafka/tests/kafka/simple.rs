@@ -46,8 +46,10 @@ fn offsets_committed_during_a_partition_reach_every_node() {
         .commands(Schedule::parse(commands, &node_names).unwrap())
         .record_all_messages()
         .run(load(3, 0.0).time_limit(secs(8)));
-    let events = run.journal().events().iter();
-    let listed_offsets: Vec<Value> = events
+    let listed_offsets: Vec<Value> = run
+        .journal()
+        .events()
+        .iter()
         .filter(|event| event.kind == EventKind::Send)
         .map(|event| serde_json::from_str::<Value>(&event.message.body).unwrap())
         .filter(|body| body["type"] == "list_committed_offsets_ok")
@@ -73,8 +75,9 @@ fn lasting_partition_does_not_raise_the_number_of_batches() {
     run.assert_valid();
     let batches_from = |start| {
         let window = secs(start)..secs(start + 5);
-        let events = run.journal().events().iter();
-        events
+        run.journal()
+            .events()
+            .iter()
             .filter(|event| event.kind == EventKind::Send && window.contains(&event.time))
             .filter(|event| event.message.body.contains(r#""replicate""#))
             .count()

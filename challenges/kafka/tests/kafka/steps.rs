@@ -186,9 +186,9 @@ fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
 /// Returns how many sends were acknowledged between 3.5 s and 6 s. `run` must come from `run_with_kill` with a 4-second
 /// downtime, so that the node is down from 2 s to 6 s.
 fn sends_acked_during_outage(run: &Run) -> usize {
-    let completions = requests(run).map(|(_, completion)| completion);
-    let sends =
-        completions.filter(|completion| completion.f == "send" && completion.kind == Kind::Ok);
+    let sends = requests(run)
+        .map(|(_, completion)| completion)
+        .filter(|completion| completion.f == "send" && completion.kind == Kind::Ok);
     let window = ms(3500)..ms(6000);
     sends
         .filter(|completion| window.contains(&completion.time))

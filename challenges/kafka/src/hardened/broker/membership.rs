@@ -198,7 +198,8 @@ impl Broker {
         in_sync.retain(|member| self.is_alive(*member, now));
         let candidate_members = self.join_candidates(shard_index, &in_sync, now);
         let shard = &mut self.shards[shard_index];
-        let (journal_len, high_water_mark) = (shard.journal.len(), shard.journal.high_water_mark());
+        let journal_len = shard.journal.len();
+        let high_water_mark = shard.journal.high_water_mark();
         let Role::Leader(leader) = &mut shard.role else {
             return None;
         };
@@ -254,7 +255,8 @@ impl Broker {
         {
             return;
         }
-        let (version, leader) = (new_record.version, new_record.leader);
+        let version = new_record.version;
+        let leader = new_record.leader;
         // Version 0 is the initial record, so there is no change to log.
         if version > 0 {
             self.events.push(Event::NewRecord {

@@ -289,8 +289,9 @@ impl Broker {
 
     fn other_links(&mut self) -> impl Iterator<Item = &mut Link> {
         let me = self.me.node;
-        let links = self.links.iter_mut().enumerate();
-        links
+        self.links
+            .iter_mut()
+            .enumerate()
             .filter(move |(node, _)| *node != me)
             .map(|(_, link)| link)
     }

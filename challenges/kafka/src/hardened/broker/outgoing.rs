@@ -110,12 +110,13 @@ impl Shard {
             Role::Follower(follower) if leadership.leader.node == node => {
                 let ack = follower.take_ack(leadership, &self.journal);
                 // A follower that has proposed itself as the new leader fences the old one by withholding this.
-                if let Some(ack) = ack.filter(|_| !is_taking_over) {
+                if !is_taking_over && let Some(ack) = ack {
                     batch.acks.push((shard_index, ack));
                 }
                 if let Some(forwarded_requests) = self.requests.take_unsent() {
                     batch.forwarded.push((shard_index, forwarded_requests));
-                    let (has_unacked, made_progress) = (true, false);
+                    let has_unacked = true;
+                    let made_progress = false;
                     self.requests
                         .retry
                         .update(has_unacked, made_progress, round_trip, now);

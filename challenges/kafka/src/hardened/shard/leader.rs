@@ -107,7 +107,8 @@ impl Leader {
         batch: &mut Batch,
     ) -> bool {
         let progress = &mut self.progress[node];
-        let (len, committed) = (journal.len(), journal.high_water_mark());
+        let len = journal.len();
+        let committed = journal.high_water_mark();
         let knows_version = progress.acked_version >= Some(leadership.version);
         if progress.sent == len && progress.committed_sent == committed && knows_version {
             return false;
@@ -123,7 +124,8 @@ impl Leader {
         } else {
             MAX_CATCH_UP_ENTRIES
         };
-        let (from, end) = (progress.sent, len.min(progress.sent.saturating_add(limit)));
+        let from = progress.sent;
+        let end = len.min(progress.sent.saturating_add(limit));
         let append = AppendEntries {
             version: leadership.version,
             epoch: leadership.epoch,

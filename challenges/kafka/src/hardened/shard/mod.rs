@@ -116,8 +116,9 @@ impl Shard {
             Role::Leader(leader) => &leader.progress[..],
             Role::Follower(_) => &[],
         };
-        let timers = progress.iter().map(|progress| progress.retry);
-        timers
+        progress
+            .iter()
+            .map(|progress| progress.retry)
             .chain([self.requests.retry])
             .filter_map(|timer| timer.fires_at())
     }

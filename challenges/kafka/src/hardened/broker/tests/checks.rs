@@ -93,8 +93,8 @@ impl SimulatedCluster {
         for (node, broker) in self.brokers.iter().enumerate() {
             let broker = broker.as_ref().expect("all nodes are running");
             for (shard_index, shard) in broker.shards.iter().enumerate() {
-                let (len, expected_entries) =
-                    (shard.journal.len(), &self.committed_entries[shard_index]);
+                let len = shard.journal.len();
+                let expected_entries = &self.committed_entries[shard_index];
                 assert_eq!(
                     len,
                     expected_entries.len(),

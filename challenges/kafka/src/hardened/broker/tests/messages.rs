@@ -63,8 +63,10 @@ fn batch_with_ack(epoch: u64) -> Batch {
 
 /// Returns the number of entries that a batch carries for shard 0.
 fn entry_count(batch: &Batch) -> usize {
-    let shard_appends = batch.appended.iter().filter(|(shard, _)| *shard == 0);
-    shard_appends
+    batch
+        .appended
+        .iter()
+        .filter(|(shard, _)| *shard == 0)
         .map(|(_, appended)| appended.entries.len())
         .sum()
 }
@@ -73,8 +75,9 @@ fn entry_count(batch: &Batch) -> usize {
 /// pending, `node` learns that `n1` is the new leader.
 fn broker_after_leader_change(node: usize) -> SingleBroker {
     let mut keys = (0..).map(|key: u32| key.to_string());
-    let key = keys.find(|key| placement::shard_of(key, 3) == 0);
-    let key = key.expect("shard 0 has keys");
+    let key = keys
+        .find(|key| placement::shard_of(key, 3) == 0)
+        .expect("shard 0 has keys");
     let mut fixture = SingleBroker::start(node, 3);
     fixture
         .broker

@@ -37,7 +37,9 @@ fn out_of_sync_broker(now: Instant) -> Broker {
         replicas: 2,
         ..Settings::default()
     };
-    let (node, node_count, incarnation) = (2, 3, 1);
+    let node = 2;
+    let node_count = 3;
+    let incarnation = 1;
     let mut broker = Broker::new(node, node_count, settings);
     broker.start(incarnation, now);
     broker

@@ -56,9 +56,12 @@ impl SingleBroker {
     /// Returns the batch that the broker would now send to `node`, or an empty batch if there is none. Discards the
     /// batches for other nodes.
     pub fn take_batch_for(&mut self, node: usize) -> Batch {
-        let mut due_batches = self.broker.take_due_batches(self.now).into_iter();
-        let addressed_batch = due_batches.find(|(to, _)| *to == node);
-        addressed_batch.map(|(_, batch)| batch).unwrap_or_default()
+        self.broker
+            .take_due_batches(self.now)
+            .into_iter()
+            .find(|(to, _)| *to == node)
+            .map(|(_, batch)| batch)
+            .unwrap_or_default()
     }
 
     /// Advances time by `duration_ms`, during which the broker receives nothing. Returns the batches that the broker
