@@ -51,7 +51,8 @@ pub(crate) fn watched_step<N: Node>(
 pub(crate) fn watched_lease(node: simple::MyNode) -> AnyNode {
     let report = |node: &simple::MyNode, cx: &Context| {
         let now = Instant::now();
-        let (lease, promise) = (node.lease.borrow(), node.promise.borrow());
+        let lease = node.lease.borrow();
+        let promise = node.promise.borrow();
         let lease = lease.as_ref().filter(|lease| now < lease.until);
         let leader = lease.map(|lease| (lease.leader.clone(), lease.term));
         let mut state = election_state(cx, leader, lease.map_or(0, |lease| lease.term), false);
@@ -64,11 +65,12 @@ pub(crate) fn watched_lease(node: simple::MyNode) -> AnyNode {
             state["bound by"] = format!("promise to {candidate}").into();
         }
         cx.show(|| state);
-        let ends = lease
-            .map(|lease| lease.until)
+        let lease_end = lease.map(|lease| lease.until);
+        lease_end
             .into_iter()
-            .chain([promise.until]);
-        ends.filter(|end| now < *end).min()
+            .chain([promise.until])
+            .filter(|end| now < *end)
+            .min()
     };
     AnyNode::new(Watched { node, report })
 }

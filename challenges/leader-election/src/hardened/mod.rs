@@ -155,8 +155,10 @@ impl Lease {
 
     /// Handles a message from another node.
     pub(crate) fn receive(&self, cx: &Context, envelope: Envelope) {
-        let (now, from) = (self.clock.now(), NodeId::from(cx.sender()));
-        let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
+        let now = self.clock.now();
+        let from = NodeId::from(cx.sender());
+        let mut elector = self.elector.borrow_mut();
+        let mut admission = self.admission.borrow_mut();
         admission.receive(
             &mut elector,
             now,
@@ -225,7 +227,8 @@ impl Lease {
     /// persists the state with its next write.
     fn tick(&self, cx: &Context, wal: &mut Wal) -> FilteredOutput {
         let now = self.clock.now();
-        let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
+        let mut elector = self.elector.borrow_mut();
+        let mut admission = self.admission.borrow_mut();
         admission.tick(&mut elector, now);
         elector.tick(now);
         while let Some(log_message) = admission.take_log_message() {

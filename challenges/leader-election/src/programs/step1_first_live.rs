@@ -82,7 +82,8 @@ impl MyNode {
     pub fn new(cx: &Context) -> Self {
         let mut peers = BTreeMap::new();
         for id in cx.peers() {
-            let (heard_at, term) = (Instant::now(), None);
+            let heard_at = Instant::now();
+            let term = None;
             peers.insert(id.clone(), Peer { heard_at, term });
         }
         Self {

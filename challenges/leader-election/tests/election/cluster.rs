@@ -63,8 +63,10 @@ impl<N: Node> Node for ObservedNode<N> {
 }
 
 pub fn node_index(cx: &Context) -> usize {
-    let position = cx.nodes().iter().position(|node| **node == *cx.id());
-    position.expect("a node is in the list")
+    cx.nodes()
+        .iter()
+        .position(|node| **node == *cx.id())
+        .expect("a node is in the list")
 }
 
 /// Options for a cluster that runs the lease strategy.

@@ -49,8 +49,7 @@ fn mean_election_messages(strategy: Variant, node_count: usize) -> f64 {
 /// election's result.
 fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
     let history_start = run.journal().origin();
-    let events = run.journal().events().iter();
-    let sends = events.filter(|event| {
+    let sends = run.journal().events().iter().filter(|event| {
         event.kind == EventKind::Send
             && (history_start + from..history_start + to).contains(&event.time)
     });

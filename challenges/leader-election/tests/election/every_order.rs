@@ -12,8 +12,11 @@ use crate::cluster::{LatestClaim, LeaseOptions, Variant, node_factory};
 #[test]
 #[ignore = "an exhaustive search"]
 fn no_schedule_causes_split_brain() {
-    let scope = Scope::new().shared_clock().warm_up(secs(2)).timeouts(2);
-    let scope = scope.in_long_runs(|scope| scope.losses(1));
+    let scope = Scope::new()
+        .shared_clock()
+        .warm_up(secs(2))
+        .timeouts(2)
+        .in_long_runs(|scope| scope.losses(1));
     let exploration = explore(&scope, |schedule| {
         let options = LeaseOptions {
             disks: Disks::default(),

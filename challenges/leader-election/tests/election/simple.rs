@@ -78,7 +78,7 @@ fn large_clock_skew_can_lower_the_term_but_leaves_one_leader() {
             .nemesis(Kill::of(Target::Node(2)).between(secs(4), secs(5)))
             .run(load(3).time_limit(secs(9)).fault_free_tail(secs(0)));
         let findings = analysis(&run).findings();
-        anomalies.extend(findings.iter().map(|it| it.anomaly.to_string()));
+        anomalies.extend(findings.iter().map(|finding| finding.anomaly.to_string()));
     }
     assert_eq!(Vec::from_iter(anomalies), ["term-went-back"]);
 }

@@ -31,7 +31,8 @@ fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &Dis
         .map(|_| rng.random_range(1.0..=1.01))
         .collect();
     let note = format!("syncs of {sync_latency:?}, clocks at {clock_rates:.4?}");
-    let (disks, node_disk_loss) = (Disks::new(sync_latency), disk_loss.clone());
+    let disks = Disks::new(sync_latency);
+    let node_disk_loss = disk_loss.clone();
     let make_node = move |cx: &Context| {
         let open_disk = || Ok(node_disk_loss.open(cx, &disks));
         let clock = Clock::at_rate(clock_rates[node_index(cx)]);

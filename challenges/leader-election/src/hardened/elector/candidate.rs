@@ -82,8 +82,10 @@ impl Elector {
             Stage::PreVote => Message::PreVote,
             Stage::Vote => Message::Vote,
         };
-        let requests = self.peers().into_iter();
-        let requests = requests.map(|peer| (peer, Packet { term, message }));
+        let requests = self
+            .peers()
+            .into_iter()
+            .map(|peer| (peer, Packet { term, message }));
         self.output.messages.extend(requests);
         // A node without peers is a quorum by itself.
         if self.quorum() == 1 {

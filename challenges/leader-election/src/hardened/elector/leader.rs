@@ -104,8 +104,9 @@ impl Elector {
                 peers.sort_by_key(|peer| {
                     std::cmp::Reverse(leader.acked_send_times.get(peer).copied())
                 });
-                let ranked_peers = peers.into_iter().zip(1..);
-                ranked_peers
+                peers
+                    .into_iter()
+                    .zip(1..)
                     .map(|(peer, rank)| (peer, is_first_round || rank <= required_acks))
                     .collect()
             }

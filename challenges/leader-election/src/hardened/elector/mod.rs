@@ -131,8 +131,10 @@ impl Elector {
             Role::Follower => now < self.election_at,
             Role::Candidate(_) => false,
         };
-        let leader = self.leader.clone().filter(|_| is_current)?;
-        Some((leader, self.term))
+        if !is_current {
+            return None;
+        }
+        Some((self.leader.clone()?, self.term))
     }
 
     /// Returns whether the node is a candidate.
@@ -206,8 +208,11 @@ impl Elector {
     }
 
     fn peers(&self) -> Vec<NodeId> {
-        let peers = self.nodes.iter().filter(|node| **node != self.id);
-        peers.cloned().collect()
+        self.nodes
+            .iter()
+            .filter(|node| **node != self.id)
+            .cloned()
+            .collect()
     }
 
     fn quorum(&self) -> usize {

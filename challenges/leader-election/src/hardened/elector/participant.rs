@@ -22,7 +22,8 @@ impl Elector {
         stored_state: Option<AdmissionState>,
         seed: u64,
     ) -> Admission<Self> {
-        let (id, interval) = (self.id.clone(), self.timing.retry_interval);
+        let id = self.id.clone();
+        let interval = self.timing.retry_interval;
         Admission::new(self, id, &self.nodes, stored_state, seed, interval)
     }
 }

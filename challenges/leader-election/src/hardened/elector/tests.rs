@@ -41,8 +41,9 @@ fn deliver_all(electors: &mut [Elector; 3], now: Duration, isolated_node: Option
             return;
         }
         for (from, to, packet) in outbox {
-            let dest = (0..3).find(|&position| node(position) == to);
-            let dest = dest.expect("the destination is one of the three nodes");
+            let dest = (0..3)
+                .find(|&position| node(position) == to)
+                .expect("the destination is one of the three nodes");
             if isolated_node != Some(from) && isolated_node != Some(dest) {
                 electors[dest].step(now, &node(from), packet);
             }
@@ -65,8 +66,10 @@ fn packet(term: Term, message: Message) -> Packet {
 
 /// Takes the elector's pending messages, and returns whether exactly one of them is `VoteGranted`.
 fn grants_vote(elector: &mut Elector) -> bool {
-    let messages = elector.output().messages.into_iter();
-    messages
+    elector
+        .output()
+        .messages
+        .into_iter()
         .filter(|(_, packet)| packet.message == Message::VoteGranted)
         .count()
         == 1
