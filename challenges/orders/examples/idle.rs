@@ -52,7 +52,8 @@ impl Node {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()?;
-        let (input, output) = (process.stdin.take(), process.stdout.take());
+        let input = process.stdin.take();
+        let output = process.stdout.take();
         let mut node = Self {
             process,
             input: BufWriter::new(input.expect("a pipe")),
@@ -138,8 +139,12 @@ fn directory_size(dir: &Path) -> io::Result<u64> {
 fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
     let mut node = Node::start(data_dir)?;
     let restock = |product: u64| {
-        let (restock, product) = (format!("r{product}"), format!("p{product}"));
-        json!({"type": "restock", "restock": restock, "product": product, "quantity": 1_000_000_000})
+        json!({
+            "type": "restock",
+            "restock": format!("r{product}"),
+            "product": format!("p{product}"),
+            "quantity": 1_000_000_000,
+        })
     };
     node.call_all((0..10).map(restock))?;
     node.place_orders(0..count)?;

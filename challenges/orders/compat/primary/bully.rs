@@ -40,7 +40,8 @@ impl Step for HighestId {
     }
 
     fn join_cluster(&self, replicas: &PrimaryBackup, cx: &Context) {
-        let (bully, replicas) = (Rc::clone(&self.0), replicas.clone());
+        let bully = Rc::clone(&self.0);
+        let replicas = replicas.clone();
         cx.spawn_with(async move |cx| {
             // A restarted node has lost its state. Fetch the primary's state before joining the election.
             replicas.fetch_all_states(&cx).await;

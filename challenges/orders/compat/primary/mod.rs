@@ -269,9 +269,9 @@ impl PrimaryBackup {
         let request = OutgoingMessage::Primary(executed.message.clone());
         let backups = self.other_members(cx, executed.shard);
         let live_backups = backups.filter(|node| self.is_live(node));
-        let calls =
-            live_backups.map(|node| (node, cx.call_within(REPLICATION_TIMEOUT, node, &request)));
-        let calls: Vec<_> = calls.collect();
+        let calls: Vec<_> = live_backups
+            .map(|node| (node, cx.call_within(REPLICATION_TIMEOUT, node, &request)))
+            .collect();
         for (node, call) in calls {
             let reply: Result<PrimaryOk> = call.await;
             if reply.is_err() {
@@ -286,8 +286,9 @@ impl PrimaryBackup {
         cx: &'a Context,
         shard: ShardId,
     ) -> impl Iterator<Item = &'a NodeId> {
-        let members = self.0.members[&shard].iter();
-        members.filter(|node| ***node != *cx.id())
+        self.0.members[&shard]
+            .iter()
+            .filter(|node| ***node != *cx.id())
     }
 }
 

@@ -85,7 +85,8 @@ impl<R: Replicas> ShopNode<R> {
         request: ShardRequest,
         deadline: Instant,
     ) -> Result<ShardReply> {
-        let (mut are_all_errors_definite, mut should_retry_immediately) = (true, false);
+        let mut are_all_errors_definite = true;
+        let mut should_retry_immediately = false;
         for attempt in 0.. {
             let node = self.presumed_leader(cx, shard, attempt);
             let leader = match self.call_once(cx, &node, shard, &request, deadline).await {
@@ -121,8 +122,10 @@ impl<R: Replicas> ShopNode<R> {
     /// Returns the node to try next. This is the shard's leader, if a leader is known. Otherwise, successive attempts
     /// cycle through the nodes that may have a replica of the shard.
     fn presumed_leader(&self, cx: &Context, shard: ShardId, attempt: usize) -> NodeId {
-        let known_leader = self.replicas().leader(cx, shard);
-        let known_leader = known_leader.or_else(|| self.cached_leader(shard));
+        let known_leader = self
+            .replicas()
+            .leader(cx, shard)
+            .or_else(|| self.cached_leader(shard));
         let contacts = &self.contacts()[&shard];
         known_leader.unwrap_or_else(|| contacts[attempt % contacts.len()].clone())
     }

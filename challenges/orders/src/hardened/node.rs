@@ -217,9 +217,10 @@ impl<R: Replicas> ShopNode<R> {
                 .checked_add(quantity)
                 .ok_or_else(|| overflow_error("lines", &product))?;
         }
-        let parts = parts.into_iter();
-        let parts = parts.map(|(shard, part)| (shard, part.into_iter().collect()));
-        let parts = parts.collect();
+        let parts = parts
+            .into_iter()
+            .map(|(shard, part)| (shard, part.into_iter().collect()))
+            .collect();
         // The order's home shard records whether the order was accepted, and stores its payments.
         let home = self.0.sharding.shard_of_order(&order);
         Ok(Rc::new(OrderForm { order, home, parts }))

@@ -70,7 +70,8 @@ impl<R: Replicas> ShopNode<R> {
         let settlement = self.reserve_and_settle(cx, form, deadline).await?;
         let accepted = settlement.accepted;
         if !settlement.is_recorded {
-            let (node, form) = (self.clone(), Rc::clone(form));
+            let node = self.clone();
+            let form = Rc::clone(form);
             cx.spawn_with(async move |cx| {
                 // If this fails, the order stays open at its home shard, whose leader will recover it.
                 let _ = node
@@ -178,7 +179,8 @@ impl<R: Replicas> ShopNode<R> {
             });
             receivers.push(receiver);
         }
-        let (mut outputs, mut errors) = (Vec::new(), Vec::new());
+        let mut outputs = Vec::new();
+        let mut errors = Vec::new();
         for receiver in receivers {
             match receiver.await {
                 Ok(Ok(output)) => outputs.push(output),

@@ -72,8 +72,12 @@ impl Placement {
     pub(crate) fn contacts(&self) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = self.initial_replicas();
         for ranking in rankings.values_mut() {
-            let others = self.nodes.iter().filter(|node| !ranking.contains(node));
-            let others: Vec<NodeId> = others.cloned().collect();
+            let others: Vec<NodeId> = self
+                .nodes
+                .iter()
+                .filter(|node| !ranking.contains(node))
+                .cloned()
+                .collect();
             ranking.extend(others);
         }
         rankings
@@ -141,10 +145,8 @@ mod tests {
         for joined_count in 1..=3 {
             let joined = &nodes[5..5 + joined_count];
             let (new_node, previously_joined) = joined.split_last().expect("a node joins");
-            let (before, after) = (
-                replica_sets(&placement, previously_joined),
-                replica_sets(&placement, joined),
-            );
+            let before = replica_sets(&placement, previously_joined);
+            let after = replica_sets(&placement, joined);
             let mut moved_count = 0;
             for (shard, replicas) in &after {
                 let newcomers = replicas.iter().filter(|node| !before[shard].contains(node));

@@ -125,8 +125,10 @@ impl ShopNode<Groups> {
             return;
         }
         let read_joined = |shard: &Shard| shard.joined().to_vec();
-        let joined = self.replicas().view(CONFIGURATION_SHARD, read_joined);
-        let joined = joined.unwrap_or_default();
+        let joined = self
+            .replicas()
+            .view(CONFIGURATION_SHARD, read_joined)
+            .unwrap_or_default();
         let count = joined.len();
         if count == 0 {
             return;
@@ -141,7 +143,8 @@ impl ShopNode<Groups> {
                 continue;
             }
             let call = cx.call_within::<JoinedOk>(ACK_TIMEOUT, peer, &message);
-            let (acked_lengths, peer) = (Rc::clone(acked_lengths), peer.clone());
+            let acked_lengths = Rc::clone(acked_lengths);
+            let peer = peer.clone();
             cx.spawn(async move {
                 // If no acknowledgement arrives, the next call of `broadcast_joined` sends the list again.
                 if call.await.is_ok() {

@@ -83,7 +83,8 @@ mod tests {
     #[test]
     fn keys_move_only_to_the_new_member() {
         for member_count in [3, 5, 8] {
-            let (before, after) = (ring(member_count), ring(member_count + 1));
+            let before = ring(member_count);
+            let after = ring(member_count + 1);
             let mut moved_count = 0;
             for key in (0..KEY_COUNT).map(|key| format!("key{key}")) {
                 let owner = after.owner(&key);

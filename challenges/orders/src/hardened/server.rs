@@ -87,7 +87,8 @@ impl Node for Server {
     }
 
     async fn background(&self, cx: &Context) {
-        let (node, registration) = (self.node.clone(), self.registration);
+        let node = self.node.clone();
+        let registration = self.registration;
         cx.spawn_with(async move |cx| node.run_registration(&cx, registration).await);
         run_background_tasks(&self.node, cx).await;
     }
@@ -109,10 +110,11 @@ pub(crate) async fn handle_common_request<R: Replicas>(
 }
 
 pub(crate) async fn run_background_tasks<R: Replicas>(node: &ShopNode<R>, cx: &Context) {
-    let (node_for_batches, node_for_recovery, node_for_statistics) =
-        (node.clone(), node.clone(), node.clone());
+    let node_for_batches = node.clone();
     cx.spawn_with(async move |cx| node_for_batches.send_batches(&cx).await);
+    let node_for_recovery = node.clone();
     cx.spawn_with(async move |cx| node_for_recovery.run_recovery(&cx).await);
+    let node_for_statistics = node.clone();
     cx.spawn_with(async move |cx| node_for_statistics.run_statistics(&cx).await);
     node.replicas().run(cx).await;
 }

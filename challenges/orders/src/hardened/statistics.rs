@@ -167,7 +167,8 @@ impl<R: Replicas> ShopNode<R> {
             sales: all_sales.collect(),
         };
         let call = cx.call_within::<SalesOk>(ACK_TIMEOUT, peer, &message);
-        let (node, peer) = (self.clone(), peer.clone());
+        let node = self.clone();
+        let peer = peer.clone();
         cx.spawn(async move {
             // If no acknowledgement arrives, the next round resends these sales.
             if call.await.is_ok() {

@@ -14,7 +14,8 @@ use crate::cluster::load;
 #[test]
 fn every_released_strategy_is_valid_without_faults() {
     for &strategy in Strategy::value_variants() {
-        let (disks, files) = (Disks::default(), MemoryFiles::default());
+        let disks = Disks::default();
+        let files = MemoryFiles::default();
         let make_node = move |cx: &Context| {
             let storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));
             strategy.node(cx, storage, &Options::default())

@@ -31,8 +31,10 @@ fn is_single_shard(order: &Operation) -> bool {
     let shard_of = |product: &str| ring.owner(&format!("product/{product}"));
     // An order is a list of line items, and each line item starts with the product's name.
     let lines = order.value.get("lines").and_then(|lines| lines.as_seq());
-    let products = lines.expect("orders have lines").iter();
-    let products = products.map(|line| line.as_seq().and_then(|line| line[0].as_str()));
+    let products = lines
+        .expect("orders have lines")
+        .iter()
+        .map(|line| line.as_seq().and_then(|line| line[0].as_str()));
     let mut shards = products.map(|product| shard_of(product.expect("lines have products")));
     let first = shards.next();
     shards.all(|shard| Some(shard) == first)

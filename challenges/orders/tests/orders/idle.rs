@@ -33,7 +33,8 @@ impl Storage {
             log_bytes_min: 20_000,
             ..Options::default()
         };
-        let (disks, files) = (self.disks.clone(), self.files.clone());
+        let disks = self.disks.clone();
+        let files = self.files.clone();
         let make_node = node_factory_with_files(Variant::Hardened, options, disks, files);
         let simulation = Simulation::new(seed).nodes(nodes, make_node);
         simulation.latency(Latency::constant(LATENCY))
@@ -50,8 +51,8 @@ impl Storage {
 }
 
 fn count_orders(run: &Run) -> usize {
-    let pairs = run.history().pairs();
-    pairs
+    run.history()
+        .pairs()
         .filter(|(invocation, _)| invocation.f == "order")
         .count()
 }
@@ -67,10 +68,8 @@ fn idle_orders_are_archived_and_restored_on_request() {
     run.assert_valid();
     let order_count = count_orders(&run);
     for node in ["n0", "n1", "n2"] {
-        let (records, bytes) = (
-            storage.records_in_snapshots(node),
-            storage.files.bytes(node),
-        );
+        let records = storage.records_in_snapshots(node);
+        let bytes = storage.files.bytes(node);
         eprintln!(
             "{node}: {order_count} orders, {records} records in snapshots, {bytes} bytes outside"
         );

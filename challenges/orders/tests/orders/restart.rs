@@ -27,11 +27,9 @@ fn restart_replays_only_post_snapshot_entries() {
         // By default, there are 8 shards.
         assert_eq!(shards.len(), 8);
         let sum = |count: fn(&ShardSummary) -> u64| shards.values().map(count).sum::<u64>();
-        let (covered_entries, redundant_entries, newer_entries) = (
-            sum(|summary| summary.snapshot_index),
-            sum(|summary| summary.entries_covered_by_snapshot),
-            sum(|summary| summary.entries_after_snapshot),
-        );
+        let covered_entries = sum(|summary| summary.snapshot_index);
+        let redundant_entries = sum(|summary| summary.entries_covered_by_snapshot);
+        let newer_entries = sum(|summary| summary.entries_after_snapshot);
         assert_eq!(
             redundant_entries, 0,
             "{node} would replay entries that its snapshots already cover"

@@ -118,10 +118,13 @@ fn single_node_failure_delays_orders_by_under_three_seconds() {
             .run(load());
         run.assert_valid();
         let killed_node_id = Value::from(format!("n{killed_node}"));
-        let live_node_ops = run.history().pairs();
-        let live_node_ops =
-            live_node_ops.filter(|(op, _)| op.value.get("node") != Some(&killed_node_id));
-        let (mut total, mut succeeded, mut max_latency) = (0, 0, ms(0));
+        let live_node_ops = run
+            .history()
+            .pairs()
+            .filter(|(op, _)| op.value.get("node") != Some(&killed_node_id));
+        let mut total = 0;
+        let mut succeeded = 0;
+        let mut max_latency = ms(0);
         for (invocation, completion) in live_node_ops.filter(|(op, _)| !op.is_final()) {
             total += 1;
             if let Some(completion) = completion.filter(|completion| completion.kind == Kind::Ok) {

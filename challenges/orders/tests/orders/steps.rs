@@ -160,9 +160,12 @@ fn busiest_node_share(strategy: Variant) -> f64 {
         .run(load().time_limit(secs(5)));
     let table = run.message_table();
     let is_node = |endpoint: usize| table.endpoints[endpoint].starts_with('n');
-    let messages = table.rows.iter();
-    let messages = messages.filter(|message| is_node(message.src) && is_node(message.dest));
-    let (mut total, mut count_by_node) = (0, BTreeMap::<usize, u32>::new());
+    let messages = table
+        .rows
+        .iter()
+        .filter(|message| is_node(message.src) && is_node(message.dest));
+    let mut total = 0;
+    let mut count_by_node = BTreeMap::<usize, u32>::new();
     for message in messages {
         total += 1;
         for endpoint in [message.src, message.dest] {
@@ -211,9 +214,11 @@ fn competing_orders_can_both_be_rejected() {
             .record_all_messages()
             .run(load().rate(0.01).time_limit(secs(4)));
         let table = run.message_table();
-        let bodies = table.rows.iter().map(|row| table.body(row));
-        let order_replies = bodies.filter(|body| body.contains("order_ok"));
-        order_replies
+        table
+            .rows
+            .iter()
+            .map(|row| table.body(row))
+            .filter(|body| body.contains("order_ok"))
             .filter(|body| body.contains("rejected"))
             .count()
     };

@@ -57,7 +57,8 @@ fn run_with_disk_loss(config: &Configuration, strategy: Variant, disk_loss: &Dis
         options.replace_after,
         options.idle
     );
-    let (disks, files) = (Disks::new(sync_time), MemoryFiles::new(SYNC_TIME));
+    let disks = Disks::new(sync_time);
+    let files = MemoryFiles::new(SYNC_TIME);
     // If one of two initial nodes loses its disk at once and may only rejoin, the other cannot found the cluster.
     let node_disk_loss = if config.nodes == options.spares + 2 {
         disk_loss.clone().without_start_modes()

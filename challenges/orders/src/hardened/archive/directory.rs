@@ -32,7 +32,8 @@ impl Directory {
 impl Files for Directory {
     /// Creates a file and syncs it to disk. The callback `fill` writes the file's contents.
     fn create(&self, number: FileNumber, fill: Fill) -> DiskWriteFuture<'_> {
-        let (dir, path) = (self.0.clone(), self.path(number));
+        let dir = self.0.clone();
+        let path = self.path(number);
         let write = move || {
             let mut file = BufWriter::new(File::create(&path)?);
             fill(&mut file)?;

@@ -48,11 +48,12 @@ impl MemoryFiles {
     /// Returns the total size of a node's files, in bytes.
     pub fn bytes(&self, node: &str) -> usize {
         let files_by_node = self.files_by_node.borrow();
-        let files = files_by_node
+        files_by_node
             .get(node)
             .into_iter()
-            .flat_map(BTreeMap::values);
-        files.map(|file| file.len()).sum()
+            .flat_map(BTreeMap::values)
+            .map(|file| file.len())
+            .sum()
     }
 
     /// Corrupts a node's files by calling `damage` on the contents of each file.
@@ -101,8 +102,9 @@ impl Files for NodeFiles {
     }
 
     fn open(&self, number: FileNumber) -> io::Result<Contents> {
-        let bytes = self.with_files(|files| files.get(&number).cloned());
-        let bytes = bytes.ok_or_else(|| io::Error::from(ErrorKind::NotFound))?;
+        let bytes = self
+            .with_files(|files| files.get(&number).cloned())
+            .ok_or_else(|| io::Error::from(ErrorKind::NotFound))?;
         Ok(Arc::new(MemoryFile {
             bytes,
             read_count: Arc::clone(&self.cluster_files.read_count),

@@ -175,9 +175,10 @@ impl Archive {
         &mut self,
         records: impl IntoIterator<Item = (ShardId, &'a String, &'a Record)>,
     ) -> io::Result<Option<SegmentPlan>> {
-        let records = records.into_iter();
-        let items = records.map(|(shard, key, record)| Item::new(shard, key, record));
-        let mut items = items.collect::<io::Result<Vec<_>>>()?;
+        let mut items = records
+            .into_iter()
+            .map(|(shard, key, record)| Item::new(shard, key, record))
+            .collect::<io::Result<Vec<_>>>()?;
         items.sort_unstable();
         Ok((!items.is_empty()).then(|| self.new_plan(Vec::new(), items)))
     }
@@ -244,7 +245,8 @@ impl Archive {
     ///
     /// Returns an error if a file cannot be removed.
     pub(crate) fn remove_replaced(&mut self) -> io::Result<()> {
-        let mut replaced_files = std::mem::take(&mut self.replaced_files).into_iter();
-        replaced_files.try_for_each(|number| self.files.remove(number))
+        std::mem::take(&mut self.replaced_files)
+            .into_iter()
+            .try_for_each(|number| self.files.remove(number))
     }
 }

@@ -91,8 +91,10 @@ pub(super) fn write(
         .next_power_of_two()
         .ilog2();
     let mut directory = Vec::new();
-    let (mut bucket, mut bytes) = (0, Vec::new());
-    let (mut offset, mut count) = (0, 0_u64);
+    let mut bucket = 0;
+    let mut bytes = Vec::new();
+    let mut offset = 0;
+    let mut count = 0_u64;
     let mut finish_bucket = |bytes: &mut Vec<u8>, offset: &mut u64, directory: &mut Vec<u8>| {
         directory.extend_from_slice(&offset.to_le_bytes());
         directory.extend_from_slice(&stable_hash(bytes).to_le_bytes());
@@ -342,8 +344,11 @@ impl Merge {
     }
 
     fn next(&mut self) -> io::Result<Option<Item>> {
-        let heads = self.sources.iter().enumerate();
-        let heads = heads.filter_map(|(index, source)| Some((index, source.head.as_ref()?)));
+        let heads = self
+            .sources
+            .iter()
+            .enumerate()
+            .filter_map(|(index, source)| Some((index, source.head.as_ref()?)));
         // Find the smallest head. In a tie, the last (newest) source must win. `min_by_key` would pick the first, so
         // use `max_by_key` with `Reverse`.
         let winner = heads.max_by_key(|(_, head)| Reverse(head.sort_key()));

@@ -92,9 +92,8 @@ fn lookup_returns_the_latest_record() {
         for shard in 0..2 {
             let shard_records = model
                 .iter()
-                .filter(|((record_shard, _), _)| *record_shard == shard);
-            let shard_records =
-                shard_records.map(|((_, key), record)| (key.clone(), record.clone()));
+                .filter(|((record_shard, _), _)| *record_shard == shard)
+                .map(|((_, key), record)| (key.clone(), record.clone()));
             assert_eq!(
                 archive.records_of(shard).expect("intact files"),
                 shard_records.collect()
@@ -108,15 +107,16 @@ fn lookup_returns_the_latest_record() {
 #[test]
 fn unreferenced_segment_is_discarded_after_a_crash() {
     let records = |numbers: std::ops::Range<u64>| -> Model {
-        let entries =
-            numbers.map(|number| ((0, format!("order/o{}", number % 500)), record(number)));
-        entries.collect()
+        numbers
+            .map(|number| ((0, format!("order/o{}", number % 500)), record(number)))
+            .collect()
     };
     let files = MemoryFiles::default();
     let mut archive = open(&files, &[]).expect("an empty archive opens");
     let model = records(0..300);
     add_records(&mut archive, &model);
-    let (referenced_segments, referenced_bytes) = (archive.segments(), files.bytes("n0"));
+    let referenced_segments = archive.segments();
+    let referenced_bytes = files.bytes("n0");
     // Adding a second segment triggers a merge, which replaces both segments with a new one. The first segment's file
     // stays on disk, because the test does not call `remove_replaced` to delete it.
     add_records(&mut archive, &records(200..700));

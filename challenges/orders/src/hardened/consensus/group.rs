@@ -326,8 +326,7 @@ impl Group {
         &mut self,
         must_keep_snapshot: bool,
     ) -> io::Result<Vec<LogRecord<Command>>> {
-        let snapshot = self.raft.persistent().snapshot.clone();
-        if let Some(snapshot) = snapshot.filter(|_| must_keep_snapshot) {
+        if must_keep_snapshot && let Some(snapshot) = self.raft.persistent().snapshot.clone() {
             let index = snapshot.last_included_index;
             return Ok(self.raft.compact(index, snapshot.data));
         }
@@ -420,9 +419,11 @@ impl Group {
         }
         for entry in work.committed {
             self.applied_index = entry.index;
-            let command = entry.command.as_ref();
-            let output = command.map(|command| self.execute(now, archive, command));
-            let output = output.transpose()?;
+            let output = entry
+                .command
+                .as_ref()
+                .map(|command| self.execute(now, archive, command))
+                .transpose()?;
             let proposal = self.proposals.remove(&entry.index);
             if let (Some(output), Some((term, client))) = (output, proposal)
                 && term == entry.term

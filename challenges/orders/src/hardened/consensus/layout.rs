@@ -34,15 +34,18 @@ impl Layout {
     /// or `None` if the layouts match.
     pub(super) fn describe_mismatch(&self, stored: &Self) -> Option<String> {
         if stored.shards != self.shards {
-            let (stored, current) = (stored.shards, self.shards);
-            return Some(format!("was written with --shards {stored}, not {current}"));
+            return Some(format!(
+                "was written with --shards {}, not {}",
+                stored.shards, self.shards
+            ));
         }
-        (stored.first_nodes != self.first_nodes).then(|| {
-            let (stored, current) = (&stored.first_nodes, &self.first_nodes);
-            format!(
-                "was written when the nodes other than --spares were {stored:?}, not {current:?}"
-            )
-        })
+        if stored.first_nodes != self.first_nodes {
+            return Some(format!(
+                "was written when the nodes other than --spares were {:?}, not {:?}",
+                stored.first_nodes, self.first_nodes
+            ));
+        }
+        None
     }
 
     /// Returns an error message if the stored data cannot have been written with this layout's shard count. `groups`
@@ -59,9 +62,9 @@ impl Layout {
             if shard >= shards {
                 return Some(format!("it has shard {shard}"));
             }
-            let mut products = product_names(group).into_iter();
-            let misplaced_product =
-                products.find(|product| sharding.shard_of_product(product) != shard)?;
+            let misplaced_product = product_names(group)
+                .into_iter()
+                .find(|product| sharding.shard_of_product(product) != shard)?;
             Some(format!(
                 "it has product {misplaced_product} in shard {shard}"
             ))
@@ -80,11 +83,14 @@ fn product_names(group: &Persistent<Command>) -> Vec<String> {
     let shard: Option<Shard> =
         snapshot.and_then(|snapshot| serde_json::from_str(&snapshot.data).ok());
     let snapshot_products = shard.iter().flat_map(Shard::products).map(|(name, _)| name);
-    let entries = group.log.entries().iter();
-    let restocked_products = entries.filter_map(|entry| match &entry.command {
-        Some(Command::Restock { product, .. }) => Some(product),
-        _ => None,
-    });
+    let restocked_products = group
+        .log
+        .entries()
+        .iter()
+        .filter_map(|entry| match &entry.command {
+            Some(Command::Restock { product, .. }) => Some(product),
+            _ => None,
+        });
     snapshot_products
         .chain(restocked_products)
         .cloned()

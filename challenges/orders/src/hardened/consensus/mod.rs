@@ -162,7 +162,8 @@ impl Groups {
         let Some(initial_replicas) = self.initial_replicas.get(&shard) else {
             return;
         };
-        let (id, seed) = (cx.id().into(), cx.rng().random());
+        let id = cx.id().into();
+        let seed = cx.rng().random();
         let config = Config {
             local_snapshots: true,
             ..Config::default()
@@ -231,7 +232,8 @@ impl Groups {
         if !self.joined.borrow().as_ref().is_none_or(is_outdated) {
             return;
         }
-        let (now, mut groups) = (self.start.elapsed(), self.groups.borrow_mut());
+        let now = self.start.elapsed();
+        let mut groups = self.groups.borrow_mut();
         for (shard, ranking) in self.placement.rankings(&joined) {
             if let Some(group) = groups.get_mut(&shard) {
                 group.set_ranking(now, ranking);
@@ -249,7 +251,8 @@ impl Groups {
     fn pass_to_groups(&self, cx: &Context, message: Message) {
         self.add_missing_replicas(cx, &message);
         self.answer_roll_calls_without_replica(cx, &message);
-        let (now, from) = (self.start.elapsed(), NodeId::from(cx.sender()));
+        let now = self.start.elapsed();
+        let from = NodeId::from(cx.sender());
         let mut groups = self.groups.borrow_mut();
         for (shard, packet) in message.packets {
             if let Some(group) = groups.get_mut(&shard) {
@@ -403,7 +406,8 @@ impl Groups {
         cx: &Context,
         is_tick_due: bool,
     ) -> io::Result<Vec<(ShardId, RaftOutput<Command>)>> {
-        let (now, archive) = (self.start.elapsed(), self.archive.borrow());
+        let now = self.start.elapsed();
+        let archive = self.archive.borrow();
         let mut work = Vec::new();
         for (shard, group) in &mut *self.groups.borrow_mut() {
             let group_work = group.take_work(now, is_tick_due, &archive, |text| cx.log(text))?;
@@ -413,7 +417,8 @@ impl Groups {
     }
 
     fn apply(&self, work: Vec<(ShardId, RaftOutput<Command>)>) -> io::Result<()> {
-        let (now, archive) = (self.start.elapsed(), self.archive.borrow());
+        let now = self.start.elapsed();
+        let archive = self.archive.borrow();
         let mut groups = self.groups.borrow_mut();
         for (shard, work) in work {
             let group = groups
@@ -454,12 +459,15 @@ impl Replicas for Groups {
     }
 
     fn order(&self, shard: ShardId, order_id: &str) -> Result<Option<Order>> {
-        let (groups, archive) = (self.groups.borrow(), self.archive.borrow());
-        let group = groups.get(&shard).filter(|group| group.is_member());
-        let result = group
-            .ok_or_else(no_replica_error)?
-            .order(&archive, order_id);
-        result.map_err(|e| Error::crash(format!("the archive cannot be read: {e}")))
+        let groups = self.groups.borrow();
+        let archive = self.archive.borrow();
+        let group = groups
+            .get(&shard)
+            .filter(|group| group.is_member())
+            .ok_or_else(no_replica_error)?;
+        group
+            .order(&archive, order_id)
+            .map_err(|e| Error::crash(format!("the archive cannot be read: {e}")))
     }
 
     fn members(&self, shard: ShardId) -> Vec<NodeId> {

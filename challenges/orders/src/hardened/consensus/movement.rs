@@ -88,7 +88,8 @@ impl Movement {
         }
         self.retry_times.retain(|_, retry_at| now < *retry_at);
         let ranking = self.ranking.as_ref()?;
-        let (target, size) = (self.target_voters(raft, ranking), target_size(ranking));
+        let target = self.target_voters(raft, ranking);
+        let size = target_size(ranking);
         let Some(new_node) = target.iter().find(|node| !raft.is_voter(node)) else {
             raft.drop_learner();
             return remove_surplus_voter(raft, &target, size);

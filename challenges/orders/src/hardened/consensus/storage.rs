@@ -131,7 +131,8 @@ impl Groups {
             return false;
         }
         self.next_idle_check_at.set(now + IDLE_CHECK_INTERVAL);
-        let (mut idle_count, mut in_use_count) = (0, 0);
+        let mut idle_count = 0;
+        let mut in_use_count = 0;
         for group in self.groups.borrow_mut().values_mut() {
             let counts = group.count_records(now, self.idle_timeout);
             idle_count += counts.idle;
@@ -152,10 +153,11 @@ impl Groups {
         }
         let shards_to_skip: BTreeSet<ShardId> = {
             let groups = self.groups.borrow();
-            let shards_to_skip = groups
+            groups
                 .iter()
-                .filter(|(_, group)| group.must_keep_snapshot());
-            shards_to_skip.map(|(shard, _)| *shard).collect()
+                .filter(|(_, group)| group.must_keep_snapshot())
+                .map(|(shard, _)| *shard)
+                .collect()
         };
         if let Some(SegmentPlan { number, fill }) = self.plan_segment(&shards_to_skip)? {
             let files = self.archive.borrow().files();
@@ -179,8 +181,8 @@ impl Groups {
     fn start_merge(&self, cx: &Context) {
         let plan = self.archive.borrow_mut().plan_merge();
         if let Some(SegmentPlan { number, fill }) = plan {
-            let (files, merge_result) =
-                (self.archive.borrow().files(), Rc::clone(&self.merge_result));
+            let files = self.archive.borrow().files();
+            let merge_result = Rc::clone(&self.merge_result);
             cx.spawn(async move {
                 let outcome = files.create(number, fill).await;
                 merge_result.set(Some((number, outcome)));
@@ -196,13 +198,13 @@ impl Groups {
         for group in groups.values_mut() {
             group.expire_idle_keys(now, self.idle_timeout);
         }
-        let groups = groups
+        let idle_records = groups
             .iter()
-            .filter(|(shard, _)| !shards_to_skip.contains(shard));
-        let idle_records = groups.flat_map(|(shard, group)| {
-            let records = group.idle_records();
-            records.map(|(key, record)| (*shard, key, record))
-        });
+            .filter(|(shard, _)| !shards_to_skip.contains(shard))
+            .flat_map(|(shard, group)| {
+                let records = group.idle_records();
+                records.map(|(key, record)| (*shard, key, record))
+            });
         self.archive.borrow_mut().plan_segment(idle_records)
     }
 }

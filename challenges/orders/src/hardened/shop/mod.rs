@@ -58,8 +58,10 @@ impl OrderForm {
 
     /// Returns the part of the order that belongs to `shard`, or `None` if the shard holds none of the products.
     pub fn part(&self, shard: ShardId) -> Option<&Quantities> {
-        let part = self.parts.iter().find(|(shard_id, _)| *shard_id == shard);
-        part.map(|(_, quantities)| quantities)
+        self.parts
+            .iter()
+            .find(|(shard_id, _)| *shard_id == shard)
+            .map(|(_, quantities)| quantities)
     }
 }
 

@@ -31,10 +31,9 @@ fn shard_with_stock(quantity: u64) -> Shard {
 }
 
 fn restock(shard: &mut Shard, restock_id: &str, quantity: u64) {
-    let (restock, product) = (restock_id.to_owned(), "p".to_owned());
     shard.apply(&Command::Restock {
-        restock,
-        product,
+        restock: restock_id.to_owned(),
+        product: "p".to_owned(),
         quantity,
     });
 }
@@ -60,8 +59,10 @@ fn decide(shard: &mut Shard, order: &str, accepted: bool) {
 
 /// Pays for order `o`. `payment` is the ID of the payment.
 fn pay(shard: &mut Shard, payment: &str) -> Output {
-    let (order, payment) = ("o".into(), payment.into());
-    shard.apply(&Command::Pay { order, payment })
+    shard.apply(&Command::Pay {
+        order: "o".into(),
+        payment: payment.into(),
+    })
 }
 
 #[test]
@@ -184,7 +185,9 @@ fn first_held_payment_is_applied_after_acceptance() {
 /// protocol.
 fn random_command(rng: &mut impl rand::Rng) -> Command {
     let mut id = |kind: char, count: u32| format!("{kind}{}", rng.random_range(0..count));
-    let (order, payment, restock) = (id('o', 12), id('y', 3), id('r', 12));
+    let order = id('o', 12);
+    let payment = id('y', 3);
+    let restock = id('r', 12);
     let order_number: u64 = order[1..].parse().expect("a number");
     // The same order ID must always have the same parts.
     let parts = match order_number % 3 {
@@ -214,7 +217,8 @@ fn random_command(rng: &mut impl rand::Rng) -> Command {
 fn eviction_does_not_change_outcomes() {
     for seed in seeds(50) {
         let mut rng = Seed(seed).stream("commands");
-        let (mut reference_shard, mut evicting_shard) = (shard_with_stock(3), shard_with_stock(3));
+        let mut reference_shard = shard_with_stock(3);
+        let mut evicting_shard = shard_with_stock(3);
         let mut evicted: BTreeMap<String, Record> = BTreeMap::new();
         for _ in 0..300 {
             let command = random_command(&mut rng);
