@@ -64,7 +64,8 @@ fn partitioned_run_is_valid_and_meets_message_target() {
 #[test]
 fn nodes_catch_up_within_two_seconds_after_a_partition_heals() {
     for_each_seed(|seed| {
-        let (from, to) = (secs(5), secs(12));
+        let from = secs(5);
+        let to = secs(12);
         let run = cluster(seed)
             .nemesis(Partition::halves().between(from, to))
             .run(load());

@@ -34,8 +34,10 @@ fn final_values(script: &str, strategy: Strategy) -> BTreeSet<i64> {
     let run = cluster(Seed(1), 2, strategy).commands(schedule).run(load);
     let analysis = run.results().workload_as::<CounterAnalysis>();
     let reads = &analysis.expect("the workload is a counter").final_reads;
-    let values = reads.iter().map(|read| read.value.as_int());
-    values.map(|value| value.expect("a number")).collect()
+    reads
+        .iter()
+        .map(|read| read.value.as_int().expect("a number"))
+        .collect()
 }
 
 #[test]

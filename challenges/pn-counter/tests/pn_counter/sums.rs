@@ -22,8 +22,10 @@ fn completed_ops<'a>(
     run: &'a Run,
     f: &'a str,
 ) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
-    let pairs = run.history().pairs().filter(move |(op, _)| op.f == f);
-    pairs.filter_map(|(op, completion)| Some((op, completion?)))
+    run.history()
+        .pairs()
+        .filter(move |(op, _)| op.f == f)
+        .filter_map(|(op, completion)| Some((op, completion?)))
 }
 
 fn successful_ops<'a>(
@@ -39,7 +41,8 @@ pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration
     let reads = successful_ops(run, "read").filter(|(read, _)| window.contains(&read.time));
     let mut checked_count = 0;
     for (read, completion) in reads {
-        let (mut lower_bound, mut upper_bound) = (0, 0);
+        let mut lower_bound = 0;
+        let mut upper_bound = 0;
         for (add, ack) in successful_ops(run, "add").filter(|(add, _)| add.index < completion.index)
         {
             let delta = int_value(add);
@@ -69,7 +72,8 @@ pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
     };
     // `adds_at_risk` lists the adds that the killed node may have lost. It starts with a dummy add of 0, which covers
     // the case where the node lost all of them.
-    let (mut surviving_sum, mut adds_at_risk) = (0, vec![0]);
+    let mut surviving_sum = 0;
+    let mut adds_at_risk = vec![0];
     for (add, ack) in successful_ops(run, "add") {
         if is_on_killed_node(add) && ack.time <= kill_time && ack.time + loss_window > kill_time {
             adds_at_risk.push(int_value(add));
