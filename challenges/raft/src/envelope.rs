@@ -38,7 +38,10 @@ impl<C> Envelope<C> {
 
     /// Splits the envelope into its packet and its note.
     pub fn into_packet_and_note(self) -> (Packet<C>, Option<Note>) {
-        let (term, rpc) = (self.term, self.rpc);
-        (Packet { term, rpc }, self.admission)
+        let packet = Packet {
+            term: self.term,
+            rpc: self.rpc,
+        };
+        (packet, self.admission)
     }
 }

@@ -67,8 +67,10 @@ impl<C: Clone> Log<C> {
     /// Returns the last configuration at or before `index`, together with the index of its entry. Returns `None` if
     /// there is no such configuration after the snapshot.
     pub fn configuration_at(&self, index: Index) -> Option<&(Index, Voters)> {
-        let mut latest_first = self.configurations.iter().rev();
-        latest_first.find(|(entry_index, _)| *entry_index <= index)
+        self.configurations
+            .iter()
+            .rev()
+            .find(|(entry_index, _)| *entry_index <= index)
     }
 
     /// Returns as many entries from `index` onward as fit in `max_bytes`. The first entry is always included, even if
@@ -94,8 +96,10 @@ impl<C: Clone> Log<C> {
     ///
     /// Panics if the entry would leave a gap or if the snapshot already covers its index.
     pub fn store(&mut self, entry: Entry<C>) {
-        let position = entry.index.checked_sub(self.last_included_index + 1);
-        let position = position.expect("entries in the snapshot are never replaced") as usize;
+        let position = entry
+            .index
+            .checked_sub(self.last_included_index + 1)
+            .expect("entries in the snapshot are never replaced") as usize;
         assert!(position <= self.entries.len(), "a log has no gaps");
         self.entries.truncate(position);
         while self

@@ -64,8 +64,8 @@ impl<C: Clone> Persistent<C> {
             Record::Entry(entry) if entry.index <= self.log.last_included_index() => {}
             Record::Entry(entry) => self.log.store(entry),
             Record::Snapshot(snapshot) => {
-                let (index, term) = (snapshot.last_included_index, snapshot.last_included_term);
-                self.log.compact(index, term);
+                self.log
+                    .compact(snapshot.last_included_index, snapshot.last_included_term);
                 self.snapshot = Some(snapshot);
             }
         }

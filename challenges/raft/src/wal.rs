@@ -291,7 +291,11 @@ impl Wal {
             return Ok(());
         }
         let admission_states = std::mem::take(&mut self.unwritten_admission_states);
-        let settings = self.settings.as_ref().filter(|_| !self.is_boot_durable);
+        let settings = if self.is_boot_durable {
+            None
+        } else {
+            self.settings.as_ref()
+        };
         let bytes = self.encode_frame(settings, admission_states, records)?;
         self.size_bytes += bytes.len() as u64;
         self.disk.append(&bytes)?;

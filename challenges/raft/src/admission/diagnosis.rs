@@ -86,12 +86,11 @@ impl<S: Participant> Admission<S> {
         if std::mem::replace(&mut self.logged_reason, reason) == reason {
             return;
         }
-        let missing: Vec<&str> = self
-            .roll_call
-            .missing_peers()
-            .filter(|_| !self.is_admitted())
-            .map(|id| &**id)
-            .collect();
+        let missing: Vec<&str> = if self.is_admitted() {
+            Vec::new()
+        } else {
+            self.roll_call.missing_peers().map(|id| &**id).collect()
+        };
         match (reason, missing.join(", ")) {
             (None, _) => {}
             (Some(reason), names) if names.is_empty() => self.log(reason),

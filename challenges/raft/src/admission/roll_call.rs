@@ -92,8 +92,11 @@ impl RollCall {
         self.began_at.get_or_insert(now);
         self.due_at = now + self.interval;
         let reported_voters = self.reports().flat_map(|report| report.voters.iter());
-        let known_servers = reported_voters.chain(&self.peers).chain(&self.senders);
-        known_servers.cloned().collect()
+        reported_voters
+            .chain(&self.peers)
+            .chain(&self.senders)
+            .cloned()
+            .collect()
     }
 
     pub(super) fn record_sender(&mut self, server: &NodeId) {
@@ -191,11 +194,12 @@ impl RollCall {
     /// Returns whether one of a leader's voters has reported a later term. Other servers do not count. A removed server
     /// may stay in a later term for good, because no voter listens to it.
     fn is_deposed(&self, leader: &Report) -> bool {
-        let reports = leader
+        leader
             .voters
             .iter()
-            .filter_map(|voter| self.responses.get(voter));
-        reports.flatten().any(|report| report.term > leader.term)
+            .filter_map(|voter| self.responses.get(voter))
+            .flatten()
+            .any(|report| report.term > leader.term)
     }
 
     fn reports(&self) -> impl Iterator<Item = &Report> {

@@ -132,7 +132,8 @@ impl Disk for FileDisk {
     }
 
     fn sync(&mut self) -> DiskWriteFuture<'_> {
-        let (dir, file) = (Arc::clone(&self.dir), Arc::clone(&self.file));
+        let dir = Arc::clone(&self.dir);
+        let file = Arc::clone(&self.file);
         Box::pin(run_blocking(move || {
             let length = file.metadata()?.len();
             file.sync_data()?;
@@ -142,7 +143,8 @@ impl Disk for FileDisk {
 
     fn replace(&mut self, contents: Vec<u8>) -> DiskWriteFuture<'_> {
         Box::pin(async move {
-            let (dir, path) = (Arc::clone(&self.dir), self.path.clone());
+            let dir = Arc::clone(&self.dir);
+            let path = self.path.clone();
             let reopened_file = run_blocking(move || {
                 let new_path = path.with_extension("new");
                 let mut file = File::create(&new_path).map_err(|e| with_path(&new_path, &e))?;

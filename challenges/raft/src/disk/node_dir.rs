@@ -158,8 +158,9 @@ fn create_dir_durably(dir: &Path) -> io::Result<()> {
 
 /// Returns the parent of a path, or `.` for a bare file name.
 fn parent(path: &Path) -> &Path {
-    let parent = path.parent().filter(|parent| *parent != Path::new(""));
-    parent.unwrap_or(Path::new("."))
+    path.parent()
+        .filter(|parent| *parent != Path::new(""))
+        .unwrap_or(Path::new("."))
 }
 
 /// Returns a copy of `error` whose message starts with `path`.

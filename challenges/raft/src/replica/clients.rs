@@ -157,11 +157,9 @@ impl<M: StateMachine> PendingCommands<M> {
     /// Returns the time of the next retry of a command, or `None` if no submitted command is pending. Only followers
     /// retry after a timeout.
     pub(super) fn next_retry_at(&self, retry_interval: Duration) -> Option<Duration> {
-        let attempts = self
-            .pending
+        self.pending
             .values()
-            .filter_map(|command| command.attempt.as_ref());
-        attempts
+            .filter_map(|command| command.attempt.as_ref())
             .map(|attempt| attempt.sent_at + retry_interval)
             .min()
     }
@@ -266,9 +264,10 @@ impl PendingReads {
     /// Returns the time at which the next request for a read index must be retried. Returns `None` if no request is
     /// waiting for an answer.
     pub(super) fn next_retry_at(&self, retry_interval: Duration) -> Option<Duration> {
-        let unanswered = self.pending.values().filter(|batch| batch.index.is_none());
-        let attempts = unanswered.filter_map(|batch| batch.attempt.as_ref());
-        attempts
+        self.pending
+            .values()
+            .filter(|batch| batch.index.is_none())
+            .filter_map(|batch| batch.attempt.as_ref())
             .map(|attempt| attempt.sent_at + retry_interval)
             .min()
     }

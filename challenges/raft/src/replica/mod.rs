@@ -425,11 +425,19 @@ impl<M: StateMachine> State<M> {
     /// Returns the time at which the next batch is due if no input arrives first.
     fn deadline(&self, retry_interval: Duration) -> Duration {
         let has_remote_leader = self.raft.leader_id().is_some() && !self.raft.is_leader();
-        let command_retry_at = self.commands.next_retry_at(retry_interval);
-        let retries = [command_retry_at, self.reads.next_retry_at(retry_interval)];
-        let retries = retries.into_iter().flatten().filter(|_| has_remote_leader);
-        let deadlines = retries.chain(self.admission.deadline());
-        deadlines.fold(self.raft.deadline(), Duration::min)
+        let retries = if has_remote_leader {
+            [
+                self.commands.next_retry_at(retry_interval),
+                self.reads.next_retry_at(retry_interval),
+            ]
+        } else {
+            [None, None]
+        };
+        retries
+            .into_iter()
+            .flatten()
+            .chain(self.admission.deadline())
+            .fold(self.raft.deadline(), Duration::min)
     }
 
     /// Applies the committed entries and replies to clients.

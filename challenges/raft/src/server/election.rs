@@ -57,7 +57,8 @@ impl<C: Command> Raft<C> {
     /// Requests a pre-vote from `servers`. Skips any server that has already been asked since the last election
     /// timeout.
     fn request_pre_votes(&mut self, servers: &[NodeId]) {
-        let (last_log_index, last_log_term) = (self.log().last_index(), self.log().last_term());
+        let last_log_index = self.log().last_index();
+        let last_log_term = self.log().last_term();
         for server in servers {
             let request = Rpc::PreVote {
                 last_log_index,
@@ -160,7 +161,8 @@ impl<C: Command> Raft<C> {
             votes: BTreeSet::from([id]),
         });
         self.reset_election_deadline();
-        let (last_log_index, last_log_term) = (self.log().last_index(), self.log().last_term());
+        let last_log_index = self.log().last_index();
+        let last_log_term = self.log().last_term();
         for peer in self.peers.clone() {
             let request = Rpc::RequestVote {
                 last_log_index,

@@ -60,7 +60,8 @@ impl<C: Command> Raft<C> {
             return Err(ChangeRefused::NoChange);
         }
         self.drop_learner();
-        let (now, last_index) = (self.now, self.log().last_index());
+        let now = self.now;
+        let last_index = self.log().last_index();
         let Role::Leader(leader) = &mut self.role else {
             return Err(ChangeRefused::NotLeader);
         };
@@ -138,8 +139,12 @@ impl<C: Command> Raft<C> {
         if !self.is_voter(id) || self.voters.len() == 1 {
             return Err(ChangeRefused::NoChange);
         }
-        let others = self.voters.iter().filter(|voter| *voter != id);
-        let voters = others.cloned().collect();
+        let voters = self
+            .voters
+            .iter()
+            .filter(|voter| *voter != id)
+            .cloned()
+            .collect();
         Ok(self.append_entry(None, Some(voters)))
     }
 
@@ -250,7 +255,8 @@ impl<C: Command> Raft<C> {
     /// Handles a reply from the server `from`. If that server is the learner and has completed its catch-up round,
     /// records whether the round was fast enough and starts the next round.
     pub(super) fn record_learner_progress(&mut self, from: &NodeId) {
-        let (now, last_index) = (self.now, self.log().last_index());
+        let now = self.now;
+        let last_index = self.log().last_index();
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
@@ -272,7 +278,8 @@ impl<C: Command> Raft<C> {
     /// Starts replicating the log to a removed server that has requested a pre-vote, so that it learns of its removal.
     /// Does nothing if `id` is a voter or this server is not the leader.
     pub(super) fn notify_if_removed(&mut self, id: &NodeId) {
-        let (now, last_index) = (self.now, self.log().last_index());
+        let now = self.now;
+        let last_index = self.log().last_index();
         if self.is_voter(id) {
             return;
         }
@@ -290,10 +297,12 @@ impl<C: Command> Raft<C> {
     /// Returns the followers that are not voters.
     pub(super) fn nonvoters(&self) -> Vec<NodeId> {
         match &self.role {
-            Role::Leader(leader) if leader.followers.len() > self.peers.len() => {
-                let followers = leader.followers.keys();
-                followers.filter(|id| !self.is_voter(id)).cloned().collect()
-            }
+            Role::Leader(leader) if leader.followers.len() > self.peers.len() => leader
+                .followers
+                .keys()
+                .filter(|id| !self.is_voter(id))
+                .cloned()
+                .collect(),
             _ => Vec::new(),
         }
     }
@@ -306,7 +315,8 @@ impl<C: Command> Raft<C> {
             let Role::Leader(leader) = &self.role else {
                 return;
             };
-            let (follower, message_round) = (&leader.followers[&id], leader.round);
+            let follower = &leader.followers[&id];
+            let message_round = leader.round;
             let is_unresponsive =
                 self.now >= follower.last_heard_at + self.config.election_timeout.end;
             let match_index = follower.match_index;

@@ -262,8 +262,11 @@ impl<C: Command> Raft<C> {
         self.replicate();
         self.resign_if_removed();
         let committed = (self.last_applied + 1..=self.commit_index).map(|index| {
-            let entry = self.persistent.log.get(index);
-            entry.expect("committed entries are in the log").clone()
+            self.persistent
+                .log
+                .get(index)
+                .expect("committed entries are in the log")
+                .clone()
         });
         self.output.committed = committed.collect();
         self.last_applied = self.commit_index;
@@ -346,11 +349,9 @@ impl<C: Command> Raft<C> {
 impl<C: Command> fmt::Debug for Raft<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = self.role_name();
-        let (term, commit_index, last_index) = (
-            self.current_term(),
-            self.commit_index,
-            self.log().last_index(),
-        );
+        let term = self.current_term();
+        let commit_index = self.commit_index;
+        let last_index = self.log().last_index();
         write!(
             f,
             "{}: {role} of term {term}, committed {commit_index} of {last_index}",

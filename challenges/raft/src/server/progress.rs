@@ -88,8 +88,11 @@ impl Leader {
             Some(sent_at) => sent_at + config.heartbeat_interval,
             None => Duration::ZERO,
         };
-        let earliest = self.followers.values().map(heartbeat_due_at).min();
-        earliest.unwrap_or(Duration::MAX)
+        self.followers
+            .values()
+            .map(heartbeat_due_at)
+            .min()
+            .unwrap_or(Duration::MAX)
     }
 }
 

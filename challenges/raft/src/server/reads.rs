@@ -87,7 +87,8 @@ impl<C: Command> Raft<C> {
     pub(super) fn begin_round_for_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
         // The leader counts toward the majority only if it is a voter.
-        let (majority, own_confirmations) = (self.majority(), usize::from(self.is_member()));
+        let majority = self.majority();
+        let own_confirmations = usize::from(self.is_member());
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
@@ -107,7 +108,8 @@ impl<C: Command> Raft<C> {
     /// is committed.
     pub(super) fn release_confirmed_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
-        let (majority, own_confirmations) = (self.majority(), usize::from(self.is_member()));
+        let majority = self.majority();
+        let own_confirmations = usize::from(self.is_member());
         let commit_index = self.commit_index;
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -120,9 +122,10 @@ impl<C: Command> Raft<C> {
                     let has_acked = read.round.is_some_and(|round| acked_round >= round);
                     (is_requester || has_acked) && voters.contains(id)
                 };
-                let confirmations = leader.followers.iter();
-                let confirmations =
-                    confirmations.filter(|(id, follower)| has_confirmed(id, follower.acked_round));
+                let confirmations = leader
+                    .followers
+                    .iter()
+                    .filter(|(id, follower)| has_confirmed(id, follower.acked_round));
                 read.index <= commit_index && own_confirmations + confirmations.count() >= majority
             });
         leader.reads = waiting_reads;

@@ -69,7 +69,8 @@ impl<C: Command> Raft<C> {
     /// Appends an entry in the current term, and returns its index. The entry holds a command, a new configuration
     /// (`voters`) or neither. A leader never removes or replaces entries (§5.3).
     pub(super) fn append_entry(&mut self, command: Option<C>, voters: Option<Voters>) -> Index {
-        let (index, term) = (self.log().last_index() + 1, self.current_term());
+        let index = self.log().last_index() + 1;
+        let term = self.current_term();
         self.persist(Record::Entry(Entry {
             index,
             term,
@@ -98,7 +99,8 @@ impl<C: Command> Raft<C> {
     }
 
     fn replicate_to(&mut self, peer: &NodeId) {
-        let (now, last_index) = (self.now, self.log().last_index());
+        let now = self.now;
+        let last_index = self.log().last_index();
         let snapshot_index = self.log().last_included_index();
         let Role::Leader(leader) = &self.role else {
             return;
@@ -114,7 +116,8 @@ impl<C: Command> Raft<C> {
             return;
         }
         // The leader must send every follower a request in the current round.
-        let (round, is_probing) = (leader.round, follower.is_probing);
+        let round = leader.round;
+        let is_probing = follower.is_probing;
         let must_send_request =
             is_heartbeat_or_retry_due || follower.needs_commit_index || follower.sent_round < round;
         let is_responsive = follower.is_responsive(self.now, &self.config);

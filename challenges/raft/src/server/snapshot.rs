@@ -75,9 +75,10 @@ impl<C: Command> Raft<C> {
         let snapshot_index = self.log().last_included_index();
         self.provided_snapshot = Some((snapshot_index, data));
         if let Role::Leader(leader) = &mut self.role {
-            let followers = leader.followers.values_mut();
-            let waiting_followers =
-                followers.filter(|follower| follower.next_index <= snapshot_index);
+            let waiting_followers = leader
+                .followers
+                .values_mut()
+                .filter(|follower| follower.next_index <= snapshot_index);
             // Clearing `sent_at` makes the next request to the follower due immediately.
             waiting_followers.for_each(|follower| follower.sent_at = None);
         }
@@ -91,8 +92,7 @@ impl<C: Command> Raft<C> {
             return false;
         };
         let snapshot_index = self.log().last_included_index();
-        let mut followers = leader.followers.values();
-        followers.any(|follower| {
+        leader.followers.values().any(|follower| {
             follower.next_index <= snapshot_index && follower.is_responsive(self.now, &self.config)
         })
     }
@@ -126,10 +126,10 @@ impl<C: Command> Raft<C> {
         if !self.config.local_snapshots {
             return Some(Rc::clone(&snapshot.data));
         }
-        let provided_snapshot = self.provided_snapshot.as_ref();
-        let provided_snapshot =
-            provided_snapshot.filter(|(index, _)| *index == snapshot.last_included_index);
-        provided_snapshot.map(|(_, data)| Rc::clone(data))
+        self.provided_snapshot
+            .as_ref()
+            .filter(|(index, _)| *index == snapshot.last_included_index)
+            .map(|(_, data)| Rc::clone(data))
     }
 
     /// Sends the next chunk of the snapshot, or resends an unacknowledged chunk. If the driver has not provided the
@@ -138,7 +138,8 @@ impl<C: Command> Raft<C> {
         let Some(snapshot) = self.persistent.snapshot.clone() else {
             return;
         };
-        let (data, now) = (self.snapshot_data_to_send(&snapshot), self.now);
+        let data = self.snapshot_data_to_send(&snapshot);
+        let now = self.now;
         let Role::Leader(leader) = &mut self.role else {
             return;
         };

@@ -95,12 +95,17 @@ impl<C: Command> Raft<C> {
     fn reject_stale_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
         match rpc {
             Rpc::PreVote { .. } => {
-                let (granted, voters) = (false, None);
-                self.send(from, Rpc::PreVoteReply { granted, voters });
+                let reply = Rpc::PreVoteReply {
+                    granted: false,
+                    voters: None,
+                };
+                self.send(from, reply);
             }
             Rpc::RequestVote { .. } => {
-                let vote_granted = false;
-                self.send(from, Rpc::RequestVoteReply { vote_granted });
+                let reply = Rpc::RequestVoteReply {
+                    vote_granted: false,
+                };
+                self.send(from, reply);
             }
             Rpc::AppendEntries { prev_log_index, .. } => {
                 let outcome = Appended::Conflict {

@@ -145,8 +145,9 @@ fn corruption_before_the_last_frame_is_rejected() {
 fn frame_from_another_program_is_rejected() {
     let disks = Disks::default();
     let mut rng = ChaCha8Rng::seed_from_u64(0);
-    let wal = Wal::recover::<ForeignCommand>(Box::new(disks.open("n1", &mut rng)), 1024);
-    let mut wal = wal.expect("an empty disk").wal;
+    let mut wal = Wal::recover::<ForeignCommand>(Box::new(disks.open("n1", &mut rng)), 1024)
+        .expect("an empty disk")
+        .wal;
     let record = Record::Entry(Entry {
         index: 1,
         term: 1,
@@ -170,7 +171,8 @@ impl Command for ForeignCommand {
 /// If the power fails between a write and its sync, the disk keeps the synced bytes and a prefix of the unsynced bytes.
 #[test]
 fn power_loss_loses_only_unsynced_bytes() {
-    let (mut kept_count, mut lost_count) = (0, 0);
+    let mut kept_count = 0;
+    let mut lost_count = 0;
     for seed in seeds(200) {
         let disks = Disks::new(Duration::from_millis(5));
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -271,8 +273,9 @@ fn file_disk_persists_appends_and_rewrites() {
 
 /// Returns the offsets of all frames by searching for the magic bytes, which occur nowhere else in these tests.
 fn frame_starts(bytes: &[u8]) -> Vec<usize> {
-    let starts = bytes.windows(4).enumerate();
-    starts
+    bytes
+        .windows(4)
+        .enumerate()
         .filter(|(_, window)| window == b"RAFT")
         .map(|(start, _)| start)
         .collect()

@@ -94,7 +94,8 @@ fn torn_unsynced_frame_is_dropped() {
         (TestDir::with_snapshot(), vec![2]),
     ] {
         let (mut wal, _) = dir.recover().expect("an intact directory");
-        let (log_before, old_synced_length) = (dir.read("raft.log"), dir.read("raft.synced"));
+        let log_before = dir.read("raft.log");
+        let old_synced_length = dir.read("raft.synced");
         block_on(wal.write(vec![3])).expect("it is writable");
         drop(wal);
         let log_after = dir.read("raft.log");

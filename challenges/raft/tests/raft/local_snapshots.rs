@@ -96,8 +96,11 @@ fn compacting_at_the_same_index_replaces_snapshot_data() {
     let raft = cluster.raft(leader);
     let index = raft.persistent().log.last_included_index();
     let records = raft.compact(index, "other files".into());
-    let snapshot = raft.persistent().snapshot.clone();
-    let snapshot = snapshot.expect("it has a snapshot");
+    let snapshot = raft
+        .persistent()
+        .snapshot
+        .clone()
+        .expect("it has a snapshot");
     assert_eq!(
         (snapshot.last_included_index, &*snapshot.data),
         (index, "other files")

@@ -50,8 +50,11 @@ impl Server {
         let mut server = Self::follower(earlier_entry_count);
         server.advance_clock(server.raft.deadline());
         for voter in ["n1", "n2"] {
-            let (granted, voters) = (true, None);
-            server.receive(voter, 1, Rpc::PreVoteReply { granted, voters });
+            let reply = Rpc::PreVoteReply {
+                granted: true,
+                voters: None,
+            };
+            server.receive(voter, 1, reply);
         }
         for voter in ["n1", "n2"] {
             server.receive(voter, 2, Rpc::RequestVoteReply { vote_granted: true });

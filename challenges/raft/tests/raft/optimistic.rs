@@ -49,7 +49,8 @@ fn any_quorum_starts_a_cluster_and_any_other_continues_it() {
 #[test]
 fn start_costs_as_many_messages_as_with_founders() {
     let message_count = |start_mode| {
-        let (mut sim, mut count) = (new_cluster(25, start_mode), 0);
+        let mut sim = new_cluster(25, start_mode);
+        let mut count = 0;
         sim.run_with(300, |_| {
             count += 1;
             true

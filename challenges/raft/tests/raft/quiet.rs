@@ -114,7 +114,8 @@ fn idle_cluster_is_quiet_until_a_command_arrives() {
 #[test]
 fn resumed_cluster_keeps_its_leader_and_term() {
     let mut cluster = Cluster::with_committed_command();
-    let (leader, term) = (cluster.leader_index(), cluster.servers[0].1.current_term());
+    let leader = cluster.leader_index();
+    let term = cluster.servers[0].1.current_term();
     cluster.now += LONG_PAUSE;
     for (_, raft) in &mut cluster.servers {
         raft.resume(cluster.now);

@@ -72,8 +72,11 @@ impl Disk for FailingDisk {
 /// the command that it was trying to persist.
 #[test]
 fn disk_failure_terminates_the_node_with_an_error() {
-    let mut runtime = tokio::runtime::Builder::new_current_thread();
-    let runtime = runtime.enable_time().start_paused(true).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build()
+        .expect("a runtime");
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
         let syncs_left = Rc::new(Cell::new(10));
@@ -122,9 +125,7 @@ fn disk_failure_terminates_the_node_with_an_error() {
             "{remaining_replies:?}"
         );
     };
-    runtime
-        .expect("a runtime")
-        .block_on(LocalSet::new().run_until(scenario));
+    runtime.block_on(LocalSet::new().run_until(scenario));
 }
 
 /// A leader sends heartbeats only during the first 3 s of a disk write. It must then sleep until the write ends. If it

@@ -328,7 +328,8 @@ fn node_restarts_among_nodes_that_never_met_it_and_writes_are_lost() {
             let (founders, late) = nodes.split_at(nodes.len() / 2 + 1);
             start_cluster(&cluster, founders).await;
 
-            let (stale, active) = (&founders[1..], [&founders[..1], late].concat());
+            let stale = &founders[1..];
+            let active = [&founders[..1], late].concat();
             cluster.separate(stale, &active, FOREVER);
             start_cluster(&cluster, late).await;
             let writes = cluster.acknowledged_writes();

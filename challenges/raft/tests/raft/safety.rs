@@ -146,8 +146,9 @@ impl Schedule {
     fn step(&mut self) {
         if self.rng.random_bool(self.weights.partition_probability) {
             let starts_partition = self.rng.random_bool(0.7);
-            let partition_sides = self.partition_sides.iter_mut();
-            partition_sides.for_each(|side| *side = starts_partition && self.rng.random_bool(0.5));
+            for side in &mut self.partition_sides {
+                *side = starts_partition && self.rng.random_bool(0.5);
+            }
         }
         let weights = self.weights.steps;
         // Pick a kind of step at random, in proportion to its weight. Each call to `is_step_kind` subtracts one weight
@@ -294,7 +295,8 @@ impl Schedule {
     /// Makes a leader attempt a configuration change: add a learner (a non-voting server), promote the learner to a
     /// voter, or remove a voter. Raft refuses most of these attempts.
     fn change_voters(&mut self) -> usize {
-        let (search_start, target) = (self.random_server(), self.random_server());
+        let search_start = self.random_server();
+        let target = self.random_server();
         let count = self.cluster.servers.len();
         let is_leader = |i: &usize| {
             let raft = self.cluster.servers[*i].raft.as_ref();
@@ -398,12 +400,12 @@ impl Schedule {
             is_proposed &= !is_lost;
         }
         let voters = self.voters();
-        let states = self
+        let states: Vec<_> = self
             .cluster
             .servers
             .iter()
-            .map(|server| (&server.raft, server.applied_index));
-        let states: Vec<_> = states.collect();
+            .map(|server| (&server.raft, server.applied_index))
+            .collect();
         panic!("the cluster does not recover: voters {voters:?}, {states:?}");
     }
 }

@@ -72,10 +72,8 @@ impl Scenario {
     }
 
     fn transcribe_message(&mut self, message: &InFlightMessage) {
-        let (from, to) = (
-            &self.cluster.names[message.from],
-            &self.cluster.names[message.to],
-        );
+        let from = &self.cluster.names[message.from];
+        let to = &self.cluster.names[message.to];
         let text = format!("  {from} → {to}: {}", describe_packet(&message.packet));
         self.transcribe_line(&text);
     }
@@ -107,10 +105,12 @@ impl Scenario {
     /// that receiver or sender are affected. With a `keep` argument, a copy of each affected message stays in transit.
     fn deliver_or_drop(&mut self, args: &[(String, Vec<String>)], should_deliver: bool) {
         let server_argument = |key: &str| {
-            let arg = args.iter().find(|(name, _)| name == key);
-            arg.map(|(_, names)| self.cluster.index_of(&names[0]))
+            args.iter()
+                .find(|(name, _)| name == key)
+                .map(|(_, names)| self.cluster.index_of(&names[0]))
         };
-        let (to, from) = (server_argument("to"), server_argument("from"));
+        let to = server_argument("to");
+        let from = server_argument("from");
         let network = std::mem::take(&mut self.cluster.network);
         let is_selected = |message: &InFlightMessage| {
             to.is_none_or(|to| to == message.to) && from.is_none_or(|from| from == message.from)
@@ -338,8 +338,10 @@ impl Scenario {
             }
             "isolate" => self.isolate(i),
             "cut" => {
-                let others = values.iter().map(|name| self.cluster.index_of(name));
-                let others: Vec<usize> = others.collect();
+                let others: Vec<usize> = values
+                    .iter()
+                    .map(|name| self.cluster.index_of(name))
+                    .collect();
                 self.cut_links(i, others);
             }
             other => panic!("there is no directive {other}"),
@@ -357,10 +359,8 @@ fn transcripts_match_behavior() {
                     let value = case.args.remove(name);
                     value.map_or(default, |value| value[0].parse().expect("a number"))
                 };
-                let (size, message_bytes_max) = (
-                    take_number("servers", 3),
-                    take_number("message_bytes", 65_536),
-                );
+                let size = take_number("servers", 3);
+                let message_bytes_max = take_number("message_bytes", 65_536);
                 let initial_voter_count = take_number("voters", size);
                 scenario = Some(Scenario::new(size, initial_voter_count, message_bytes_max));
                 return "ok\n".to_owned();

@@ -119,7 +119,8 @@ pub fn describe_record(record: &Record<Op>) -> String {
             format!("stores {index}:{term}{voters}")
         }
         Record::Snapshot(snapshot) => {
-            let (index, term) = (snapshot.last_included_index, snapshot.last_included_term);
+            let index = snapshot.last_included_index;
+            let term = snapshot.last_included_term;
             let voters = describe_voters(snapshot.voters.as_ref());
             format!("stores the snapshot {index}:{term}{voters}")
         }

@@ -92,8 +92,10 @@ impl Invariants {
         self.check_one_vote_per_term(cluster);
         self.check_configuration_safety(cluster);
         self.check_leader_completeness(raft);
-        let state = self.states_by_index.entry(server.applied_index);
-        let state = state.or_insert_with(|| server.state.clone());
+        let state = self
+            .states_by_index
+            .entry(server.applied_index)
+            .or_insert_with(|| server.state.clone());
         assert_eq!(
             *state, server.state,
             "state machine safety at {}",
@@ -122,7 +124,8 @@ impl Invariants {
                 Rpc::RequestVoteReply { vote_granted: true } => message.to,
                 _ => continue,
             };
-            let (voter, term) = (message.from, message.packet.term);
+            let voter = message.from;
+            let term = message.packet.term;
             let vote = Vote {
                 candidate,
                 lost_disk_count: message.sender_lost_disk_count,

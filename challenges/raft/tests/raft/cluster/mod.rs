@@ -104,7 +104,8 @@ impl Server {
             .as_ref()
             .map(|admission_state| &admission_state.status);
         let log = self.persistent_state().log;
-        let (term, index) = (log.last_term(), log.last_index());
+        let term = log.last_term();
+        let index = log.last_index();
         // `floor.log` is a log position that was fixed when the server was admitted. Once the server's log reaches that
         // position, the server has regained every committed entry that it may have lost.
         matches!(status, Some(Status::Member { floor, .. }) if floor.log <= LogEnd { term, index })
@@ -174,7 +175,8 @@ impl Cluster {
         let persistent = server.persistent_state();
         server.start_count += 1;
         let seed = self.seed + 100 * i as u64 + server.start_count;
-        let (id, config) = (self.names[i].clone(), self.config.clone());
+        let id = self.names[i].clone();
+        let config = self.config.clone();
         let initial_voters = &self.names[..self.initial_voter_count];
         let raft = Raft::new(id, initial_voters, config, seed, persistent);
         let admission = || {
@@ -357,8 +359,10 @@ impl Cluster {
 
     /// Returns the index of the server with this name.
     pub fn index_of(&self, name: &str) -> usize {
-        let index = self.names.iter().position(|n| **n == *name);
-        index.unwrap_or_else(|| panic!("there is no server {name}"))
+        self.names
+            .iter()
+            .position(|n| **n == *name)
+            .unwrap_or_else(|| panic!("there is no server {name}"))
     }
 }
 

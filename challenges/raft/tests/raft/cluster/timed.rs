@@ -53,11 +53,14 @@ impl TimedCluster {
     /// Returns the index of the leader, or `None` if no running server is a leader. If several servers consider
     /// themselves the leader, returns the one with the highest term.
     pub fn leader(&self) -> Option<usize> {
-        let servers = self.cluster.servers.iter().enumerate();
-        let running_servers = servers.filter_map(|(i, server)| Some((i, server.raft.as_ref()?)));
-        let leaders = running_servers.filter(|(_, raft)| raft.is_leader());
-        let latest_leader = leaders.max_by_key(|(_, raft)| Raft::current_term(raft));
-        latest_leader.map(|(i, _)| i)
+        self.cluster
+            .servers
+            .iter()
+            .enumerate()
+            .filter_map(|(i, server)| Some((i, server.raft.as_ref()?)))
+            .filter(|(_, raft)| raft.is_leader())
+            .max_by_key(|(_, raft)| Raft::current_term(raft))
+            .map(|(i, _)| i)
     }
 
     /// Proposes a command to the leader.

@@ -193,8 +193,10 @@ impl Search {
 
     /// Queues the states that follow if one server handles any number of silent events and then one other event.
     fn expand_server(&mut self, scope: &Scope, state: &State, server: usize) -> Result<(), String> {
-        let messages = state.network.messages().into_iter();
-        let mut events: Vec<Event> = messages
+        let mut events: Vec<Event> = state
+            .network
+            .messages()
+            .into_iter()
             .filter(|message| self.messages[*message].to == server)
             .map(Event::Receive)
             .collect();
@@ -322,10 +324,8 @@ impl Search {
                 )
             })?;
         let mut transition = self.record(start, events, &server, sent);
-        let (before, after) = (
-            &self.server_states[from],
-            &self.server_states[transition.next],
-        );
+        let before = &self.server_states[from];
+        let after = &self.server_states[transition.next];
         transition.is_significant = event == Event::TimeOut
             || before.promises != after.promises
             || before.founders != after.founders;
