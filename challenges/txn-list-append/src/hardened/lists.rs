@@ -60,8 +60,10 @@ impl Lists {
 
     /// Executes a single read. The value of the returned micro-operation is the list that was read.
     fn read(&self, MicroOp(f, key, _): &MicroOp) -> MicroOp {
-        let list = self.0.get(key.as_str());
-        let list = list.map_or_else(ExactJson::null, |list| ExactJson::array(list));
+        let list = self
+            .0
+            .get(key.as_str())
+            .map_or_else(ExactJson::null, |list| ExactJson::array(list));
         MicroOp(*f, key.clone(), list)
     }
 
@@ -90,10 +92,10 @@ impl StateMachine for Lists {
 
     /// Summarizes the transaction's appends. For example, `7+3` means that element 3 is appended to list 7.
     fn describe(txn: &Transaction) -> String {
-        let appends = txn
-            .iter()
-            .filter(|op| !is_read_only(std::slice::from_ref(op)));
-        let appends = appends.map(|MicroOp(_, key, element)| format!("{key}+{element}"));
-        appends.collect::<Vec<_>>().join(" ")
+        txn.iter()
+            .filter(|op| !is_read_only(std::slice::from_ref(op)))
+            .map(|MicroOp(_, key, element)| format!("{key}+{element}"))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }

@@ -72,10 +72,10 @@ fn print_metrics(scenario: &str, run: &Run) {
 
 /// Returns the completion of each transaction that began at `start_time` or later.
 fn completions_since(run: &Run, start_time: Duration) -> impl Iterator<Item = &Operation> {
-    let pairs = run.history().pairs();
-    let selected_pairs = pairs
-        .filter(move |(invocation, _)| invocation.is_client() && invocation.time >= start_time);
-    selected_pairs.filter_map(|(_, completion)| completion)
+    run.history()
+        .pairs()
+        .filter(move |(invocation, _)| invocation.is_client() && invocation.time >= start_time)
+        .filter_map(|(_, completion)| completion)
 }
 
 /// Runs five Raft nodes under faults. Asserts that the history is valid and that the cluster recovers.
@@ -234,7 +234,8 @@ fn same_seed_gives_same_messages() {
             .record_all_messages()
             .run(load().time_limit(secs(5)))
     };
-    let (first_run, second_run) = (run(7), run(7));
+    let first_run = run(7);
+    let second_run = run(7);
     assert!(first_run.kills() > 0, "no node was killed");
     assert!(first_run.journal().events() == second_run.journal().events());
     assert!(first_run.journal().events() != run(8).journal().events());

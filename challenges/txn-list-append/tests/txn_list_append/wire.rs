@@ -9,8 +9,11 @@ use txn_list_append::RaftNode;
 
 /// Sends transactions to a single node, one after the other, and returns its replies.
 fn send_transactions(txns: &[&str]) -> Vec<String> {
-    let mut runtime = tokio::runtime::Builder::new_current_thread();
-    let runtime = runtime.enable_time().start_paused(true).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build()
+        .expect("a runtime");
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
         let make_node = |cx: &Context| {
@@ -35,7 +38,6 @@ fn send_transactions(txns: &[&str]) -> Vec<String> {
         // Omit the reply to `init`.
         replies.split_off(1)
     };
-    let runtime = runtime.expect("a runtime");
     runtime.block_on(LocalSet::new().run_until(scenario))
 }
 
