@@ -36,9 +36,12 @@ fn run(scenario: &Scenario) -> Run {
     if has_partition {
         simulation = simulation.nemesis(Partition::halves().every(secs(10)));
     }
-    let load = Load::of(workload::TxnRwRegister).consistency_model("monotonic-atomic-view");
-    let load = load.rate(1000.0).concurrency(2 * node_count);
-    simulation.run(load.time_limit(secs(20)))
+    let load = Load::of(workload::TxnRwRegister)
+        .consistency_model("monotonic-atomic-view")
+        .rate(1000.0)
+        .concurrency(2 * node_count)
+        .time_limit(secs(20));
+    simulation.run(load)
 }
 
 fn main() {

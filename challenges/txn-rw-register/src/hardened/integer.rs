@@ -12,9 +12,12 @@ impl TryFrom<Value> for Integer {
     type Error = &'static str;
 
     fn try_from(value: Value) -> Result<Self, Self::Error> {
-        let signed = value.as_i64().map(i128::from);
-        let integer = signed.or_else(|| value.as_u64().map(i128::from));
-        integer.map(Self).ok_or("not a 64-bit integer")
+        value
+            .as_i64()
+            .map(i128::from)
+            .or_else(|| value.as_u64().map(i128::from))
+            .map(Self)
+            .ok_or("not a 64-bit integer")
     }
 }
 

@@ -48,8 +48,10 @@ fn dirty_writes_are_detected() {
     for_each_seed(|seed| {
         // Use few registers, so that many transactions conflict. Allow few writes per register, so that a large share
         // of the writes are the last write to their register.
-        let load = txn_load("read-uncommitted").key_count(3);
-        let load = load.max_writes_per_key(3).max_txn_length(6);
+        let load = txn_load("read-uncommitted")
+            .key_count(3)
+            .max_writes_per_key(3)
+            .max_txn_length(6);
         let run = Simulation::new(seed)
             .nodes(1, |_: &Context| DirtyWrites::default())
             .run(load.rate(500.0).concurrency(10).time_limit(secs(8)));

@@ -112,8 +112,8 @@ fn partition_does_not_affect_availability() {
 #[test]
 fn one_way_cuts_do_not_affect_availability() {
     for_each_seed(|seed| {
-        let pairs = (0..5).flat_map(|receiver| (0..5).map(move |sender| (receiver, sender)));
-        let mut links: Vec<_> = pairs
+        let mut links: Vec<_> = (0..5)
+            .flat_map(|receiver| (0..5).map(move |sender| (receiver, sender)))
             .filter(|(receiver, sender)| receiver != sender)
             .collect();
         links.shuffle(&mut seed.stream("links"));
