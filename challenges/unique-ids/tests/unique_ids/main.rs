@@ -43,16 +43,18 @@ struct IssuedId<'a> {
 }
 
 fn issued_ids(run: &Run) -> Vec<IssuedId<'_>> {
-    let pairs = run.history().pairs().filter(|(op, _)| op.is_client());
-    let ids = pairs.filter_map(|(invocation, completion)| {
-        let completion = completion.filter(|op| op.kind == Kind::Ok)?;
-        Some(IssuedId {
-            invoked_at: invocation.time,
-            completed_at: completion.time,
-            id: &completion.value,
+    run.history()
+        .pairs()
+        .filter(|(op, _)| op.is_client())
+        .filter_map(|(invocation, completion)| {
+            let completion = completion.filter(|op| op.kind == Kind::Ok)?;
+            Some(IssuedId {
+                invoked_at: invocation.time,
+                completed_at: completion.time,
+                id: &completion.value,
+            })
         })
-    });
-    ids.collect()
+        .collect()
 }
 
 /// Asserts that the order of IDs follows real time across all nodes. If ID `a` was returned at least 2 ms before ID `b`
