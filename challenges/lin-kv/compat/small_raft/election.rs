@@ -39,7 +39,9 @@ impl Server {
         self.count_vote(cx);
         let request = Request::Vote(self.end_at(self.log.borrow().len()));
         for peer in cx.peers() {
-            let (server, peer, request) = (Rc::clone(self), peer.clone(), request.clone());
+            let server = Rc::clone(self);
+            let peer = peer.clone();
+            let request = request.clone();
             cx.spawn_with(async move |cx| {
                 let message = Message { term, request };
                 let reply = call_peer::<Answer>(&peer, &message, REPLY_TIMEOUT, &cx).await;

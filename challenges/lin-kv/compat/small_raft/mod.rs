@@ -148,8 +148,11 @@ impl Step for SmallRaft {
                 .await
                 .unwrap_or_else(|_| Err(Error::crash("this node no longer leads")));
         }
-        let leader = server.leader.borrow().clone();
-        let leader = leader.ok_or_else(|| Error::temporarily_unavailable("there is no leader"))?;
+        let leader = server
+            .leader
+            .borrow()
+            .clone()
+            .ok_or_else(|| Error::temporarily_unavailable("there is no leader"))?;
         forward(operation, &leader, cx).await
     }
 

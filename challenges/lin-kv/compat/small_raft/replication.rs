@@ -21,7 +21,8 @@ impl Server {
         let term = self.term.get();
         self.match_index.borrow_mut().clear();
         for follower in cx.peers() {
-            let (server, follower) = (Rc::clone(self), follower.clone());
+            let server = Rc::clone(self);
+            let follower = follower.clone();
             cx.spawn_with(async move |cx| server.replicate(&follower, term, &cx).await);
         }
         self.show(cx);

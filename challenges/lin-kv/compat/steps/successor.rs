@@ -102,8 +102,9 @@ impl Successor {
     /// Sends a message to all other nodes, and waits until each has replied or timed out. Returns any
     /// replicas that the nodes sent back.
     async fn call_all(&self, view: u64, message: &Message, cx: &Context) -> Result<Vec<Replica>> {
-        let peers = cx.peers().iter();
-        let calls: Vec<_> = peers
+        let calls: Vec<_> = cx
+            .peers()
+            .iter()
             .map(|peer| call_peer::<Answer>(peer, message, REPLY_TIMEOUT, cx))
             .collect();
         let mut replies = Vec::new();
@@ -155,8 +156,10 @@ impl Successor {
     /// Returns how long this node waits for a heartbeat before it takes over.
     fn takeover_timeout(&self, cx: &Context) -> Duration {
         let nodes = cx.nodes();
-        let position = nodes.iter().position(|node| **node == *cx.id());
-        let position = position.expect("a node is in the list of nodes");
+        let position = nodes
+            .iter()
+            .position(|node| **node == *cx.id())
+            .expect("a node is in the list of nodes");
         // The number of views until it is this node's turn to be the primary.
         let distance =
             (nodes.len() + position - self.view.get() as usize % nodes.len()) % nodes.len();

@@ -47,8 +47,7 @@ impl StateMachine for Registers {
                 self.0.insert(key.to_string(), value.clone());
             }
             Change::Cas { key, from, to } => {
-                let register = self.0.get_mut(key.as_str());
-                let register = register.ok_or(Refusal::NoSuchKey)?;
+                let register = self.0.get_mut(key.as_str()).ok_or(Refusal::NoSuchKey)?;
                 if register != from {
                     return Err(Refusal::Is(register.clone()));
                 }
@@ -69,14 +68,15 @@ impl StateMachine for Registers {
 impl Registers {
     /// Returns a short label for each register, such as `x=1`.
     pub fn labels(&self) -> Vec<String> {
-        let labels = self.0.iter().map(|(key, value)| format!("{key}={value}"));
-        labels.collect()
+        self.0
+            .iter()
+            .map(|(key, value)| format!("{key}={value}"))
+            .collect()
     }
 
     /// Returns the value of a key.
     pub fn read(&self, key: &ExactJson) -> Result<ExactJson, Refusal> {
-        let value = self.0.get(key.as_str()).cloned();
-        value.ok_or(Refusal::NoSuchKey)
+        self.0.get(key.as_str()).cloned().ok_or(Refusal::NoSuchKey)
     }
 }
 

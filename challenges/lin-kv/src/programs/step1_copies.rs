@@ -91,7 +91,8 @@ impl MyNode {
         let reply = apply(&operation, &mut self.store.borrow_mut())?;
         if let Operation::Write { key, value } | Operation::Cas { key, to: value, .. } = operation {
             for peer in cx.peers() {
-                let (key, value) = (key.clone(), value.clone());
+                let key = key.clone();
+                let value = value.clone();
                 cx.deliver(peer, Request::Replicate { key, value });
             }
         }

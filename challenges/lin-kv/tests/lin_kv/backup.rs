@@ -18,7 +18,8 @@ use crate::cluster::{LATENCY, answered_fraction, load, options};
 fn restored_follower_does_not_reuse_the_ids_of_its_commands() {
     for_seeds(2, |seed| {
         let disks = Disks::default();
-        let (starts, backup) = (Rc::new(Cell::new(0)), Rc::new(RefCell::new(Vec::new())));
+        let starts = Rc::new(Cell::new(0));
+        let backup = Rc::new(RefCell::new(Vec::new()));
         let make_node = move |cx: &Context| {
             if cx.id() == "n2" {
                 starts.set(starts.get() + 1);

@@ -90,8 +90,9 @@ pub fn assert_recovered(run: &Run) {
         late_operations().count() > 200,
         "too few operations after recovery"
     );
-    let unanswered = late_operations().filter(|(_, completion)| !is_answered(completion));
-    let unanswered: Vec<_> = unanswered.collect();
+    let unanswered: Vec<_> = late_operations()
+        .filter(|(_, completion)| !is_answered(completion))
+        .collect();
     assert!(
         unanswered.is_empty(),
         "the cluster has not recovered: {unanswered:?}"
@@ -100,9 +101,10 @@ pub fn assert_recovered(run: &Run) {
 
 /// Returns the invocation and completion of each client operation.
 pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
-    let pairs = run.history().pairs();
-    let pairs = pairs.filter(|(invocation, _)| invocation.is_client());
-    pairs.filter_map(|(invocation, completion)| Some((invocation, completion?)))
+    run.history()
+        .pairs()
+        .filter(|(invocation, _)| invocation.is_client())
+        .filter_map(|(invocation, completion)| Some((invocation, completion?)))
 }
 
 /// Returns whether an operation succeeded, or was rejected because of a missing key or a failed precondition.
@@ -120,7 +122,8 @@ pub fn is_answered(completion: &Operation) -> bool {
 
 /// Returns the fraction of operations that were answered, among those that began at `start_time` or later.
 pub fn answered_fraction(run: &Run, start_time: Duration) -> f64 {
-    let (mut total, mut answered_count) = (0_u32, 0_u32);
+    let mut total = 0_u32;
+    let mut answered_count = 0_u32;
     for (_, completion) in operations(run).filter(|(invocation, _)| invocation.time >= start_time) {
         total += 1;
         answered_count += u32::from(is_answered(completion));

@@ -83,7 +83,8 @@ fn slow_disks_do_not_depose_the_leader() {
 /// a *torn write*.
 #[test]
 fn acknowledged_changes_survive_torn_writes() {
-    let (unsynced_count, torn_count) = (AtomicU64::new(0), AtomicU64::new(0));
+    let unsynced_count = AtomicU64::new(0);
+    let torn_count = AtomicU64::new(0);
     for_each_seed(|seed| {
         // Use slow disks, so that more crashes occur during a disk write.
         let disks = Disks::new(10 * SYNC_TIME);

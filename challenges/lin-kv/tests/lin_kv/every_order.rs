@@ -18,8 +18,10 @@ const ELECTION_TIME: std::time::Duration = ms(90);
 #[test]
 #[ignore = "an exhaustive search"]
 fn write_and_read_are_linearizable_in_every_schedule() {
-    let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
-    let scope = scope.in_long_runs(|scope| scope.duplicates(1));
+    let scope = Scope::new()
+        .warm_up(ELECTION_TIME)
+        .crashes(1)
+        .in_long_runs(|scope| scope.duplicates(1));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::LinKv)
             .client(0, ["write [0 1]"])

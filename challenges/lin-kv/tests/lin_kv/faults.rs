@@ -27,8 +27,8 @@ use crate::cluster::{
 #[test]
 fn cluster_stays_available_under_one_way_partitions() {
     for_each_seed(|seed| {
-        let pairs = (0..5).flat_map(|receiver| (0..5).map(move |sender| (receiver, sender)));
-        let mut links: Vec<_> = pairs
+        let mut links: Vec<_> = (0..5)
+            .flat_map(|receiver| (0..5).map(move |sender| (receiver, sender)))
             .filter(|(receiver, sender)| receiver != sender)
             .collect();
         links.shuffle(&mut seed.stream("links"));

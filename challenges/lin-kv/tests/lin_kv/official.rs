@@ -105,7 +105,8 @@ fn same_seed_gives_same_messages() {
             .record_all_messages()
             .run(load(3).time_limit(secs(8)))
     };
-    let (first_run, second_run) = (run(7), run(7));
+    let first_run = run(7);
+    let second_run = run(7);
     assert!(
         first_run.net().dropped > 0,
         "the partition never cut anything"

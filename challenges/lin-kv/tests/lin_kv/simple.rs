@@ -49,8 +49,9 @@ fn stays_linearizable_and_recovers_under_random_faults() {
 /// leader sends in response. Those are lost.
 fn entries_sent_after_rejections(leader: &mut ControlledNode) -> usize {
     let take_requests = |leader: &mut ControlledNode| -> Vec<Value> {
-        let bodies = std::iter::from_fn(|| leader.next_body());
-        bodies.filter(|it| it["type"] == "append_entries").collect()
+        std::iter::from_fn(|| leader.next_body())
+            .filter(|body| body["type"] == "append_entries")
+            .collect()
     };
     for request in take_requests(leader) {
         let rejection = json!({
@@ -62,9 +63,11 @@ fn entries_sent_after_rejections(leader: &mut ControlledNode) -> usize {
         });
         leader.send("n1", rejection);
     }
-    let responses = take_requests(leader);
-    let entries = responses.iter().filter_map(|it| it["entries"].as_array());
-    entries.map(Vec::len).sum()
+    take_requests(leader)
+        .iter()
+        .filter_map(|request| request["entries"].as_array())
+        .map(Vec::len)
+        .sum()
 }
 
 #[test]

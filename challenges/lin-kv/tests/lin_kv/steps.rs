@@ -66,10 +66,10 @@ fn assert_not_linearizable(run: &Run) {
 ///
 /// An operation is *answered* if it succeeded, or if it failed because of a missing key or a compare-and-set mismatch.
 fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
-    let selected = operations(run).filter(|(invocation, _)| {
-        (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0
-    });
-    let answered_flags: Vec<bool> = selected
+    let answered_flags: Vec<bool> = operations(run)
+        .filter(|(invocation, _)| {
+            (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0
+        })
         .map(|(_, completion)| is_answered(completion))
         .collect();
     answered_flags.iter().filter(|flag| **flag).count() as f64 / answered_flags.len() as f64

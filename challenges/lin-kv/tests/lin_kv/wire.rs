@@ -14,8 +14,11 @@ use crate::cluster::options;
 /// Sends requests to a single node, one after the other, and returns the replies. Each element of `bodies` holds the
 /// JSON fields of one request, without the enclosing braces.
 pub fn send_requests(bodies: &[&str]) -> Vec<String> {
-    let mut runtime = tokio::runtime::Builder::new_current_thread();
-    let runtime = runtime.enable_time().start_paused(true).build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build()
+        .expect("a runtime");
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
         let make_node = |cx: &Context| {
@@ -36,7 +39,6 @@ pub fn send_requests(bodies: &[&str]) -> Vec<String> {
         // Leave out the reply to `init`.
         replies.split_off(1)
     };
-    let runtime = runtime.expect("a runtime");
     runtime.block_on(LocalSet::new().run_until(scenario))
 }
 

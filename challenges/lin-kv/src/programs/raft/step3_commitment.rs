@@ -676,7 +676,8 @@ impl Server {
     }
 
     fn check_acknowledgement(&self, rpc: &AppendEntries, reply: &AppendEntriesReply) {
-        let last_new_term = rpc.entries.last().map_or(rpc.prev_log_term, |it| it.term);
+        let last_entry = rpc.entries.last();
+        let last_new_term = last_entry.map_or(rpc.prev_log_term, |entry| entry.term);
         let is_stored = self.term_at(reply.match_index) == Some(last_new_term);
         assert!(!reply.success || is_stored, "acknowledged the wrong entry");
     }

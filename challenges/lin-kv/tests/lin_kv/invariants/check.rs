@@ -89,8 +89,10 @@ impl Invariants {
         }
         self.states[node] = state;
         if let Some(violation) = self.find_violation(node) {
-            let states = self.states.iter().enumerate();
-            let states: Vec<_> = states
+            let states: Vec<_> = self
+                .states
+                .iter()
+                .enumerate()
                 .map(|(n, state)| format!("n{n}: {state:?}"))
                 .collect();
             panic!("{violation}\n{}", states.join("\n"));

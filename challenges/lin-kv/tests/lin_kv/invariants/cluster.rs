@@ -100,7 +100,8 @@ impl Cluster {
     /// Runs the newly elected leader's term according to `plan`, and then delivers the remaining messages from the
     /// previous term.
     pub fn run_term(&mut self, plan: TermPlan) {
-        let (leader, other_leader) = (self.candidate, 1 - self.candidate);
+        let leader = self.candidate;
+        let other_leader = 1 - self.candidate;
         for _ in 0..plan.write_count {
             self.write_count += 1;
             let write_id = self.write_count;
