@@ -85,7 +85,10 @@ enum Tree {
 
 impl Tree {
     fn parse(json: &str, depth: usize) -> Tree {
-        if let Some(items) = json.strip_prefix('[').and_then(|it| it.strip_suffix(']')) {
+        if let Some(items) = json
+            .strip_prefix('[')
+            .and_then(|rest| rest.strip_suffix(']'))
+        {
             return Tree::List(items.trim().to_owned());
         }
         if json.starts_with('{')
@@ -181,8 +184,10 @@ fn appended_items<'a>(old: &str, new: &'a str) -> Option<&'a str> {
 /// Returns the members of `new` that `old` lacks, or `None` if a member was removed.
 #[expect(clippy::disallowed_types, reason = "the set is never iterated")]
 fn added_members(old: &str, new: &str) -> Option<String> {
-    let lists = [old, new].map(|items| format!("[{items}]"));
-    let (old, new) = (members(&lists[0])?, members(&lists[1])?);
+    let old_list = format!("[{old}]");
+    let new_list = format!("[{new}]");
+    let old = members(&old_list)?;
+    let new = members(&new_list)?;
     // Sorted sets differ only near their ends.
     let common = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
     let mut unmatched: std::collections::HashSet<&str> = old[common..].iter().copied().collect();
