@@ -40,9 +40,12 @@ fn total_is_kept_in_every_order() {
 
 #[test]
 fn bank_recovers_after_a_partition() {
-    let test = test().seed(1).outages([Outage::Partition(secs(2))]);
-    let run = test.simulated(|_: &Context| Teller::new(5)).run();
-    let run = run.expect("the options fit together");
+    let run = test()
+        .seed(1)
+        .outages([Outage::Partition(secs(2))])
+        .simulated(|_: &Context| Teller::new(5))
+        .run()
+        .expect("the options fit together");
     assert_eq!(run.recovery().status, RecoveryStatus::Recovered);
     assert_eq!(run.recovery().failovers.len(), 1);
 }
@@ -71,8 +74,12 @@ fn bank_that_closes_is_valid_but_stuck() {
         teller: Teller::new(5),
         closes_at: Instant::now() + secs(4),
     };
-    let run = test().seed(1).check_convergence().simulated(teller).run();
-    let run = run.expect("the options fit together");
+    let run = test()
+        .seed(1)
+        .check_convergence()
+        .simulated(teller)
+        .run()
+        .expect("the options fit together");
     assert_eq!(run.verdict(), Verdict::Valid);
     assert_eq!(run.recovery().status, RecoveryStatus::Stuck);
 }
