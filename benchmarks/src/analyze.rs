@@ -74,7 +74,8 @@ impl Job {
     /// Returns an error if the checkers return an unexpected verdict, or if the memory use cannot be read.
     pub fn run(&self) -> Result<String> {
         let kind = HistoryKind::from_name(&self.kind).context("there is no such history")?;
-        let (history, workload) = (kind.generate(self.operations), kind.workload());
+        let history = kind.generate(self.operations);
+        let workload = kind.workload();
         let scalar_count: u64 = history
             .iter()
             .map(|operation| count_scalars(&operation.value))
@@ -85,7 +86,8 @@ impl Job {
         fs::write("/proc/self/clear_refs", "5").context("resetting the peak memory counter")?;
         let start = cpu_time();
         let results = check::check(&history, &*workload, &settings, None);
-        let (report, explanation) = (results.to_edn(), results.explanation());
+        let report = results.to_edn();
+        let explanation = results.explanation();
         let time = cpu_time() - start;
         let peak_bytes = proc_status_bytes("VmHWM")?;
         ensure!(
@@ -94,7 +96,8 @@ impl Job {
             kind.name,
             results.verdict()
         );
-        let (history_mib, peak_mib) = (history_bytes as f64 / MIB, peak_bytes as f64 / MIB);
+        let history_mib = history_bytes as f64 / MIB;
+        let peak_mib = peak_bytes as f64 / MIB;
         Ok(format!(
             "{scalar_count} {} {history_mib} {peak_mib}",
             time.as_secs_f64()
@@ -190,10 +193,8 @@ fn measure_kind(kind: &HistoryKind, sizes: &[usize], repetitions: u32) -> Result
             .collect::<Result<_>>()?;
         let median_of =
             |metric: fn(&Cost) -> f64| median(&costs.iter().map(metric).collect::<Vec<_>>());
-        let (seconds, peak_mib) = (
-            median_of(|cost| cost.seconds),
-            median_of(|cost| cost.peak_mib),
-        );
+        let seconds = median_of(|cost| cost.seconds);
+        let peak_mib = median_of(|cost| cost.peak_mib);
         let slope = previous
             .map(|(size, time)| (seconds / time).ln() / (operations as f64 / size as f64).ln());
         let is_too_steep = previous.is_some_and(|(size, _)| size >= MIN_SIZE_FOR_SLOPE)

@@ -31,7 +31,8 @@ struct Timing {
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let node = nodes::build_go("plain")?;
     for challenge in ["5c", "6c"] {
-        let (mut passes, mut failures) = (Vec::new(), Vec::new());
+        let mut passes = Vec::new();
+        let mut failures = Vec::new();
         for _ in 0..rounds {
             passes.push(time_test(&node, &[challenge, "--simulate"], SOLVED)?);
             failures.push(time_test(
@@ -54,19 +55,19 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         table.add_row(
             &format!("{challenge}, Go: time to a pass, all default seeds"),
             "s",
-            &samples(&passes, |it| it.total_secs),
+            &samples(&passes, |timing| timing.total_secs),
             Target::None,
         );
         table.add_row(
             "  Eddy's share of the CPU time",
             "%",
-            &samples(&passes, |it| it.eddy_percent),
+            &samples(&passes, |timing| timing.eddy_percent),
             Target::AtMost(50.0),
         );
         table.add_row(
             "  time to a failure",
             "s",
-            &samples(&failures, |it| it.answer_secs),
+            &samples(&failures, |timing| timing.answer_secs),
             Target::None,
         );
         table.add_row(
@@ -78,7 +79,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         table.add_row(
             "    until the command ends",
             "s",
-            &samples(&failures, |it| it.total_secs),
+            &samples(&failures, |timing| timing.total_secs),
             Target::None,
         );
         table.add_row(
@@ -120,7 +121,8 @@ fn time_test(node: &Path, arguments: &[&str], expected: Assessment) -> Result<Ti
         .stderr(writer)
         .spawn()
         .context("starting eddy")?;
-    let (mut output, mut answer_secs) = (Vec::new(), None);
+    let mut output = Vec::new();
+    let mut answer_secs = None;
     for line in BufReader::new(reader).lines() {
         let line = line.context("reading eddy's output")?;
         if line.contains(expected.text) {
@@ -155,8 +157,9 @@ fn time_test(node: &Path, arguments: &[&str], expected: Assessment) -> Result<Ti
 fn own_cpu_percent(stat: &str) -> Option<f64> {
     // The name in the second field may contain spaces. Fields 14 to 17 are utime, stime, cutime and cstime.
     let mut ticks = stat.rsplit_once(") ")?.1.split(' ').skip(11);
-    let mut next = || ticks.next()?.parse::<f64>().ok();
-    let (own, children) = (next()? + next()?, next()? + next()?);
+    let mut next_field = || ticks.next()?.parse::<f64>().ok();
+    let own = next_field()? + next_field()?;
+    let children = next_field()? + next_field()?;
     Some(100.0 * own / (own + children))
 }
 

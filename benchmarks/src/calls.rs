@@ -66,7 +66,8 @@ fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
             log: Rc::new(|_| {}),
             ..Seams::simulated(1)
         };
-        let (caller, callee) = (link(caller_inbox, to_callee), link(callee_inbox, to_caller));
+        let caller = link(caller_inbox, to_callee);
+        let callee = link(callee_inbox, to_caller);
         let mut nodes = JoinSet::new();
         nodes.spawn_local(glomers::serve(callee, seams(), |_| Adder::default()));
         nodes.spawn_local(glomers::serve(caller, seams(), |_| Adder { calls_to_make }));

@@ -151,18 +151,18 @@ fn format_cost((seconds, mebibytes): (f64, f64)) -> String {
 /// Returns a checker's median CPU time in seconds and its median peak memory in MiB. Returns `None` if the checker
 /// timed out or gave a wrong verdict for any seed.
 fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
-    let (mut seconds, mut mebibytes) = (Vec::new(), Vec::new());
+    let mut seconds = Vec::new();
+    let mut mebibytes = Vec::new();
     let file = std::env::temp_dir().join(format!("eddy-bench-{}.edn", std::process::id()));
     for seed in 1..=rounds {
         let seed = seed.to_string();
         let history_arguments = row.history_spec.split(' ').chain([&*seed]);
         let output = match checker {
             "eddy" => {
-                let (path, model) = (
-                    file.to_str()
-                        .context("the path of the temporary directory is not UTF-8")?,
-                    row.model(),
-                );
+                let path = file
+                    .to_str()
+                    .context("the path of the temporary directory is not UTF-8")?;
+                let model = row.model();
                 let write_result = run_judges_program(
                     ["write", path].into_iter().chain(history_arguments),
                     row.timeout,

@@ -31,7 +31,8 @@ const VARIABLES_TO_UNSET: [&str; 6] = [
 ///
 /// Returns an error if the project directory is not a Git checkout, or if a command fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
-    let (mut build_secs, mut first_run_secs) = (Vec::new(), Vec::new());
+    let mut build_secs = Vec::new();
+    let mut first_run_secs = Vec::new();
     for _ in 0..rounds {
         build_secs.push(seconds_on_fresh_clone(BUILD_NODE_COMMAND)?);
         first_run_secs.push(seconds_on_fresh_clone(FIRST_RUN_COMMAND)?);

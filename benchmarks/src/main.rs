@@ -157,7 +157,8 @@ fn measure(options: &Options) -> Result<bool> {
         println!("{}", job.run()?);
         return Ok(true);
     }
-    let (mut table, mut all_targets_met) = (Table::default(), true);
+    let mut table = Table::default();
+    let mut all_targets_met = true;
     for &part in Part::value_variants() {
         if !part.is_selected(&options.parts) {
             continue;

@@ -124,9 +124,10 @@ pub fn measure(table: &mut Table, message_count: u64) -> Result<()> {
 pub fn proc_status_bytes(field: &str) -> Result<u64> {
     let status = fs::read_to_string("/proc/self/status")
         .context("reading /proc/self/status, which needs Linux")?;
-    let line = status.lines().find_map(|line| line.strip_prefix(field));
-    let kib = line.and_then(|line| line.trim_matches([':', '\t', ' ']).split(' ').next());
-    let kib: u64 = kib
+    let kib: u64 = status
+        .lines()
+        .find_map(|line| line.strip_prefix(field))
+        .and_then(|line| line.trim_matches([':', '\t', ' ']).split(' ').next())
         .context("missing field in /proc/self/status")?
         .trim()
         .parse()?;

@@ -38,8 +38,9 @@ const MAELSTROM_ECHO_RATE: f64 = 1900.0;
 /// Returns an error if a program is missing or a run fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     // Each array holds the rates without a message log at index 0, and the rates with a message log at index 1.
-    let (mut echo_rates, mut flood_rates, mut overheads) =
-        ([vec![], vec![]], [vec![], vec![]], vec![]);
+    let mut echo_rates = [Vec::new(), Vec::new()];
+    let mut flood_rates = [Vec::new(), Vec::new()];
+    let mut overheads = Vec::new();
     for round in 0..rounds {
         for (index, logging) in [MessageLogging::Disabled, MessageLogging::Enabled]
             .into_iter()
@@ -53,8 +54,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         }
         overheads.push(overhead_secs()?);
     }
-    let ([echo_rates, logged_echo_rates], [flood_rates, logged_flood_rates]) =
-        (echo_rates, flood_rates);
+    let [echo_rates, logged_echo_rates] = echo_rates;
+    let [flood_rates, logged_flood_rates] = flood_rates;
     table.add_row(
         "eddy's runner on processes, echo at saturation (5 nodes, 10n)",
         "op/s",
@@ -147,7 +148,8 @@ fn messages_per_second(outcome: &Outcome) -> Result<f64> {
         .next()
         .context("there are no messages between nodes")?;
     let end = first.time + TIME_LIMIT;
-    let (mut received, mut last) = (0, first);
+    let mut received = 0;
+    let mut last = first;
     for event in events.take_while(|event| event.time < end) {
         received += u64::from(event.kind == EventKind::Receive);
         last = event;

@@ -56,9 +56,9 @@ pub fn measure(names: &[String], client_counts: &[usize], run_count: u32) -> Res
         );
         println!("|---|---|---|---|---|---|---|---|---|");
         for &clients in client_counts {
-            let runs =
-                (0..run_count).map(|seed| measure_run(&workload, name, node_count, clients, seed));
-            let runs: Vec<Metrics> = runs.collect::<Result<_>>()?;
+            let runs: Vec<Metrics> = (0..run_count)
+                .map(|seed| measure_run(&workload, name, node_count, clients, seed))
+                .collect::<Result<_>>()?;
             let median_of =
                 |metric: fn(&Metrics) -> f64| median(&runs.iter().map(metric).collect::<Vec<_>>());
             println!(
@@ -124,10 +124,8 @@ fn measure_run(
     let average_cores = |counter: fn(&UsageSnapshot) -> Duration| {
         (counter(&after) - counter(&before)).as_secs_f64() / elapsed_secs
     };
-    let (harness_cores, node_cores) = (
-        average_cores(|usage| usage.harness_cpu),
-        average_cores(|usage| usage.children_cpu),
-    );
+    let harness_cores = average_cores(|usage| usage.harness_cpu);
+    let node_cores = average_cores(|usage| usage.children_cpu);
     let disk = busiest_disk_delta(&before.disks, &after.disks);
     let latencies = outcome.history.ok_latencies(None);
     let latency_ms = |quantile| -> Result<f64> {

@@ -32,7 +32,9 @@ const MAX_COST_RATIO: f64 = 1.3;
 ///
 /// Returns an error if a run fails or is not valid.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
-    let (mut message_rates, mut cpu_times, mut speedups) = (Vec::new(), Vec::new(), Vec::new());
+    let mut message_rates = Vec::new();
+    let mut cpu_times = Vec::new();
+    let mut speedups = Vec::new();
     let heavy_load = Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(10))
@@ -68,8 +70,9 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     );
     let mut baseline_cost = None;
     for size in CLUSTER_SIZES {
-        let costs = (0..rounds).map(|round| cost_per_message_us(round, size));
-        let costs: Vec<f64> = costs.collect::<Result<_>>()?;
+        let costs: Vec<f64> = (0..rounds)
+            .map(|round| cost_per_message_us(round, size))
+            .collect::<Result<_>>()?;
         let baseline_cost = *baseline_cost.get_or_insert_with(|| median(&costs));
         let target = Target::AtMost(MAX_COST_RATIO * baseline_cost);
         table.add_row(
@@ -85,7 +88,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
 /// Returns the CPU time per message in microseconds, for a cluster of `size` nodes. Node startup is excluded. The nodes
 /// form a ring, and each node repeatedly sends the same message to the next one.
 fn cost_per_message_us(seed: u32, size: usize) -> Result<f64> {
-    let (warmup, duration) = (secs(2), secs(20));
+    let warmup = secs(2);
+    let duration = secs(20);
     let chatter = Chatter {
         interval: duration * size as u32 / MESSAGES_PER_RUN,
         receivers: 1,

@@ -42,12 +42,8 @@ pub fn register_history(calls: &[Call]) -> History {
     let mut history = History::default();
     for (_, kind, call) in entries {
         let (f, argument) = match call.op {
-            Op::Read(value) => (
-                "read",
-                value
-                    .filter(|_| kind == Kind::Ok)
-                    .map_or(Value::Nil, Value::from),
-            ),
+            Op::Read(Some(value)) if kind == Kind::Ok => ("read", value.into()),
+            Op::Read(_) => ("read", Value::Nil),
             Op::Write(value) => ("write", value.into()),
             Op::Cas(from, to) => ("cas", Value::vector([from, to])),
         };
@@ -112,7 +108,8 @@ pub fn write_history(history: &History, path: &str) -> Result<()> {
 /// Returns a function that checks the history at `path` against the named model, as `eddy check` does. The function
 /// returns whether the history is valid, or `None` if the verdict is unknown or the check cannot run.
 pub fn model_file_checker(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
-    let (path, model) = (path.to_owned(), models::find(model));
+    let path = path.to_owned();
+    let model = models::find(model);
     Box::new(move || {
         let transcript = Transcript::read_file(path.as_ref()).ok()?;
         let mut options = Options::default();

@@ -95,7 +95,8 @@ pub fn todc_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     let mut actions: Vec<Vec<(usize, usize, Action<ModelOp>)>> =
         vec![Vec::new(); key_count as usize];
     for call in calls {
-        let (op, process) = ((call.op, call.returned_at.is_some()), call.process as usize);
+        let op = (call.op, call.returned_at.is_some());
+        let process = call.process as usize;
         let returned_at = call.returned_at.unwrap_or(usize::MAX);
         let key_actions = &mut actions[call.key as usize];
         key_actions.push((call.invoked_at, process, Action::Call(op)));
@@ -120,7 +121,8 @@ pub fn todc_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
 
 /// Generates `txn_count` list-append transactions from `seed`, and returns a function that checks them with adya.
 pub fn adya_checker(txn_count: usize, seed: u64) -> impl FnOnce() -> Option<bool> {
-    let (mut operations, mut interner) = (Vec::new(), Interner::default());
+    let mut operations = Vec::new();
+    let mut interner = Interner::default();
     for_each_entry(txn_count, seed, |entry| {
         let mut intern = |number: u32| interner.intern(Scalar::Int(number.into()));
         let micro_ops = entry.micro_ops.iter().map(|micro_op| match micro_op {

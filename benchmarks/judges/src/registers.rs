@@ -100,8 +100,11 @@ impl HistoryParams {
             has_taken_effect: false,
         };
         let mut clients: Vec<Client> = (0..self.clients as u32).map(new_client).collect();
-        let (mut now, mut next_value, mut unanswered_count) = (0, 0, 0);
-        let (mut next_process, mut needs_stale_read) = (self.clients as u32, self.has_stale_read);
+        let mut now = 0;
+        let mut next_value = 0;
+        let mut unanswered_count = 0;
+        let mut next_process = self.clients as u32;
+        let mut needs_stale_read = self.has_stale_read;
         while calls.len() < self.operations
             || clients.iter().any(|client| client.call_index.is_some())
         {
@@ -196,7 +199,10 @@ fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
     // last. `latest_writes[1]` is the latest one with a different value. Each is stored as (invocation time, value).
     let mut latest_writes: [Option<(usize, u32)>; 2] = [None; 2];
     for (index, call) in calls.iter().enumerate() {
-        let Some(value) = call.op.written_value().filter(|_| call.key == read.key) else {
+        if call.key != read.key {
+            continue;
+        }
+        let Some(value) = call.op.written_value() else {
             continue;
         };
         let returned_at = call.returned_at.unwrap_or(usize::MAX);

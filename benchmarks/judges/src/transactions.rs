@@ -32,7 +32,8 @@ pub fn for_each_entry(txn_count: usize, seed: u64, mut on_entry: impl FnMut(Entr
         .collect();
     let mut next_key = ACTIVE_KEYS as u32;
     let mut pending_txn_by_client: Vec<Option<Vec<MicroOp>>> = vec![None; 10];
-    let (mut started_count, mut pending_count) = (0, 0);
+    let mut started_count = 0;
+    let mut pending_count = 0;
     while started_count < txn_count || pending_count > 0 {
         let process = rng.below(pending_txn_by_client.len());
         if let Some(micro_ops) = pending_txn_by_client[process].take() {

@@ -191,7 +191,8 @@ fn record_history(service: &mut dyn Service, operation_count: usize) -> History 
     let mut clients: Vec<(u64, ClientState)> = (0..CLIENTS as u64)
         .map(|id| (id, ClientState::Idle))
         .collect();
-    let (mut started_count, mut pending_count) = (0, 0);
+    let mut started_count = 0;
+    let mut pending_count = 0;
     while started_count < operation_count || pending_count > 0 {
         let client = rng.below(CLIENTS as u64) as usize;
         let (process, state) = &mut clients[client];
@@ -291,7 +292,8 @@ mod tests {
     #[test]
     fn every_history_gets_the_expected_verdict() {
         for kind in &HISTORY_KINDS {
-            let (history, workload) = (kind.generate(5_000), kind.workload());
+            let history = kind.generate(5_000);
+            let workload = kind.workload();
             let settings = Settings::with_unknown_nodes(&*workload);
             let results = check::check(&history, &*workload, &settings, None);
             let explanation = results.explanation();

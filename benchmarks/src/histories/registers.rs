@@ -37,10 +37,11 @@ impl Service for Registers {
         self.request_count += 1;
         let with_key = |argument| Value::Vector([key.into(), argument].into());
         let mut sample_value = || Value::from(rng.below(5));
-        let (a, b) = (sample_value(), sample_value());
+        let value = sample_value();
+        let new_value = sample_value();
         match rng.below(6) {
-            0 => Request::new("write", with_key(a)),
-            1 | 2 => Request::new("cas", with_key(Value::Vector([a, b].into()))),
+            0 => Request::new("write", with_key(value)),
+            1 | 2 => Request::new("cas", with_key(Value::Vector([value, new_value].into()))),
             _ => Request::new("read", with_key(Value::Nil)),
         }
     }

@@ -29,14 +29,18 @@ fn generate_txn(pool: &mut KeyPool, write_function: &str, rng: &mut Rng) -> Requ
 /// Executes the micro-operations of a transaction in order. `apply_op(key, value)` executes one micro-operation and
 /// returns the result. `value` is the value to write, or `nil` for a read.
 fn execute_txn(request: &Request, mut apply_op: impl FnMut(u64, &Value) -> Value) -> (Kind, Value) {
-    let micro_ops = request.argument.as_seq().unwrap_or_default().iter();
-    let micro_ops = micro_ops.map(|micro_op| {
-        let Some([f, key, value]) = micro_op.as_seq() else {
-            unreachable!("a micro-operation has a function, a key and a value");
-        };
-        let value = apply_op(key.as_int().unwrap_or_default() as u64, value);
-        Value::Vector([f.clone(), key.clone(), value].into())
-    });
+    let micro_ops = request
+        .argument
+        .as_seq()
+        .unwrap_or_default()
+        .iter()
+        .map(|micro_op| {
+            let Some([f, key, value]) = micro_op.as_seq() else {
+                unreachable!("a micro-operation has a function, a key and a value");
+            };
+            let value = apply_op(key.as_int().unwrap_or_default() as u64, value);
+            Value::Vector([f.clone(), key.clone(), value].into())
+        });
     (Kind::Ok, Value::Vector(micro_ops.collect()))
 }
 

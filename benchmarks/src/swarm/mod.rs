@@ -99,15 +99,20 @@ pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<(
     let is_selected =
         |name: &str| names.is_empty() || names.iter().any(|selected| selected == name);
 
-    let raft_nodes = RAFT_FLAWS.into_iter().filter(|flaw| is_selected(flaw));
-    let raft_nodes: Vec<ProgramUnderTest> = raft_nodes.map(python_raft).collect::<Result<_>>()?;
+    let raft_nodes: Vec<ProgramUnderTest> = RAFT_FLAWS
+        .into_iter()
+        .filter(|flaw| is_selected(flaw))
+        .map(python_raft)
+        .collect::<Result<_>>()?;
     let found_flaws = find_flaws(table, "Raft flaws", &raft_nodes)?;
     shrink_raft_failures(table, &found_flaws)?;
 
     let extension_flaws =
         Vec::from_iter(EXTENSION_FLAWS.into_iter().filter(|flaw| is_selected(flaw)));
-    let extended_nodes = extension_flaws.iter().map(|flaw| extended_raft(&[flaw]));
-    let extended_nodes: Vec<ProgramUnderTest> = extended_nodes.collect::<Result<_>>()?;
+    let extended_nodes: Vec<ProgramUnderTest> = extension_flaws
+        .iter()
+        .map(|flaw| extended_raft(&[flaw]))
+        .collect::<Result<_>>()?;
     find_flaws(table, "flaws of Raft's extensions", &extended_nodes)?;
     for flaw in extension_flaws {
         count_false_alarms(table, &extended_raft(&[flaw, "fixed"])?, seed_count)?;
@@ -237,7 +242,8 @@ fn shrink_raft_failures(table: &mut Table, found_flaws: &[FoundFlaw<'_>]) -> Res
     if found_flaws.is_empty() {
         return Ok(());
     }
-    let (mut max_seconds, mut max_operations) = (0.0_f64, 0);
+    let mut max_seconds = 0.0_f64;
+    let mut max_operations = 0;
     for flaw in found_flaws {
         let seed = flaw.node.first_seed_with_anomaly(flaw.seed)?;
         let ShrinkResult {
@@ -290,7 +296,8 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
 /// Adds a row with the number of *false alarms*: seeds that fail although the program is correct. A swarm stops at its
 /// first failure, so after each failure this function starts a new swarm on the remaining seeds.
 fn count_false_alarms(table: &mut Table, node: &ProgramUnderTest, seed_count: u64) -> Result<()> {
-    let (mut first_seed, mut false_alarms) = (1, 0);
+    let mut first_seed = 1;
+    let mut false_alarms = 0;
     while first_seed <= seed_count {
         let Some(failure) = node.search_seeds(first_seed..=seed_count)?.failure else {
             break;
