@@ -55,15 +55,6 @@ const SECTIONS: &[Section] = &[
         idea: "retry until the receiver acknowledges",
     },
     Section {
-        challenge: "3",
-        symptoms: &[
-            Symptom::Cause("not-forwarded"),
-            Symptom::Cause("never-sent"),
-        ],
-        link: "challenges/broadcast/README.md#1-flood",
-        idea: "pass every new value on",
-    },
-    Section {
         challenge: "3e",
         symptoms: &[Symptom::TooManyMessages],
         link: "challenges/broadcast/README.md#5-batches",
@@ -154,7 +145,8 @@ impl Symptom {
             Symptom::TooManyMessages => misses(Metric::MsgsPerOp),
             Symptom::TooSlow => misses(Metric::Median) || misses(Metric::Max),
             Symptom::LockWait => {
-                run.has_lock_wait && (run.timeouts.is_some() || run.stall_headline.is_some())
+                let is_stuck = run.warning(WarningKind::Stuck).is_some();
+                run.has_lock_wait && (is_stuck || run.timeouts.is_some())
             }
         }
     }
