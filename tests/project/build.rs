@@ -40,7 +40,7 @@ fn sources(path: &Path) -> String {
         Ok(entries) => entries
             .map(|entry| sources(&entry.unwrap().path()))
             .collect(),
-        Err(_) if path.extension().is_some_and(|it| it == "rs") => {
+        Err(_) if path.extension().is_some_and(|extension| extension == "rs") => {
             fs::read_to_string(path).unwrap()
         }
         Err(_) => String::new(),
@@ -102,7 +102,8 @@ fn harness_alone_has_the_features_that_it_has_in_the_workspace() {
 #[test]
 fn make_test_in_a_path_with_a_space_leaves_other_files_alone() {
     let parent = tempfile::tempdir().unwrap();
-    let (clone, neighbor) = (parent.path().join("My Projects"), parent.path().join("My"));
+    let clone = parent.path().join("My Projects");
+    let neighbor = parent.path().join("My");
     fs::create_dir(&clone).unwrap();
     fs::write(&neighbor, "precious").unwrap();
     for name in ["Makefile", "scripts"] {
@@ -438,7 +439,9 @@ fn help_starts_with_the_targets_of_a_learner_and_lists_each_target_once() {
         .current_dir(root())
         .output();
     let help = stdout(help.unwrap());
-    let names: Vec<&str> = (help.lines().filter(|line| line.starts_with("  ")))
+    let names: Vec<&str> = help
+        .lines()
+        .filter(|line| line.starts_with("  "))
         .filter_map(|line| line.split_whitespace().next())
         .collect();
     let first = [
@@ -450,6 +453,10 @@ fn help_starts_with_the_targets_of_a_learner_and_lists_each_target_once() {
     ];
     assert_eq!(names[..5], first);
     for name in first.into_iter().chain(["ci", "sim-NAME"]) {
-        assert_eq!(names.iter().filter(|it| **it == name).count(), 1, "{name}");
+        assert_eq!(
+            names.iter().filter(|listed| **listed == name).count(),
+            1,
+            "{name}"
+        );
     }
 }

@@ -110,9 +110,9 @@ fn fix<'a>(before: &'a Step, after: &'a Step) -> Option<[&'a Command; 2]> {
                 after
                     .commands
                     .iter()
-                    .filter(|it| it.source == before.source),
+                    .filter(|command| command.source == before.source),
             )
-            .rfind(|it| it.line == accepts.line)?;
+            .rfind(|command| command.line == accepts.line)?;
         matches!(
             (Claim::of(rejects), Claim::of(accepts)),
             (Claim::NotSolved, Claim::Solved) | (Claim::Invalid, Claim::Valid)
@@ -138,11 +138,15 @@ impl Reader {
         });
         let directory = project_for(command, program);
         let report = eddy_report(arguments, directory.path());
-        for quote in command.quoted_logs.lines().filter(|it| !it.is_empty()) {
+        for quote in command
+            .quoted_logs
+            .lines()
+            .filter(|quote| !quote.is_empty())
+        {
             let (node, line) = quote.split_once(": ").unwrap();
             let file = format!("store/latest/node-logs/{node}.log");
             let log = fs::read_to_string(directory.path().join(file)).unwrap();
-            if !log.lines().any(|it| it == line) {
+            if !log.lines().any(|logged| logged == line) {
                 return Err(format!("`{arguments}` does not log `{quote}`:\n{log}"));
             }
         }
@@ -156,7 +160,10 @@ impl Reader {
                 self.name
             ));
         }
-        if challenges.iter().all(|it| Claim::of(command).holds(it)) {
+        if challenges
+            .iter()
+            .all(|challenge| Claim::of(command).holds(challenge))
+        {
             return Ok(());
         }
         Err(format!(
@@ -303,8 +310,8 @@ fn test_that_maelstrom_cannot_run_is_marked() {
             let line = &command.line;
             let name = line.split_whitespace().nth(2).unwrap();
             let suite = suites.iter().find(|suite| suite.name == name);
-            let runs =
-                runs_on_maelstrom(line) && suite.is_none_or(|it| runs_on_maelstrom(&it.options));
+            let runs = runs_on_maelstrom(line)
+                && suite.is_none_or(|suite| runs_on_maelstrom(&suite.options));
             assert!(runs || is_marked(command), "{}: {line}", step.title);
         }
     }

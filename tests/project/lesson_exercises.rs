@@ -13,6 +13,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use eddy_harness::skip::skipped;
+use test_support::markdown::code_blocks;
 
 use crate::compile::compile_in_starter;
 use crate::lesson_commands::{accepts, can_simulate, rejection, with_one_seed};
@@ -47,13 +48,15 @@ fn exercises_of(page: &Path, challenges: &Path) -> Vec<Exercise> {
         .split("\n## ")
         .filter(|section| section.starts_with("Exercise"))
         .flat_map(|section| section.split("</details>"))
-        .filter_map(|text| text.split_once("```diff\n"))
-        .map(|(task, answer)| {
-            let (diff, _) = answer.split_once("```").unwrap();
+        .filter_map(|text| {
+            let answer = code_blocks(text).find(|block| block.info == "diff")?;
+            Some((&text[..answer.span.start], answer.content))
+        })
+        .map(|(task, diff)| {
             let mut project = project_after(page);
             let commands = follow_section(task, &mut project);
             let before = project.program.source();
-            project.program.apply(diff);
+            project.program.apply(&diff);
             Exercise {
                 page: page.strip_prefix(challenges).unwrap().display().to_string(),
                 before,

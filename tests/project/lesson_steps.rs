@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::markdown::{CodeBlock, Part, code_blocks, parts};
+
 use crate::program::Program;
 
 /// The challenges whose steps are not programs for the Rust starter.
@@ -130,19 +132,23 @@ fn follow_page(page: &Path, project: &mut Project) -> Vec<Step> {
         let heading = section.lines().next().unwrap();
         let is_step = heading.starts_with(|c: char| c.is_ascii_digit())
             || heading == "The one-file solution" && section.contains("\neddy test ");
-        let Some(file) = last_quoted_file(section).filter(|_| is_step) else {
-            if let Some(step) = steps
-                .last_mut()
-                .filter(|_| !heading.starts_with("Exercise"))
+        let quoted_file = if is_step {
+            last_quoted_file(section)
+        } else {
+            None
+        };
+        let Some(file) = quoted_file else {
+            if !heading.starts_with("Exercise")
+                && let Some(step) = steps.last_mut()
             {
-                for block in section.split("```").filter(|part| part.starts_with("sh\n")) {
-                    step.commands.extend(follow_shell(block, project));
+                for block in code_blocks(section).filter(|block| block.info == "sh") {
+                    step.commands.extend(follow_shell(&block.content, project));
                 }
             }
             continue;
         };
         let title = format!("{lesson}: {heading}");
-        let code = fs::read_to_string(folder.join(file)).unwrap();
+        let code = fs::read_to_string(folder.join(&file)).unwrap();
         let commands = follow_section(section, project);
         if heading != "The one-file solution" {
             let message = format!("{title} (left) does not lead to {file}");
@@ -155,7 +161,7 @@ fn follow_page(page: &Path, project: &mut Project) -> Vec<Step> {
         steps.push(Step {
             title,
             page: page.to_owned(),
-            file: file.to_owned(),
+            file,
             source: project.program.source(),
             commands,
         });
@@ -164,35 +170,44 @@ fn follow_page(page: &Path, project: &mut Project) -> Vec<Step> {
 }
 
 /// Returns the file that a section's last generated Rust block quotes.
-fn last_quoted_file(section: &str) -> Option<&str> {
-    let (_, rest) = section.rsplit_once("```rust ")?;
-    rest.split_whitespace().next()
+fn last_quoted_file(section: &str) -> Option<String> {
+    let block = code_blocks(section)
+        .filter(|block| block.info.starts_with("rust "))
+        .last()?;
+    block.info.split_whitespace().nth(1).map(str::to_owned)
 }
 
 /// Deletes the items that a "Delete" sentence names, pastes the Rust blocks, applies the diffs, and
 /// writes the files. Returns the tests that state a result.
 pub fn follow_section(section: &str, project: &mut Project) -> Vec<Command> {
     let mut commands: Vec<Command> = Vec::new();
-    for (index, part) in section.split("```").enumerate() {
-        if index % 2 == 0 {
-            for rest in part.split("\nDelete ").skip(1) {
-                let (sentence, _) = rest.split_once('.').unwrap();
-                for name in sentence.split('`').skip(1).step_by(2) {
-                    project.program.delete(name);
-                }
+    for part in parts(section) {
+        let CodeBlock { info, content, .. } = match part {
+            Part::Code(block) => block,
+            Part::Prose(prose) => {
+                follow_deletions(prose, project);
+                continue;
             }
-            continue;
-        }
-        let (info, content) = part.split_once('\n').unwrap();
+        };
         match info.split_whitespace().collect::<Vec<_>>()[..] {
-            ["rust", _whole_file] => project.program = Program::parse(content),
-            ["rust", ..] => project.program.paste(content),
-            ["diff"] => project.program.apply(content),
-            ["text", "node-logs"] => commands.last_mut().unwrap().quoted_logs = content.to_owned(),
-            _ => commands.extend(follow_shell(content, project)),
+            ["rust", _whole_file] => project.program = Program::parse(&content),
+            ["rust", ..] => project.program.paste(&content),
+            ["diff"] => project.program.apply(&content),
+            ["text", "node-logs"] => commands.last_mut().unwrap().quoted_logs = content,
+            _ => commands.extend(follow_shell(&content, project)),
         }
     }
     commands
+}
+
+/// Deletes the items that the "Delete" sentences of `prose` name.
+fn follow_deletions(prose: &str, project: &mut Project) {
+    for rest in prose.split("\nDelete ").skip(1) {
+        let (sentence, _) = rest.split_once('.').unwrap();
+        for name in sentence.split('`').skip(1).step_by(2) {
+            project.program.delete(name);
+        }
+    }
 }
 
 /// Writes the files of a block of shell commands, and returns its tests that state a result.

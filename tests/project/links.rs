@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::markdown::{Part, parts};
+
 /// Collects all Markdown files, except in directories with build results or installed programs.
 pub fn documents(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).expect("a folder of the project") {
@@ -29,8 +31,12 @@ fn links(text: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the anchors that GitHub generates for the headings of a document.
 fn anchors(text: &str) -> Vec<String> {
-    let prose = text.split("```").step_by(2);
-    prose
+    parts(text)
+        .into_iter()
+        .filter_map(|part| match part {
+            Part::Prose(prose) => Some(prose),
+            Part::Code(_) => None,
+        })
         .flat_map(str::lines)
         .filter(|line| line.starts_with('#'))
         .map(|heading| {
@@ -53,7 +59,7 @@ fn resolves(document: &Path, link: &str) -> bool {
     if anchor.is_empty() || target.extension().is_none_or(|extension| extension != "md") {
         return target.exists();
     }
-    fs::read_to_string(target).is_ok_and(|text| anchors(&text).iter().any(|it| it == anchor))
+    fs::read_to_string(target).is_ok_and(|text| anchors(&text).iter().any(|known| known == anchor))
 }
 
 #[test]
@@ -97,8 +103,10 @@ fn sections_that_eddy_names_exist() {
 #[test]
 fn opening_table_leads_from_each_challenge_to_a_section() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let suites = fs::read_to_string(root.join("maelstrom/suites.toml")).unwrap();
-    let suites: toml::Table = suites.parse().unwrap();
+    let suites: toml::Table = fs::read_to_string(root.join("maelstrom/suites.toml"))
+        .unwrap()
+        .parse()
+        .unwrap();
     for suite in suites["suite"].as_array().unwrap() {
         let Some(part) = suite.get("challenge").and_then(toml::Value::as_str) else {
             continue;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use eddy_harness::skip::skipped;
+use test_support::markdown::code_blocks;
 
 use crate::compile::Runtime;
 use crate::lesson_commands::{assess, can_simulate};
@@ -15,7 +16,7 @@ const LIBRARY: &str = "src/lib.rs";
 /// A `maelstrom test` command, with the reader's code at that point of the text.
 struct Test {
     suite: String,
-    result: &'static str,
+    result: String,
     runtime: String,
     node: String,
 }
@@ -26,14 +27,13 @@ struct Project(BTreeMap<String, Program>);
 
 impl Project {
     /// Pastes each Rust block of a text into the file that its fence names, and returns the text's tests.
-    fn follow(&mut self, text: &'static str) -> Vec<Test> {
+    fn follow(&mut self, text: &str) -> Vec<Test> {
         let mut tests = Vec::new();
-        for block in text.split("\n```").skip(1).step_by(2) {
-            let (info, content) = block.split_once('\n').unwrap();
-            if let Some(file) = info.strip_prefix("rust ") {
-                self.file(file).paste(content);
+        for block in code_blocks(text) {
+            if let Some(file) = block.info.strip_prefix("rust ") {
+                self.file(file).paste(&block.content);
             }
-            tests.extend(content.lines().filter_map(|line| self.test(line)));
+            tests.extend(block.content.lines().filter_map(|line| self.test(line)));
         }
         tests
     }
@@ -42,7 +42,7 @@ impl Project {
         self.0.entry(path.to_owned()).or_default()
     }
 
-    fn test(&mut self, line: &'static str) -> Option<Test> {
+    fn test(&mut self, line: &str) -> Option<Test> {
         let rest = line.strip_prefix("maelstrom test --bin target/debug/")?;
         let (node, rest) = rest.split_once(' ').unwrap();
         let (options, result) = rest.split_once(" # ").unwrap();
@@ -52,7 +52,7 @@ impl Project {
             .unwrap_or_else(|| panic!("no suite has the options of `{line}`"));
         Some(Test {
             suite: suite.name,
-            result,
+            result: result.to_owned(),
             runtime: self.file(LIBRARY).source(),
             node: self.file(&format!("src/bin/{node}.rs")).source(),
         })
@@ -86,7 +86,7 @@ fn each_step_fails_a_challenge_and_then_passes_it() {
         .collect();
     assert!(steps.len() >= 4);
     for tests in steps {
-        let results: Vec<&str> = tests.iter().map(|test| test.result).collect();
+        let results: Vec<&str> = tests.iter().map(|test| test.result.as_str()).collect();
         assert_eq!(results, ["not solved", "solved"]);
         assert_eq!(tests[0].suite, tests[1].suite);
     }

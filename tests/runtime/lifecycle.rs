@@ -37,7 +37,8 @@ impl Node for Ticker {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Value> {
         match request {
             Request::SpawnTicker => {
-                let (ticks, ticker) = (Rc::clone(&self.ticks), cx.clone());
+                let ticks = Rc::clone(&self.ticks);
+                let ticker = cx.clone();
                 cx.spawn(async move { tick(&ticks, &ticker).await });
             }
             Request::Wait { ms: time } => {

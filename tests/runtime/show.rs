@@ -87,7 +87,8 @@ fn small_state_is_reported_whole() {
 fn reported_changes_rebuild_every_state() {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     let mut state = json!({"padding": "x".repeat(300), "logs": {}});
-    let (mut node, mut reader) = (LatestState::default(), LatestState::default());
+    let mut node = LatestState::default();
+    let mut reader = LatestState::default();
     let mut changes = 0;
     for step in 0..500 {
         let field = &mut state["logs"][format!("k\"{}", rng.random_range(0..4))];

@@ -172,10 +172,10 @@ fn only_the_line_that_is_not_utf8_is_skipped() {
                 r#"{{"src":"c1","dest":"n1","body":{{"type":"echo","echo":"é","msg_id":{id}}}}}"#
             )
         };
-        let bad = message(2).replace('é', "!").into_bytes();
-        let bad: Vec<u8> = bad
-            .into_iter()
-            .map(|b| if b == b'!' { 0xFF } else { b })
+        let bad: Vec<u8> = message(2)
+            .replace('é', "!")
+            .bytes()
+            .map(|byte| if byte == b'!' { 0xFF } else { byte })
             .collect();
         let batch = [message(1).as_bytes(), &bad, message(3).as_bytes()].join(&b'\n');
         assert_eq!(

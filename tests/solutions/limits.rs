@@ -103,7 +103,8 @@ impl Limits {
     /// others from [`RECOVERY_TIME`] before the invocation until the completion.
     fn due_completions<'a>(&self, run: &'a Run) -> Vec<&'a Operation> {
         let nodes = &run.settings().nodes;
-        let (mut serving_nodes, mut due_at) = (nodes.clone(), RECOVERY_TIME);
+        let mut serving_nodes = nodes.clone();
+        let mut due_at = RECOVERY_TIME;
         let mut completions = Vec::new();
         for operation in run.history().iter() {
             match operation.process {

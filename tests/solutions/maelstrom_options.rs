@@ -48,8 +48,8 @@ fn every_solution_is_valid_within_its_limits() {
 fn cluster_that_waits_for_all_nodes_is_rejected_and_the_default_is_not() {
     let solution = solutions()
         .into_iter()
-        .find(|solution| solution.name() == "lin-kv hardened");
-    let solution = solution.expect("lin-kv has that strategy");
+        .find(|solution| solution.name() == "lin-kv hardened")
+        .expect("lin-kv has that strategy");
     let options = Options {
         nodes: 5,
         latency: Latency::constant(ms(100)),

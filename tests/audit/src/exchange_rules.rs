@@ -274,8 +274,8 @@ fn shows_link(exchange: &Exchange<'_>) -> bool {
 
 /// Checks a line of the form `SENDER → RECEIVER  TYPE FIELDS ← TYPE FIELDS  (NOTES)`. The reply and the notes are optional.
 fn describes(event: &Json, message: &Message, record: &Record) -> bool {
-    let text = event["text"].as_str().unwrap();
-    let text = text.rsplit_once("  (").map_or(text, |(text, _notes)| text);
+    let line = event["text"].as_str().unwrap();
+    let text = line.rsplit_once("  (").map_or(line, |(text, _notes)| text);
     let Some((sender, rest)) = text.split_once(" → ") else {
         return false;
     };

@@ -160,5 +160,8 @@ fn match_start<'t>(pattern: &str, text: &'t str) -> Option<Vec<&'t str>> {
     let end = text
         .find(|c: char| !c.is_alphanumeric() && !"-_".contains(c))
         .unwrap_or(text.len());
-    split_at(end).filter(|_| end > 0)
+    if end == 0 {
+        return None;
+    }
+    split_at(end)
 }

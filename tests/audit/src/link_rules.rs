@@ -12,13 +12,15 @@ pub const RULES: &[(&str, Rule)] = &[
     ("cause: missed-update", cites_linked_write),
     ("cause: premature-error", cites_linked_write),
     ("cause: ignored-refusal", |s, _| {
-        (s.cited_requests()).any(|it| it.is("cas") && !s.is_served(it) && s.is_linked(it))
+        s.cited_requests()
+            .any(|request| request.is("cas") && !s.is_served(request) && s.is_linked(request))
     }),
     ("cause: overwritten", overwrites_linked_write),
     ("cause: lost-update", overwrites_linked_write),
     ("cause: stale-service-read", |s, _| {
         // The final reads of a counter are interchangeable, so only one of them is cited.
-        let is_final_read = |it: &Message| s.story()["anomaly"] == "wrong-sum" && it.is("read");
+        let is_final_read =
+            |message: &Message| s.story()["anomaly"] == "wrong-sum" && message.is("read");
         s.cited_requests().any(|read| {
             let is_for_reads = s.open_at(read).all(is_final_read) && s.open_at(read).count() > 0;
             read.is_to_service() && (is_for_reads || s.is_sent_for_cited(read))
@@ -30,20 +32,22 @@ pub const RULES: &[(&str, Rule)] = &[
         search("never got the value %", headline).is_none_or(|value| {
             s.dropped().any(|message| {
                 let last_read = s.answers(&message.src, "read").last();
-                last_read.is_none_or(|it| holds(&it.content(), value[0]))
+                last_read.is_none_or(|reply| holds(&reply.content(), value[0]))
             })
         })
     }),
     ("% forwarded the % to %.", |s, w| {
         s.cited()
-            .is_some_and(|it| it.goes(w[0], w[2]) && (it.is_relayed || s.is_linked(it)))
+            .is_some_and(|cited| cited.goes(w[0], w[2]) && (cited.is_relayed || s.is_linked(cited)))
     }),
     // Replays.
     ("with the dropped message delivered", |s, _| {
         s.dropped().count() > 0
     }),
     ("without that fault", |s, _| {
-        (items(&s.story()["events"]).iter()).any(|it| it["fault"].is_u64())
+        items(&s.story()["events"])
+            .iter()
+            .any(|event| event["fault"].is_u64())
     }),
     ("this anomaly disappears", |s, _| match s.sum_error() {
         Some(error) => s.may_restore(error),
@@ -60,18 +64,19 @@ pub const RULES: &[(&str, Rule)] = &[
 
 fn cites_linked_write(s: &Sentence<'_>, _: &[&str]) -> bool {
     s.cited_requests()
-        .any(|it| !it.is_from_client() && !it.is("read") && s.is_linked(it))
+        .any(|request| !request.is_from_client() && !request.is("read") && s.is_linked(request))
 }
 
 /// A cited write, or an earlier one to the same key, must be linked. A wrong sum is not blamed on one addition.
 fn overwrites_linked_write(s: &Sentence<'_>, _: &[&str]) -> bool {
-    let is_write = |it: &&Message| it.is_to_service() && !it.is("read") && s.is_served(it);
+    let is_write =
+        |request: &&Message| request.is_to_service() && !request.is("read") && s.is_served(request);
     s.cited_requests().filter(is_write).any(|cited| {
         s.story()["anomaly"] == "wrong-sum"
             || s.messages()
                 .filter(is_write)
-                .filter(|it| it.body["key"] == cited.body["key"] && it.id <= cited.id)
-                .any(|it| s.is_linked(it))
+                .filter(|write| write.body["key"] == cited.body["key"] && write.id <= cited.id)
+                .any(|write| s.is_linked(write))
     })
 }
 
@@ -83,32 +88,40 @@ impl<'a> Sentence<'a> {
     /// Returns the requests that the story cites, directly or through a reply or an operation.
     pub fn cited_requests(&self) -> impl Iterator<Item = &'a Message> {
         let events = items(&self.story()["events"]);
-        let invocations = events.iter().filter_map(|it| self.record.invocation(it));
-        let invocations = Vec::from_iter(invocations);
-        self.messages().filter(move |it| {
-            let ids = [Some(*it), self.record.reply(it)].map(|it| Some(it?.id));
+        let invocations: Vec<_> = events
+            .iter()
+            .filter_map(|event| self.record.invocation(event))
+            .collect();
+        self.messages().filter(move |request| {
+            let ids = [
+                Some(request.id),
+                self.record.reply(request).map(|reply| reply.id),
+            ];
             let is_cited = |event: &Json| {
                 event["message"].is_u64() && ids.contains(&event["message"].as_u64())
             };
-            it.is_request()
+            request.is_request()
                 && (events.iter().any(is_cited)
-                    || it.operation.is_some_and(|it| invocations.contains(&it)))
+                    || request
+                        .operation
+                        .is_some_and(|index| invocations.contains(&index)))
         })
     }
 
     fn dropped(&self) -> impl Iterator<Item = &'a Message> {
-        self.all_cited().filter(|it| it.received.is_none())
+        self.all_cited()
+            .filter(|message| message.received.is_none())
     }
 
     /// Returns the requests that the sender of `message` had received, and answered only later.
     fn open_at(&self, message: &Message) -> impl Iterator<Item = &'a Message> {
-        self.messages().filter(|it| {
-            it.dest == message.src
-                && it.id < message.id
-                && it.received.is_some_and(|at| at <= message.sent)
+        self.messages().filter(|request| {
+            request.dest == message.src
+                && request.id < message.id
+                && request.received.is_some_and(|at| at <= message.sent)
                 && self
                     .record
-                    .reply(it)
+                    .reply(request)
                     .is_some_and(|reply| reply.id > message.id)
         })
     }
@@ -120,12 +133,12 @@ impl<'a> Sentence<'a> {
         let headline = self.story()["headline"].as_str().unwrap_or_default();
         let key = search("offset % for key %", headline).map(|words| words[1]);
         let open = || {
-            (self.open_at(message)).filter(|it| {
-                key.is_none_or(|key| it.body.to_string().contains(&format!("{key:?}")))
+            self.open_at(message).filter(|request| {
+                key.is_none_or(|key| request.body.to_string().contains(&format!("{key:?}")))
             })
         };
         let is_cited = |open: &Message| {
-            cited.iter().any(|it| it.id == open.id)
+            cited.iter().any(|request| request.id == open.id)
                 || !open.is_from_client() && self.is_sent_for_cited(open)
         };
         open().count() > 0 && open().all(is_cited)
@@ -133,15 +146,20 @@ impl<'a> Sentence<'a> {
 
     /// Returns whether `message` was sent for a cited request, or holds a value that only such a request wrote.
     fn is_linked(&self, message: &Message) -> bool {
-        let requests = || self.messages().filter(|it| it.operation.is_some());
+        let requests = || {
+            self.messages()
+                .filter(|request| request.operation.is_some())
+        };
         self.is_sent_for_cited(message)
-            || (self.cited_requests().filter(|it| it.is_from_client()))
+            || self
+                .cited_requests()
+                .filter(|request| request.is_from_client())
                 .flat_map(writes)
                 .filter(|[_, value]| holds(&message.content(), &value.to_string()))
                 .any(|write| {
                     requests()
                         .flat_map(writes)
-                        .filter(|it| *it == write)
+                        .filter(|other| *other == write)
                         .count()
                         <= 1
                 })
@@ -156,7 +174,9 @@ impl<'a> Sentence<'a> {
     /// Returns whether the intervention can remove this much of an error. A message restores only its own amount.
     fn may_restore(&self, error: i64) -> bool {
         self.story()["cause"] != "additions-dropped"
-            || (self.dropped()).any(|it| holds(&it.content(), &(-error).to_string()))
+            || self
+                .dropped()
+                .any(|message| holds(&message.content(), &(-error).to_string()))
     }
 }
 

@@ -88,8 +88,9 @@ impl Record {
     pub fn invocation(&self, event: &Json) -> Option<u64> {
         let entries = self.history.get(..=event["operation"].as_u64()? as usize)?;
         let process = &entries.last()?["process"];
-        let index =
-            (entries.iter()).rposition(|it| it["process"] == *process && it["type"] == "invoke");
+        let index = entries
+            .iter()
+            .rposition(|entry| entry["process"] == *process && entry["type"] == "invoke");
         Some(index? as u64)
     }
 
@@ -99,10 +100,9 @@ impl Record {
             (micros.max(0) as f64 - event["time-ms"].as_f64().unwrap() * 1e3).abs() < 2.0
         };
         if let Some(id) = event["message"].as_u64() {
-            return self
-                .messages
-                .get(&id)
-                .is_some_and(|it| is_then(it.sent) || it.received.is_some_and(is_then));
+            return self.messages.get(&id).is_some_and(|message| {
+                is_then(message.sent) || message.received.is_some_and(is_then)
+            });
         }
         let index = event["operation"]
             .as_u64()
@@ -110,16 +110,16 @@ impl Record {
             .unwrap() as usize;
         let Some(entry) = self.history.get(index) else {
             let outage = items(&self.recovery["faults"]).get(index - self.history.len());
-            return outage.is_some_and(|it| is_then(it["at-us"].as_i64().unwrap()));
+            return outage.is_some_and(|outage| is_then(outage["at-us"].as_i64().unwrap()));
         };
         // The previous entry of the process is the invocation.
         (entry["process"] == "nemesis") == event["fault"].is_u64()
             && self.history[..=index]
                 .iter()
                 .rev()
-                .filter(|it| it["process"] == entry["process"])
+                .filter(|other| other["process"] == entry["process"])
                 .take(2)
-                .any(|it| is_then(it["time"].as_i64().unwrap() / 1000))
+                .any(|other| is_then(other["time"].as_i64().unwrap() / 1000))
     }
 }
 
@@ -131,10 +131,8 @@ fn messages(lines: Vec<Json>) -> BTreeMap<u64, Message> {
     let mut messages: BTreeMap<u64, Message> = BTreeMap::new();
     let mut requests: BTreeMap<_, Vec<u64>> = BTreeMap::new();
     for (number, mut line) in lines.into_iter().filter(Json::is_array).enumerate() {
-        let (at, id) = (
-            line[0].as_i64().unwrap() - origin,
-            line[1].as_u64().unwrap(),
-        );
+        let at = line[0].as_i64().unwrap() - origin;
+        let id = line[1].as_u64().unwrap();
         if items(&line).len() == 2 {
             let message = messages.get_mut(&id).unwrap();
             message.received.get_or_insert(at);

@@ -14,15 +14,15 @@ pub type Rule = fn(&Sentence<'_>, &[&str]) -> bool;
 pub const RULES: &[(&str, Rule)] = &[
     // Events that cite a message.
     ("% received * from %", |s, w| {
-        s.cited().is_none_or(|it| {
-            it.goes(w[2], w[0])
-                && it.received.is_some()
-                && (!w[1].starts_with('{') || quotes(w[1], it))
+        s.cited().is_none_or(|cited| {
+            cited.goes(w[2], w[0])
+                && cited.received.is_some()
+                && (!w[1].starts_with('{') || quotes(w[1], cited))
         })
     }),
     ("received value % for key % from", |s, w| {
         s.cited()
-            .is_some_and(|it| w.iter().all(|word| holds(&it.content(), word)))
+            .is_some_and(|cited| w.iter().all(|word| holds(&cited.content(), word)))
     }),
     ("% sent * to %: a partition dropped", was_dropped),
     ("% sent * to %: the network lost", was_dropped),
@@ -38,12 +38,12 @@ pub const RULES: &[(&str, Rule)] = &[
             })
     }),
     ("% wrote * to key * of %.", |s, w| {
-        s.cited().is_some_and(|it| {
-            let value = &it.body[if it.is("cas") { "to" } else { "value" }];
-            it.goes(w[0], w[3])
-                && is(&it.body["key"], w[2])
+        s.cited().is_some_and(|write| {
+            let value = &write.body[if write.is("cas") { "to" } else { "value" }];
+            write.goes(w[0], w[3])
+                && is(&write.body["key"], w[2])
                 && shows(w[1], value)
-                && s.is_served(it)
+                && s.is_served(write)
         })
     }),
     ("% read * from key * of %.", |s, w| {
@@ -86,11 +86,16 @@ pub const RULES: &[(&str, Rule)] = &[
     }),
     // Values that did not spread.
     ("% never got the value %", |s, w| {
-        s.carriers(w[0], w[1]).all(|it| it.received.is_none())
-            && !s.answers(w[0], "read").any(|it| holds(&it.content(), w[1]))
+        s.carriers(w[0], w[1])
+            .all(|message| message.received.is_none())
+            && !s
+                .answers(w[0], "read")
+                .any(|reply| holds(&reply.content(), w[1]))
     }),
     ("% never got the value %: % sent it there once", |s, w| {
-        s.carriers(w[0], w[1]).map(|it| &it.src).eq([w[2]])
+        s.carriers(w[0], w[1])
+            .map(|message| &message.src)
+            .eq([w[2]])
     }),
     ("% never got the value %: none of the % messages", |s, w| {
         counts(w[2], s.carriers(w[0], w[1]))
@@ -100,31 +105,35 @@ pub const RULES: &[(&str, Rule)] = &[
     }),
     ("no node sent % to % again", |s, w| {
         s.carriers(w[1], w[0])
-            .all(|it| it.sent as f64 <= s.source["time-ms"].as_f64().unwrap() * 1e3)
+            .all(|message| message.sent as f64 <= s.source["time-ms"].as_f64().unwrap() * 1e3)
     }),
     ("but % never sent it to %", |s, w| {
         let headline = s.record.results["story"]["headline"].as_str().unwrap();
         super::search("the value %", headline).is_some_and(|value| {
-            s.carriers(w[0], value[0]).any(|it| it.received.is_some())
-                && s.carriers(w[1], value[0]).all(|it| it.src != w[0])
+            s.carriers(w[0], value[0])
+                .any(|message| message.received.is_some())
+                && s.carriers(w[1], value[0])
+                    .all(|message| message.src != w[0])
         })
     }),
     ("% never got value % for key %", |s, w| {
         let step = format!(",{},{}]", w[2], w[1]);
-        s.all_cited()
-            .any(|it| it.dest == w[0] && it.received.is_none() && holds(&it.content(), w[1]))
+        let was_lost = s.all_cited().any(|message| {
+            message.dest == w[0] && message.received.is_none() && holds(&message.content(), w[1])
+        });
+        was_lost
             && !s
                 .answers(w[0], "txn")
-                .any(|it| it.body.to_string().contains(&step))
+                .any(|reply| reply.body.to_string().contains(&step))
     }),
     ("sent each other no messages", |s, _| {
         s.messages()
-            .all(|it| it.is_from_client() || it.dest.starts_with('c'))
+            .all(|message| message.is_from_client() || message.dest.starts_with('c'))
     }),
     // Sums.
     ("% returned a final value of %", |s, w| {
         s.messages()
-            .any(|it| it.src == w[0] && is(&it.body["value"], w[1]))
+            .any(|message| message.src == w[0] && is(&message.body["value"], w[1]))
     }),
     ("final value of % instead of %", |s, w| {
         s.acknowledged_sum() == w[1]
@@ -134,20 +143,29 @@ pub const RULES: &[(&str, Rule)] = &[
     }),
     ("added on %, and no node sent it a message", |s, w| {
         s.messages()
-            .all(|it| it.dest != w[0] || it.is_from_client())
+            .all(|message| message.dest != w[0] || message.is_from_client())
     }),
     ("% sent % an addition of %, and", |s, w| {
-        s.all_cited()
-            .any(|it| it.goes(w[0], w[1]) && it.received.is_none() && holds(&it.content(), w[2]))
+        s.all_cited().any(|message| {
+            message.goes(w[0], w[1])
+                && message.received.is_none()
+                && holds(&message.content(), w[2])
+        })
     }),
     (
         "% received and counted % additions of % from other nodes, whose clients had made only %",
         |s, w| {
-            let adds = (s.messages())
-                .filter(|it| it.is_from_client() && it.dest != w[0] && is(&it.body["delta"], w[2]));
-            let arrivals = (s.messages())
-                .filter(|it| it.dest == w[0] && !it.is_from_client() && holds(&it.content(), w[2]))
-                .flat_map(|it| 0..it.arrivals);
+            let adds = s.messages().filter(|request| {
+                request.is_from_client() && request.dest != w[0] && is(&request.body["delta"], w[2])
+            });
+            let arrivals = s
+                .messages()
+                .filter(|message| {
+                    message.dest == w[0]
+                        && !message.is_from_client()
+                        && holds(&message.content(), w[2])
+                })
+                .flat_map(|message| 0..message.arrivals);
             counts(w[1], arrivals) && counts(w[3], adds)
         },
     ),
@@ -155,7 +173,10 @@ pub const RULES: &[(&str, Rule)] = &[
     // Transactions.
     ("both read [*] from key % and then", |s, w| {
         s.cited_operations().all(|txn| {
-            let is_listed = |read: &Json| w[0].split(' ').all(|it| it == "…" || holds(read, it));
+            let is_listed = |read: &Json| {
+                w[0].split(' ')
+                    .all(|element| element == "…" || holds(read, element))
+            };
             reads(txn, w[1]).any(is_listed)
         })
     }),
@@ -163,16 +184,16 @@ pub const RULES: &[(&str, Rule)] = &[
         "two versions of key % in one transaction: one read of % saw value %",
         |s, w| {
             s.cited_operations().any(|txn| {
-                reads(txn, w[0]).any(|it| holds(it, w[2]))
-                    && reads(txn, w[0]).any(|it| !holds(it, w[2]))
+                reads(txn, w[0]).any(|list| holds(list, w[2]))
+                    && reads(txn, w[0]).any(|list| !holds(list, w[2]))
             })
         },
     ),
     // Logs.
     ("No poll returned message % of key %", |s, w| {
-        !s.record.history.iter().any(|it| {
-            it["f"] == "poll"
-                && items(&it["value"][0][1][w[1]])
+        !s.record.history.iter().any(|entry| {
+            entry["f"] == "poll"
+                && items(&entry["value"][0][1][w[1]])
                     .iter()
                     .any(|pair| is(&pair[1], w[0]))
         })
@@ -182,9 +203,9 @@ pub const RULES: &[(&str, Rule)] = &[
         |s, w| {
             let mut polls = s
                 .answers(w[0], "poll")
-                .filter(|it| it.sent >= s.stalled_since());
-            !polls.any(|it| {
-                items(&it.body["msgs"][w[2]])
+                .filter(|reply| reply.sent >= s.stalled_since());
+            !polls.any(|reply| {
+                items(&reply.body["msgs"][w[2]])
                     .iter()
                     .any(|pair| is(&pair[0], w[3]) && is(&pair[1], w[1]))
             })
@@ -194,12 +215,12 @@ pub const RULES: &[(&str, Rule)] = &[
         "of key %*no poll of that key returned the offset",
         |s, w| {
             s.messages()
-                .filter(|it| it.is_from_client() && it.is("poll"))
+                .filter(|request| request.is_from_client() && request.is("poll"))
                 .all(|poll| {
                     let pairs = s
                         .record
                         .reply(poll)
-                        .map_or(&[][..], |it| items(&it.body["msgs"][w[0]]));
+                        .map_or(&[][..], |reply| items(&reply.body["msgs"][w[0]]));
                     pairs
                         .iter()
                         .all(|pair| pair[0] != poll.body["offsets"][w[0]])
@@ -208,51 +229,59 @@ pub const RULES: &[(&str, Rule)] = &[
     ),
     ("% acknowledged the commit of offset % for key %", |s, w| {
         s.requests(w[0], "commit_offsets")
-            .any(|it| is(&it.body["offsets"][w[2]], w[1]) && s.is_served(it))
+            .any(|request| is(&request.body["offsets"][w[2]], w[1]) && s.is_served(request))
     }),
     // Requests that failed.
     ("% sent % *, and got no usable reply", |s, w| {
         s.cited()
-            .is_some_and(|it| it.goes(w[0], w[1]) && s.has_failed(it))
+            .is_some_and(|request| request.goes(w[0], w[1]) && s.has_failed(request))
     }),
     ("% sent its last message, to %", |s, w| {
-        let last = s.messages().rfind(|it| it.src == w[0]);
+        let last = s.messages().rfind(|message| message.src == w[0]);
         last.zip(s.cited())
             .is_some_and(|(last, cited)| last.id == cited.id && last.dest == w[1])
     }),
     ("unanswered-request:", |s, _| {
         // A fault excuses a request, so the warning may count fewer.
-        let unanswered = s.messages().filter(|it| {
-            it.is_from_client() && it.received.is_some() && s.record.reply(it).is_none()
+        let unanswered = s.messages().filter(|request| {
+            request.is_from_client()
+                && request.received.is_some()
+                && s.record.reply(request).is_none()
         });
         s.source["count"].as_u64().unwrap() + s.unrecorded_replies() <= unanswered.count() as u64
     }),
     ("% never answered a client's %", |s, w| {
         s.requests(w[0], w[1])
-            .any(|it| s.record.reply(it).is_none())
+            .any(|request| s.record.reply(request).is_none())
     }),
     ("neither it nor the next % of that type", |s, w| {
         s.cited().is_some_and(|first| {
             let later = || {
                 s.requests(&first.dest, first.body["type"].as_str().unwrap())
-                    .filter(|it| it.id >= first.id)
+                    .filter(|request| request.id >= first.id)
             };
-            counts(w[0], later().skip(1)) && later().all(|it| s.is_ignored(it))
+            counts(w[0], later().skip(1)) && later().all(|request| s.is_ignored(request))
         })
     }),
     ("% every % for % s", |s, w| {
-        s.during_stall(w[1]).all(|it| s.has_failed(it))
+        s.during_stall(w[1]).all(|request| s.has_failed(request))
     }),
     ("% of % % requests in % s", |s, w| {
         s.source["kind"] == "unavailable-majority"
             || counts(w[1], s.during_stall(w[2]))
-                && counts(w[0], s.during_stall(w[2]).filter(|it| s.has_failed(it)))
+                && counts(
+                    w[0],
+                    s.during_stall(w[2]).filter(|request| s.has_failed(request)),
+                )
     }),
     ("% ignored every % for", |s, w| {
-        w[0] == "or" || s.during_stall(w[1]).all(|it| s.record.reply(it).is_none())
+        w[0] == "or"
+            || s.during_stall(w[1])
+                .all(|request| s.record.reply(request).is_none())
     }),
     ("% refused every % for", |s, w| {
-        s.during_stall(w[1]).all(|it| s.record.reply(it).is_some())
+        s.during_stall(w[1])
+            .all(|request| s.record.reply(request).is_some())
     }),
     // Writes that the recovery check missed.
     (
@@ -270,15 +299,15 @@ pub const RULES: &[(&str, Rule)] = &[
         |s, w| s.cites_write(w[2], w[1]),
     ),
     ("% sent nothing after * s", |s, w| {
-        s.messages().all(|it| {
-            it.src != w[0] || it.sent as f64 <= w[1].parse::<f64>().unwrap() * 1e6 + 500.0
+        s.messages().all(|message| {
+            message.src != w[0] || message.sent as f64 <= w[1].parse::<f64>().unwrap() * 1e6 + 500.0
         })
     }),
     ("% sent % no request after", |s, w| {
-        s.failed_last(|it| it.goes(w[0], w[1]))
+        s.failed_last(|request| request.goes(w[0], w[1]))
     }),
     ("%'s last request, % to %, never", |s, w| {
-        s.failed_last(|it| it.src == w[0])
+        s.failed_last(|request| request.src == w[0])
     }),
     (
         "% sent the same % to % * times from * s on, and % kept answering",
@@ -286,13 +315,13 @@ pub const RULES: &[(&str, Rule)] = &[
     ),
     ("and answered * such requests", |s, w| {
         s.cited()
-            .is_some_and(|first| counts(w[0], s.copies(first).filter(|it| it.id >= first.id)))
+            .is_some_and(|first| counts(w[0], s.copies(first).filter(|copy| copy.id >= first.id)))
     }),
 ];
 
 fn was_dropped(s: &Sentence<'_>, w: &[&str]) -> bool {
     s.cited()
-        .is_some_and(|it| it.goes(w[0], w[2]) && it.received.is_none())
+        .is_some_and(|cited| cited.goes(w[0], w[2]) && cited.received.is_none())
 }
 
 /// Returns the results of a transaction's reads of one key.
@@ -308,27 +337,27 @@ fn was_retried_in_vain(s: &Sentence<'_>, w: &[&str]) -> bool {
     // The story may also cite the write that the copies conflict with, which comes earlier.
     let copies = s
         .all_cited()
-        .filter(|it| it.goes(w[0], w[2]) && it.is(w[1]));
-    let Some(example) = copies.max_by_key(|it| it.id) else {
+        .filter(|request| request.goes(w[0], w[2]) && request.is(w[1]));
+    let Some(example) = copies.max_by_key(|request| request.id) else {
         return false;
     };
     let count: usize = w[3].replace(',', "").parse().unwrap();
     let outcome = |request| {
-        s.record.reply(request).map(|it| {
-            if it.is("error") {
-                it.body["code"].clone()
+        s.record.reply(request).map(|reply| {
+            if reply.is("error") {
+                reply.body["code"].clone()
             } else {
-                it.content()
+                reply.content()
             }
         })
     };
     let refused = s
         .copies(example)
         .rev()
-        .take_while(|it| outcome(it) == outcome(example));
+        .take_while(|copy| outcome(copy) == outcome(example));
     let asked = s
         .requests(w[0], w[1])
-        .filter(|it| it.content() == example.content());
+        .filter(|request| request.content() == example.content());
     refused.count() >= count && asked.count() < s.copies(example).count()
 }
 
@@ -365,8 +394,11 @@ impl<'a> Sentence<'a> {
 
     pub fn request_of_cited(&self) -> Option<&'a Message> {
         let id = self.cited()?.id;
-        self.messages()
-            .find(|it| self.record.reply(it).is_some_and(|reply| reply.id == id))
+        self.messages().find(|request| {
+            self.record
+                .reply(request)
+                .is_some_and(|reply| reply.id == id)
+        })
     }
 
     fn operation(&self) -> &'a Json {
@@ -375,33 +407,38 @@ impl<'a> Sentence<'a> {
 
     /// Returns the clients' requests of one type that reached a node.
     fn requests(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
-        self.messages().filter(move |it| {
-            it.is_from_client() && it.dest == node && it.is(kind) && it.received.is_some()
+        self.messages().filter(move |request| {
+            request.is_from_client()
+                && request.dest == node
+                && request.is(kind)
+                && request.received.is_some()
         })
     }
 
     pub fn answers(&self, node: &str, kind: &str) -> impl Iterator<Item = &'a Message> {
         self.requests(node, kind)
-            .filter_map(|it| self.record.reply(it))
+            .filter_map(|request| self.record.reply(request))
     }
 
     /// Returns the answered requests that equal `request`.
     fn copies(&self, request: &Message) -> impl DoubleEndedIterator<Item = &'a Message> {
-        self.messages().filter(|it| {
-            it.goes(&request.src, &request.dest)
-                && it.content() == request.content()
-                && self.record.reply(it).is_some()
+        self.messages().filter(|other| {
+            other.goes(&request.src, &request.dest)
+                && other.content() == request.content()
+                && self.record.reply(other).is_some()
         })
     }
 
     /// Returns the messages to a node that hold a value.
     fn carriers(&self, node: &str, value: &str) -> impl Iterator<Item = &'a Message> {
         self.messages()
-            .filter(move |it| it.dest == node && holds(&it.content(), value))
+            .filter(move |message| message.dest == node && holds(&message.content(), value))
     }
 
     pub fn is_served(&self, request: &Message) -> bool {
-        self.record.reply(request).is_some_and(|it| !it.is("error"))
+        self.record
+            .reply(request)
+            .is_some_and(|reply| !reply.is("error"))
     }
 
     /// Returns whether a client got nothing at all before its next request.
@@ -410,30 +447,31 @@ impl<'a> Sentence<'a> {
             .record
             .messages
             .range(request.id + 1..)
-            .take_while(|(_, it)| it.src != request.src);
-        self.record.reply(request).is_none() && later.all(|(_, it)| it.dest != request.src)
+            .take_while(|(_, message)| message.src != request.src);
+        self.record.reply(request).is_none()
+            && later.all(|(_, message)| message.dest != request.src)
     }
 
     /// Returns whether the story cites the last of some requests, and no reply to it arrived.
     fn failed_last(&self, is_included: impl Fn(&Message) -> bool) -> bool {
         self.messages()
-            .rfind(|it| it.is_request() && is_included(it))
+            .rfind(|message| message.is_request() && is_included(message))
             .is_some_and(|last| {
-                self.all_cited().any(|it| it.id == last.id)
+                self.all_cited().any(|cited| cited.id == last.id)
                     && self
                         .record
                         .reply(last)
-                        .is_none_or(|it| it.received.is_none())
+                        .is_none_or(|reply| reply.received.is_none())
             })
     }
 
     /// Returns whether no other write to a service's key succeeded between two cited writes to it. `subject` must be
     /// the node of the second one, unless the sentence is about a node's own "second write".
     fn cited_writes_are_consecutive(&self, subject: &str) -> bool {
-        let is_write = |it: &&Message| {
-            it.is_to_service()
-                && (it.is("write") || it.body["from"] != it.body["to"])
-                && self.is_served(it)
+        let is_write = |request: &&Message| {
+            request.is_to_service()
+                && (request.is("write") || request.body["from"] != request.body["to"])
+                && self.is_served(request)
         };
         let [first, second] = self.all_cited().filter(is_write).collect::<Vec<_>>()[..] else {
             return !["lost-update", "overwritten"]
@@ -442,10 +480,10 @@ impl<'a> Sentence<'a> {
         };
         first.body["key"] == second.body["key"]
             && (second.src == subject || subject == "write" && first.src == second.src)
-            && !self.messages().filter(is_write).any(|it| {
-                it.body["key"] == first.body["key"]
-                    && first.received < it.received
-                    && it.received < second.received
+            && !self.messages().filter(is_write).any(|write| {
+                write.body["key"] == first.body["key"]
+                    && first.received < write.received
+                    && write.received < second.received
             })
     }
 
@@ -454,15 +492,16 @@ impl<'a> Sentence<'a> {
         items(&self.record.recovery["stall"]["nodes"])
             .iter()
             .flat_map(move |node| self.requests(node.as_str().unwrap(), kind))
-            .filter(|it| it.sent > self.stalled_since())
+            .filter(|request| request.sent > self.stalled_since())
     }
 
     /// Returns whether `sender`, which may say that the client is new, is true of a request.
     fn is_sent_by(&self, request: &Message, sender: &str) -> bool {
         match sender.strip_prefix("the new client ") {
-            Some(name) => {
-                (self.messages().find(|it| it.src == name)).is_some_and(|it| it.id == request.id)
-            }
+            Some(name) => self
+                .messages()
+                .find(|message| message.src == name)
+                .is_some_and(|first| first.id == request.id),
             None => request.src == sender,
         }
     }
@@ -472,17 +511,19 @@ impl<'a> Sentence<'a> {
         let history = &self.record.history;
         request.operation.is_some_and(|index| {
             let mut later = history[index as usize + 1..].iter();
-            let end = later.find(|it| it["process"] == history[index as usize]["process"]);
-            end.is_some_and(|it| {
-                it["type"] != "ok" && it["time"].as_i64() <= Some(reply.sent * 1000)
+            let end = later.find(|entry| entry["process"] == history[index as usize]["process"]);
+            end.is_some_and(|end| {
+                end["type"] != "ok" && end["time"].as_i64() <= Some(reply.sent * 1000)
             })
         })
     }
 
     pub fn has_failed(&self, request: &Message) -> bool {
-        self.record.reply(request).is_none_or(|it| {
-            let is_missing_key = request.is("read") && it.body["code"] == 20;
-            it.is("error") && !is_missing_key || it.received.is_none() || self.is_late(request, it)
+        self.record.reply(request).is_none_or(|reply| {
+            let is_missing_key = request.is("read") && reply.body["code"] == 20;
+            reply.is("error") && !is_missing_key
+                || reply.received.is_none()
+                || self.is_late(request, reply)
         })
     }
 
@@ -504,8 +545,8 @@ impl<'a> Sentence<'a> {
             .record
             .history
             .iter()
-            .filter(|it| it["f"] == "add" && it["type"] == "ok");
-        adds.filter_map(|it| it["value"].as_i64())
+            .filter(|entry| entry["f"] == "add" && entry["type"] == "ok");
+        adds.filter_map(|add| add["value"].as_i64())
             .sum::<i64>()
             .to_string()
     }
@@ -524,7 +565,11 @@ impl<'a> Sentence<'a> {
         }
         let recorded = |kind| {
             self.messages()
-                .filter(|it| it.is_from_client() && it.is(kind) && self.record.reply(it).is_some())
+                .filter(|request| {
+                    request.is_from_client()
+                        && request.is(kind)
+                        && self.record.reply(request).is_some()
+                })
                 .count()
         };
         logged
@@ -539,26 +584,24 @@ fn counts(number: &str, things: impl Iterator) -> bool {
 }
 
 fn is(value: &Json, text: &str) -> bool {
-    value == text || text.parse::<Json>().is_ok_and(|it| it == *value)
+    value == text || text.parse::<Json>().is_ok_and(|parsed| parsed == *value)
 }
 
 /// Returns whether a value occurs at any depth. The result of a transaction's read does not count.
 pub fn holds(data: &Json, value: &str) -> bool {
     match data {
-        Json::Array(items) => data[0] != "r" && items.iter().any(|it| holds(it, value)),
+        Json::Array(items) => data[0] != "r" && items.iter().any(|item| holds(item, value)),
         Json::Object(fields) => fields
             .iter()
-            .any(|(name, it)| name == value || holds(it, value)),
+            .any(|(name, field)| name == value || holds(field, value)),
         scalar => is(scalar, value),
     }
 }
 
 /// Returns whether a text is a value, with any parts left out.
 fn shows(text: &str, value: &Json) -> bool {
-    let (whole, mut parts) = (
-        value.to_string(),
-        text.split(['…', ',', '{', '}', '[', ']']),
-    );
+    let whole = value.to_string();
+    let mut parts = text.split(['…', ',', '{', '}', '[', ']']);
     is(value, text) || text.contains('…') && parts.all(|part| whole.contains(part))
 }
 

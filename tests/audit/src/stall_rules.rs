@@ -56,41 +56,50 @@ fn were_never_answered(record: &Record, words: &[&str]) -> bool {
     };
     let is_overdue = |at: i64| at + 2_000_000 <= record.end();
     let mut requests: BTreeMap<_, &Message> = BTreeMap::new();
-    for it in between_servers(record).filter(|it| it.is(kind) && it.is_request() && !it.is_relayed)
-    {
-        if let Some(msg_id) = it.body["msg_id"]
-            .as_u64()
-            .filter(|_| it.received.is_some_and(is_overdue))
+    let candidates = between_servers(record)
+        .filter(|message| message.is(kind) && message.is_request() && !message.is_relayed);
+    for request in candidates {
+        if let Some(msg_id) = request.body["msg_id"].as_u64()
+            && request.received.is_some_and(is_overdue)
         {
-            requests.entry((&it.src, &it.dest, msg_id)).or_insert(it);
+            requests
+                .entry((&request.src, &request.dest, msg_id))
+                .or_insert(request);
         }
     }
-    for it in between_servers(record) {
-        if let Some(msg_id) = it.body["in_reply_to"].as_u64() {
-            requests.remove(&(&it.dest, &it.src, msg_id));
+    for reply in between_servers(record) {
+        if let Some(msg_id) = reply.body["in_reply_to"].as_u64() {
+            requests.remove(&(&reply.dest, &reply.src, msg_id));
         }
     }
-    requests.retain(|_, it| names(nodes, &it.dest));
+    requests.retain(|_, request| names(nodes, &request.dest));
     // A long list leaves out some names, whose requests are counted too.
     let is_counted = match count.parse::<usize>() {
         Ok(count) if nodes.ends_with("other nodes") => return count >= requests.len(),
         count => count == Ok(requests.len()),
     };
-    let first = requests.into_values().min_by_key(|it| it.id);
+    let first = requests.into_values().min_by_key(|request| request.id);
     is_counted
-        && first.is_some_and(|it| it.goes(sender, receiver) && is_time(time, it.received.unwrap()))
+        && first.is_some_and(|first| {
+            first.goes(sender, receiver) && is_time(time, first.received.unwrap())
+        })
 }
 
 fn were_refused(record: &Record, words: &[&str]) -> bool {
     let &[service, node, count, kind, key, code, time] = words else {
         return false;
     };
-    let (key, code): (Json, Json) = (key.parse().unwrap(), code.parse().unwrap());
-    let refused: Vec<&Message> = (record.messages.values().rev())
-        .filter(|it| it.goes(node, service) && it.is(kind))
-        .filter(|it| key.is_null() || it.body["key"] == key)
-        .filter_map(|it| Some((it, record.reply(it)?)))
-        .map_while(|(it, reply)| (reply.is("error") && reply.body["code"] == code).then_some(it))
+    let key: Json = key.parse().unwrap();
+    let code: Json = code.parse().unwrap();
+    let refused: Vec<&Message> = record
+        .messages
+        .values()
+        .rev()
+        .filter(|request| request.goes(node, service) && request.is(kind))
+        .filter(|request| key.is_null() || request.body["key"] == key)
+        .filter_map(|request| Some((request, record.reply(request)?)))
+        .take_while(|(_, reply)| reply.is("error") && reply.body["code"] == code)
+        .map(|(request, _)| request)
         .collect();
     count.parse() == Ok(refused.len())
         && refused
@@ -101,14 +110,15 @@ fn were_refused(record: &Record, words: &[&str]) -> bool {
 /// Returns the time of the last message that one of the listed nodes sent to a server.
 fn last_sent(record: &Record, nodes: &str) -> Option<i64> {
     between_servers(record)
-        .filter(|it| names(nodes, &it.src))
-        .map(|it| it.sent)
+        .filter(|message| names(nodes, &message.src))
+        .map(|message| message.sent)
         .max()
 }
 
 fn between_servers(record: &Record) -> impl Iterator<Item = &Message> {
-    let messages = record.messages.values();
-    messages.filter(|it| !it.is_from_client() && !it.dest.starts_with('c') && it.src != it.dest)
+    record.messages.values().filter(|message| {
+        !message.is_from_client() && !message.dest.starts_with('c') && message.src != message.dest
+    })
 }
 
 fn names(list: &str, node: &str) -> bool {

@@ -77,17 +77,22 @@ impl<'a> Story<'a> {
     }
 
     fn texts(&self) -> impl Iterator<Item = &'a str> {
-        self.events.iter().map(|it| it["text"].as_str().unwrap())
+        self.events
+            .iter()
+            .map(|event| event["text"].as_str().unwrap())
     }
 
     /// Returns the times of the events and the times in their texts, in milliseconds.
     fn times(&self) -> Vec<f64> {
-        let own_times = self.events.iter().map(|it| it["time-ms"].as_f64().unwrap());
+        let own_times = self
+            .events
+            .iter()
+            .map(|event| event["time-ms"].as_f64().unwrap());
         own_times.chain(self.texts().flat_map(times_in)).collect()
     }
 
     fn mentions(&self, node: &str) -> bool {
-        self.events.iter().any(|it| it["place"] == node)
+        self.events.iter().any(|event| event["place"] == node)
             || self.texts().flat_map(words).any(|word| word == node)
     }
 }
@@ -102,7 +107,11 @@ pub fn times_in(text: &str) -> Vec<f64> {
     parts
         .windows(2)
         .filter(|pair| words(pair[1]).next() == Some("s"))
-        .filter(|pair| pair[0].split_once('.').is_some_and(|it| it.1.len() == 3))
+        .filter(|pair| {
+            pair[0]
+                .split_once('.')
+                .is_some_and(|(_, decimals)| decimals.len() == 3)
+        })
         .filter_map(|pair| Some(pair[0].parse::<f64>().ok()? * 1e3))
         .collect()
 }
@@ -113,31 +122,38 @@ fn starts_at_first_failure(story: &Story<'_>) -> bool {
     if !LACK_OF_PROGRESS.contains(&story.source["anomaly"].as_str().unwrap()) {
         return true;
     }
-    let nemesis = (record.history.iter()).filter(|it| it["process"] == "nemesis");
+    let nemesis = record
+        .history
+        .iter()
+        .filter(|entry| entry["process"] == "nemesis");
     let outages = items(&record.recovery["faults"]).iter();
-    let limit = (nemesis.map(|it| it["time"].as_i64().unwrap() / 1000))
-        .chain(outages.map(|it| it["at-us"].as_i64().unwrap()))
+    let limit = nemesis
+        .map(|entry| entry["time"].as_i64().unwrap() / 1000)
+        .chain(outages.map(|outage| outage["at-us"].as_i64().unwrap()))
         .chain([record.end()])
         .min()
         .unwrap();
     let last_event = story.times().into_iter().fold(0.0, f64::max);
-    let first = record.messages.values().find(|it| {
-        it.is_from_client()
-            && it.received.is_some_and(|at| at + TIMEOUT_US < limit)
-            && it.sent < (last_event * 1e3) as i64
-            && record.reply(it).is_none_or(|it| it.body["code"] == 13)
+    let first = record.messages.values().find(|request| {
+        request.is_from_client()
+            && request.received.is_some_and(|at| at + TIMEOUT_US < limit)
+            && request.sent < (last_event * 1e3) as i64
+            && record
+                .reply(request)
+                .is_none_or(|reply| reply.body["code"] == 13)
     });
     first.is_none_or(|first| {
         let sentence = story.sentence();
-        (sentence.cited_requests())
-            .any(|it| it.is_from_client() && it.id <= first.id && sentence.has_failed(it))
+        sentence.cited_requests().any(|request| {
+            request.is_from_client() && request.id <= first.id && sentence.has_failed(request)
+        })
     })
 }
 
 /// Without a cause, a headline may quote a checker, whose times are those of the replies.
 fn shows_times(story: &Story<'_>) -> bool {
     let times = story.times();
-    let is_shown = |named: &f64| times.iter().any(|it| (it - named).abs() <= 1.0);
+    let is_shown = |named: &f64| times.iter().any(|time| (time - named).abs() <= 1.0);
     story.source["cause"].is_null() || times_in(story.headline).iter().all(is_shown)
 }
 
@@ -159,9 +175,9 @@ fn shows_delay(story: &Story<'_>) -> bool {
     // A stall's headline has its own length, as in "for 62 s after a run without faults".
     story.record.recovery["stall"]["claim"]
         .as_str()
-        .is_some_and(|it| story.headline.starts_with(it))
+        .is_some_and(|claim| story.headline.starts_with(claim))
         || delays.into_iter().all(|(delay, tolerance)| {
-            (times.iter()).any(|from| {
+            times.iter().any(|from| {
                 times
                     .iter()
                     .any(|to| (to - from - delay).abs() <= tolerance)
@@ -171,7 +187,7 @@ fn shows_delay(story: &Story<'_>) -> bool {
 
 fn shows_nodes(story: &Story<'_>) -> bool {
     let messages = story.record.messages.values();
-    let servers = BTreeSet::from_iter(messages.map(|it| &*it.dest));
+    let servers = BTreeSet::from_iter(messages.map(|message| &*message.dest));
     let clause = story.headline.rsplit(": ").next().unwrap();
     story.source["cause"].is_null()
         || words(clause)
@@ -186,7 +202,10 @@ fn tells_messages_apart(story: &Story<'_>) -> bool {
             record: story.record,
             source: event,
         };
-        let Some(message) = sentence.cited().filter(|_| text.contains("{\"type\":")) else {
+        if !text.contains("{\"type\":") {
+            return true;
+        }
+        let Some(message) = sentence.cited() else {
             return true;
         };
         let request = sentence.request_of_cited().unwrap_or(message);
@@ -200,37 +219,54 @@ fn tells_messages_apart(story: &Story<'_>) -> bool {
 }
 
 fn names_serving_nodes(story: &Story<'_>) -> bool {
-    let (record, sentence) = (story.record, story.sentence());
-    let is_named = (sentence.cited_requests())
-        .filter(|it| it.is_from_client())
-        .filter_map(|it| record.reply(it).filter(|reply| reply.received.is_some()))
+    let record = story.record;
+    let sentence = story.sentence();
+    let is_named = sentence
+        .cited_requests()
+        .filter(|request| request.is_from_client())
+        .filter_map(|request| {
+            record
+                .reply(request)
+                .filter(|reply| reply.received.is_some())
+        })
         .all(|reply| story.mentions(&reply.src));
     let is_true = |(event, text): (&Json, &str)| {
         search("was passed on to %", text).is_none_or(|node| {
             let invocation = record.invocation(event);
-            let mut requests = record.messages.values();
-            let request = requests.find(|it| it.operation == invocation).unwrap();
+            let request = record
+                .messages
+                .values()
+                .find(|request| request.operation == invocation)
+                .unwrap();
             let reply = record.reply(request).unwrap();
             request.dest != node[0]
-                && (record.messages.range(request.id..reply.id))
-                    .any(|(_, it)| it.dest == node[0] && !it.is_from_client())
+                && record
+                    .messages
+                    .range(request.id..reply.id)
+                    .any(|(_, message)| message.dest == node[0] && !message.is_from_client())
         })
     };
     is_named && story.events.iter().zip(story.texts()).all(is_true)
 }
 
 fn accounts_for_sum(story: &Story<'_>) -> bool {
-    let (record, sentence) = (story.record, story.sentence());
+    let record = story.record;
+    let sentence = story.sentence();
     let is_in_service = CAUSES_IN_A_SERVICE
         .iter()
-        .any(|it| story.source["cause"] == *it);
-    let Some(gap) = sentence.sum_error().filter(|_| is_in_service).map(i64::abs) else {
+        .any(|cause| story.source["cause"] == *cause);
+    if !is_in_service {
+        return true;
+    }
+    let Some(gap) = sentence.sum_error().map(i64::abs) else {
         return true;
     };
     let is_whole =
         |amount: i64| amount == gap || amount > gap && story.headline.contains("unknown");
     let numbers = |request: &Message| {
-        let reply = record.reply(request).map_or(&Json::Null, |it| &it.body);
+        let reply = record
+            .reply(request)
+            .map_or(&Json::Null, |reply| &reply.body);
         let fields = [
             &request.body["value"],
             &request.body["to"],
@@ -246,7 +282,8 @@ fn accounts_for_sum(story: &Story<'_>) -> bool {
     let shown = Vec::from_iter(sentence.cited_requests().flat_map(numbers).chain([0]));
     let mut differences = shown.iter().flat_map(|a| shown.iter().map(move |b| a - b));
     if let Some(words) = search("accounts for % of the difference of %", story.headline) {
-        words[1].parse() == Ok(gap) && differences.any(|it| words[0].parse() == Ok(it))
+        words[1].parse() == Ok(gap)
+            && differences.any(|difference| words[0].parse() == Ok(difference))
     } else if story
         .headline
         .contains("such overwrites account for the whole")
@@ -255,7 +292,7 @@ fn accounts_for_sum(story: &Story<'_>) -> bool {
     } else if let Some(words) = search("% such refusals account for", story.headline) {
         let refused = sentence
             .messages()
-            .filter(|it| it.is_to_service() && !sentence.is_served(it));
+            .filter(|request| request.is_to_service() && !sentence.is_served(request));
         refused.count() >= words[0].parse().unwrap()
     } else {
         story.headline.contains("the whole difference") || differences.any(is_whole)
@@ -264,15 +301,23 @@ fn accounts_for_sum(story: &Story<'_>) -> bool {
 
 /// Adds up by how much each write's stored predecessor exceeded the value that its node had last read.
 fn overwritten_amount(record: &Record) -> i64 {
-    let mut accesses = Vec::from_iter(record.messages.values().filter(|it| it.is_to_service()));
-    accesses.sort_by_key(|it| (it.received, record.reply(it).map(|reply| reply.id)));
-    let (mut stored, mut total) = (BTreeMap::new(), 0);
-    for write in accesses.iter().filter(|it| it.is("write")) {
-        let base = (accesses.iter())
-            .filter(|it| {
-                it.is("read") && it.src == write.src && it.body["key"] == write.body["key"]
+    let mut accesses: Vec<&Message> = record
+        .messages
+        .values()
+        .filter(|message| message.is_to_service())
+        .collect();
+    accesses.sort_by_key(|access| (access.received, record.reply(access).map(|reply| reply.id)));
+    let mut stored = BTreeMap::new();
+    let mut total = 0;
+    for write in accesses.iter().filter(|access| access.is("write")) {
+        let base = accesses
+            .iter()
+            .filter(|access| {
+                access.is("read")
+                    && access.src == write.src
+                    && access.body["key"] == write.body["key"]
             })
-            .filter_map(|it| record.reply(it))
+            .filter_map(|read| record.reply(read))
             .rfind(|reply| {
                 reply.id < write.id && reply.received.is_some_and(|at| at <= write.sent)
             });

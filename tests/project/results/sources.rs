@@ -57,7 +57,7 @@ impl SuiteResult {
             .collect();
         results.retain(|result| result.skipped.is_none());
         let position = |result: &SuiteResult| {
-            let position = suites().iter().position(|it| it.name == result.suite);
+            let position = suites().iter().position(|suite| suite.name == result.suite);
             position.unwrap_or_else(|| panic!("there is no suite {}", result.suite))
         };
         results.sort_by_cached_key(|result| (position(result), !result.is_one_file()));
@@ -118,7 +118,7 @@ impl Reference {
         let number = suite.challenge.as_ref()?;
         let reference = read::<Vec<Reference>>("maelstrom/reference.json")
             .into_iter()
-            .find(|it| it.args == args && it.challenges.contains(number))?;
+            .find(|reference| reference.args == args && reference.challenges.contains(number))?;
         assert!(reference.runs.iter().all(|run| run.correct), "{number}");
         Some(reference)
     }

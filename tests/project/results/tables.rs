@@ -225,7 +225,8 @@ pub fn maelstrom() -> String {
         } else {
             row.latencies()
         };
-        let (msgs_per_op, limit) = (row.msgs_per_op(), row.outcome(&row.limits()));
+        let msgs_per_op = row.msgs_per_op();
+        let limit = row.outcome(&row.limits());
         [
             row.names(),
             row.solution(),

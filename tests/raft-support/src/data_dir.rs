@@ -70,7 +70,8 @@ impl DataDir {
     ///
     /// Returns the error text if the node refuses to start.
     pub fn run_requests(&self, requests: &[Value]) -> Result<Vec<Value>, String> {
-        let (path, make_node) = (self.temp.path().to_owned(), self.make_node);
+        let path = self.temp.path().to_owned();
+        let make_node = self.make_node;
         let mut node = ControlledNode::start("n0", &["n0"], move |cx| {
             make_node(cx, FileDisk::for_node(cx, Some(path))?)
         })?;

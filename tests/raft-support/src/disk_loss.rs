@@ -169,7 +169,8 @@ pub fn assert_foreign_node_stops<N: IntoNode + 'static>(
         })
         .run(load().time_limit(secs(2)));
 
-    let (disks, has_started) = (Disks::default(), Rc::new(Cell::new(false)));
+    let disks = Disks::default();
+    let has_started = Rc::new(Cell::new(false));
     let start_node = move |cx: &Context| {
         let is_foreign = cx.id() == "n2" && has_started.replace(true);
         let disks = if is_foreign { &other_disks } else { &disks };

@@ -186,7 +186,7 @@ struct Tally {
 fn tally(run: &Run, node: &str, from: Duration) -> Tally {
     let nodes = &run.settings().nodes;
     let mut tally = Tally::default();
-    for completion in run.history().iter().filter(|it| it.kind != Kind::Invoke) {
+    for completion in run.history().iter().filter(|op| op.kind != Kind::Invoke) {
         if let Process::Client(process) = completion.process
             && nodes[process as usize % nodes.len()] == node
             // The kafka workload crashes its own clients, which sends no request.

@@ -27,8 +27,8 @@ pub fn find_or_build() -> Option<PathBuf> {
     }
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
-        .find(|folder| folder.join("Cargo.lock").is_file());
-    let root = root.expect("the package is in a workspace");
+        .find(|folder| folder.join("Cargo.lock").is_file())
+        .expect("the package is in a workspace");
     // Build in a separate directory, because Cargo holds a lock on the directory in which it built the tests.
     let target_dir = root.join("target/wasm");
     let mut command = Command::new(env!("CARGO"));

@@ -4,6 +4,7 @@ pub mod attack;
 pub mod book_module;
 pub mod conditions;
 pub mod controlled_node;
+pub mod markdown;
 #[doc(hidden)]
 #[deprecated(note = "use `recovery`")]
 pub mod outages;

@@ -47,7 +47,10 @@ pub fn assert_recovers(
         assert_eq!(recovery.failovers.len(), 4, "{recovery:?}");
 
         let mut worst = worst.lock().expect("no assertion holds the lock");
-        let failovers = recovery.failovers.iter().filter_map(|it| it.time);
+        let failovers = recovery
+            .failovers
+            .iter()
+            .filter_map(|failover| failover.time);
         worst.recovery = worst.recovery.max(recovery.time);
         worst.failover = failovers.fold(worst.failover, Duration::max);
     });

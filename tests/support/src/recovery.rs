@@ -96,7 +96,8 @@ pub fn assert_recovers<Case: Debug + Sync>(
         let run = trial
             .conditions
             .run(cluster, load(case), LOAD_DURATION, end_marker());
-        let (recovery, latency) = (run.recovery(), trial.conditions.latency);
+        let recovery = run.recovery();
+        let latency = trial.conditions.latency;
         assert!(recovery.status <= RecoveryStatus::Slow, "{recovery:?}");
         trial.assert_within("recovery", recovery.time, bounds.recovery.at(latency));
         // Every outage but the lag and the restart has a failover.
@@ -115,7 +116,8 @@ pub fn assert_recovers<Case: Debug + Sync>(
 /// Returns a fault without any effect, at the end of the load. Eddy counts the first recovery from the last fault or the
 /// last successful request, so the time in which no client sent anything would otherwise be part of it.
 fn end_marker() -> [(Duration, Command); 2] {
-    let (at, node) = (LOAD_DURATION - ms(1), "n0".to_owned());
+    let at = LOAD_DURATION - ms(1);
+    let node = "n0".to_owned();
     [
         (at, Command::Pause { node: node.clone() }),
         (at, Command::Resume { node }),

@@ -78,8 +78,8 @@ impl Trial<'_> {
         } else {
             format!("{name} on a slow network")
         };
-        let mut extremes = self.extremes.lock().expect("recording does not panic");
-        let extremes = extremes.entry(name).or_insert_with(|| Extremes {
+        let mut extremes_by_name = self.extremes.lock().expect("recording does not panic");
+        let extremes = extremes_by_name.entry(name).or_insert_with(|| Extremes {
             longest: measurement.clone(),
             tightest: measurement.clone(),
         });

@@ -53,7 +53,9 @@ impl Iterator for Seeds {
 
 impl Drop for Seeds {
     fn drop(&mut self) {
-        if let Some(seed) = self.current.filter(|_| thread::panicking()) {
+        if thread::panicking()
+            && let Some(seed) = self.current
+        {
             eprintln!("seed {seed} failed; EDDY_SEED={seed} replays it");
         }
     }
