@@ -66,11 +66,11 @@ fn handle_requests() -> io::Result<()> {
             continue;
         }
         // Catch panics, so that a node that panics during one request does not affect later requests.
-        let response = catch_unwind(AssertUnwindSafe(|| conversation.handle_line(&line)));
-        let response = response.unwrap_or_else(|_| {
-            json!({ "error": "the simulation panicked; its message is on standard error" })
-                .to_string()
-        });
+        let response = catch_unwind(AssertUnwindSafe(|| conversation.handle_line(&line)))
+            .unwrap_or_else(|_| {
+                json!({ "error": "the simulation panicked; its message is on standard error" })
+                    .to_string()
+            });
         writeln!(output, "{response}")?;
         output.flush()?;
     }

@@ -179,8 +179,10 @@ impl RunRequest {
             spec.accept(value)
                 .map_err(|problem| format!("option {name} {problem}, not {value}"))?;
         }
-        let defaults = challenge.options.iter();
-        let defaults = defaults.map(|&(name, value)| (name.to_owned(), value.to_owned()));
+        let defaults = challenge
+            .options
+            .iter()
+            .map(|&(name, value)| (name.to_owned(), value.to_owned()));
         Ok(defaults.chain(self.options.clone()).collect())
     }
 }

@@ -183,8 +183,11 @@ pub(crate) fn prepare(request: &ResolvedRequest) -> (Simulation, Load) {
         simulation = simulation.commands(commands.clone());
     }
     let fault_registry = Faults::default();
-    let faults = request.faults.iter().map(|name| fault_registry.find(name));
-    let faults = faults.filter_map(|fault| Some(fault.ok()?.schedule(FAULT_INTERVAL)));
+    let faults = request
+        .faults
+        .iter()
+        .map(|name| fault_registry.find(name))
+        .filter_map(|fault| Some(fault.ok()?.schedule(FAULT_INTERVAL)));
     (faults.fold(simulation, Simulation::nemesis), load)
 }
 
@@ -225,8 +228,11 @@ fn metrics(run: &Run, table: &MessageTable) -> Vec<Metric> {
             );
         }
     }
-    let workload_metrics = results.workload().figures().into_iter();
-    let workload_metrics = workload_metrics.filter_map(|metric| Some((metric.name, metric.value?)));
+    let workload_metrics = results
+        .workload()
+        .figures()
+        .into_iter()
+        .filter_map(|metric| Some((metric.name, metric.value?)));
     let common_metrics = metrics
         .into_iter()
         .map(|(name, value)| (name.to_owned(), value));

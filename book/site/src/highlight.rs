@@ -24,7 +24,11 @@ pub fn json(code: &str) -> Markup {
     highlight(code, |rest| {
         let (class, length) = next_token(rest);
         let is_key = rest[length..].starts_with(':');
-        (class.filter(|_| !is_key), length)
+        if is_key {
+            (None, length)
+        } else {
+            (class, length)
+        }
     })
 }
 

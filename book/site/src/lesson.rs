@@ -238,12 +238,11 @@ impl<'a, 't> Writer<'a, 't> {
         let is_heading_start =
             |event: &Event<'_>| matches!(event, Event::Start(Tag::Heading { .. }));
         if let Some(start) = self.events.iter().rposition(is_heading_start) {
-            let (id, classes, attrs) = (Some(slug.into()), Vec::new(), Vec::new());
             self.events[start] = Event::Start(Tag::Heading {
                 level,
-                id,
-                classes,
-                attrs,
+                id: Some(slug.into()),
+                classes: Vec::new(),
+                attrs: Vec::new(),
             });
         }
         if let CommandStyle::Buttons(spec) = self.command_style

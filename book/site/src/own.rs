@@ -8,6 +8,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use maud::{Markup, html};
+use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
 use serde::{Deserialize, Serialize};
 
 /// The workloads of the Gossip Glomers challenges, in order, with the paths of their protocol descriptions.
@@ -105,7 +106,8 @@ fn request_fields(options: &str) -> Result<BTreeMap<&'static str, serde_json::Va
     let words: Vec<&str> = options.split_whitespace().collect();
     // These are the defaults of both `eddy test` and Maelstrom.
     let mut fields = BTreeMap::from([("latency_ms", 0.into()), ("rate", 5.into())]);
-    let (mut workload_options, mut concurrency) = (BTreeMap::new(), None);
+    let mut workload_options = BTreeMap::new();
+    let mut concurrency = None;
     for pair in words.chunks(2) {
         let &[name, value] = pair else {
             bail!("the option {} has no value", pair[0]);
@@ -165,7 +167,7 @@ pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
         let (heading, text) = section.split_once('\n')?;
         let (number, name) = heading.split_once(". ")?;
         number.parse::<u32>().ok()?;
-        let text = text.split("\n```").next().unwrap_or_default();
+        let text = before_first_code_block(text);
         // The hint omits the code block, so replace the colon that introduces the block with a period.
         let text = match text.trim().strip_suffix(':') {
             Some(sentence) => format!("{sentence}."),
@@ -174,6 +176,19 @@ pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
         Some((name.trim().to_owned(), text))
     });
     steps.collect()
+}
+
+/// Returns the Markdown before the first fenced code block, or all of it if there is no block.
+fn before_first_code_block(markdown: &str) -> &str {
+    Parser::new(markdown)
+        .into_offset_iter()
+        .find(|(event, _)| {
+            matches!(
+                event,
+                Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(_)))
+            )
+        })
+        .map_or(markdown, |(_, span)| &markdown[..span.start])
 }
 
 /// The rendered text sections of an editor page.

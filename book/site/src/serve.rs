@@ -70,8 +70,8 @@ fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
     let extension = path.extension().and_then(|extension| extension.to_str());
     let content_type = CONTENT_TYPES
         .iter()
-        .find(|(known_extension, _)| Some(*known_extension) == extension);
-    let content_type = content_type.map_or("text/plain; charset=utf-8", |(_, mime_type)| mime_type);
+        .find(|(known_extension, _)| Some(*known_extension) == extension)
+        .map_or("text/plain; charset=utf-8", |(_, mime_type)| mime_type);
     let length = file.metadata()?.len();
     write!(
         stream,

@@ -350,7 +350,8 @@ impl Site<'_> {
 
     /// Writes the page for a file or directory. If the file is an image, copies it to the site instead.
     fn write_file(&mut self, file: &Path) -> Result<()> {
-        let (absolute_path, site_path) = (self.repository.join(file), self.site_path(file));
+        let absolute_path = self.repository.join(file);
+        let site_path = self.site_path(file);
         let root = "../".repeat(site_path.components().count() - 1);
         let extension = file
             .extension()

@@ -150,7 +150,8 @@ fn step_with_disks(
 ) -> Step {
     let make_node = Rc::new(make_node);
     Step::with_node_factory(name, summary, setting, move || -> MakeNode {
-        let (make_node, disks) = (Rc::clone(&make_node), Disks::new(SYNC_TIME));
+        let make_node = Rc::clone(&make_node);
+        let disks = Disks::new(SYNC_TIME);
         Rc::new(move |cx| make_node(cx, open_disk(&disks, cx)))
     })
 }
@@ -249,7 +250,8 @@ fn orders_steps() -> Vec<Step> {
     };
     let steps = super::variants::<Variant>().map(|(strategy, name, summary)| {
         Step::with_node_factory(&name, &summary, setting, move || {
-            let (disks, files) = (Disks::new(SYNC_TIME), MemoryFiles::new(SYNC_TIME));
+            let disks = Disks::new(SYNC_TIME);
+            let files = MemoryFiles::new(SYNC_TIME);
             Rc::new(move |cx| {
                 let open_storage = || Ok((open_disk(&disks, cx), files.of(cx.id())));
                 strategy.node(cx, open_storage, &Options::default())

@@ -126,8 +126,12 @@ impl Conversation {
         if let Poll::Ready(response) = suspended.run.as_mut().poll(&mut cx) {
             return to_json(&response);
         }
-        let batch = suspended.mailbox.borrow_mut().batch.take();
-        let batch = batch.expect("a suspended run has events for its nodes");
+        let batch = suspended
+            .mailbox
+            .borrow_mut()
+            .batch
+            .take()
+            .expect("a suspended run has events for its nodes");
         self.suspended = Some(suspended);
         to_json(&batch)
     }

@@ -54,7 +54,8 @@ impl Canvas {
 
     /// Returns the x coordinate for a time. The result may lie outside the picture.
     pub fn x(&self, time_us: i64) -> f64 {
-        let (start, end) = (*self.span.start(), *self.span.end());
+        let start = *self.span.start();
+        let end = *self.span.end();
         LEFT + (time_us - start) as f64 / (end - start) as f64 * (RIGHT - LEFT)
     }
 
@@ -67,7 +68,8 @@ impl Canvas {
     /// Draws labeled ticks on the time axis. The ticks are at least 10 ms apart, and further apart in a picture that
     /// covers more time.
     pub fn draw_time_ticks(&mut self) {
-        let (start, end) = (*self.span.start(), *self.span.end());
+        let start = *self.span.start();
+        let end = *self.span.end();
         let spacings_us = [
             10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000, 2_000_000, 5_000_000,
         ];

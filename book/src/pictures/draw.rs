@@ -83,7 +83,8 @@ impl Drawing<'_> {
     /// Draws a lane's labels. This is done after the messages are drawn, so that no arrow covers a label.
     fn draw_labels(&mut self, index: usize, lane: &Lane) {
         // `across` returns the lane's y coordinate.
-        let (canvas, y) = (&mut self.canvas, LANES.across(index));
+        let canvas = &mut self.canvas;
+        let y = LANES.across(index);
         let value = &self.scene.value;
         let Some(received_at) = lane.received_at else {
             let position = ((canvas.x(0) + RIGHT) / 2.0, y + 6.0);
@@ -167,7 +168,8 @@ impl Drawing<'_> {
 /// Returns the time at which the node forwarded the value. Returns `None` if the node never forwarded the value, or
 /// waited less than [`MIN_WAIT_US`].
 fn delayed_forward_time(lane: &Lane) -> Option<i64> {
-    let (received_at, forwarded_at) = (lane.received_at?, lane.forwarded_at?);
+    let received_at = lane.received_at?;
+    let forwarded_at = lane.forwarded_at?;
     (forwarded_at - received_at >= MIN_WAIT_US).then_some(forwarded_at)
 }
 

@@ -83,9 +83,11 @@ impl Exchange {
             lane_indexes: BTreeMap::new(),
             span,
         };
-        let lanes = self.lanes.iter();
-        let lanes = lanes.map(|text| text.split_once(' ').unwrap_or((text, "")));
-        let lanes: Vec<(&str, &str)> = lanes.collect();
+        let lanes: Vec<(&str, &str)> = self
+            .lanes
+            .iter()
+            .map(|text| text.split_once(' ').unwrap_or((text, "")))
+            .collect();
         let names: Vec<&str> = lanes.iter().map(|(name, _)| *name).collect();
         for fault in Fault::overlapping(run, &names, origin_us, &drawing.span) {
             if fault.is_partition() {
@@ -193,7 +195,10 @@ impl Drawing<'_> {
             }
             ((Some(from), _), (Some(to), _)) => {
                 let Some(received_us) = received_us else {
-                    let text = text.filter(|_| is_shown(&sent_us))?;
+                    let text = text?;
+                    if !is_shown(&sent_us) {
+                        return None;
+                    }
                     let (x, y) = self.canvas.draw_lost_message(
                         "lost",
                         self.canvas.point_on_lane(from, sent_us),
@@ -339,11 +344,14 @@ impl Drawing<'_> {
         span: (i64, i64),
         text: &str,
     ) {
-        let (from, to) = (span.0.max(*self.span.start()), span.1.min(*self.span.end()));
+        let from = span.0.max(*self.span.start());
+        let to = span.1.min(*self.span.end());
         if from >= to {
             return;
         }
-        let (from, to, y) = (self.canvas.x(from), self.canvas.x(to), LANES.across(lane));
+        let from = self.canvas.x(from);
+        let to = self.canvas.x(to);
+        let y = LANES.across(lane);
         LANES.bar(
             &mut self.canvas.svg,
             class,

@@ -45,13 +45,18 @@ impl Lines {
     /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let table = run.message_table();
-        let bodies = table.rows.iter().map(|row| (row, parse_body(&table, row)));
-        let bodies: Vec<(&MessageRow, Json)> = bodies.collect();
+        let bodies: Vec<(&MessageRow, Json)> = table
+            .rows
+            .iter()
+            .map(|row| (row, parse_body(&table, row)))
+            .collect();
         let is_request = |(row, body): &&(&MessageRow, Json)| {
             role(&table.endpoints[row.src]) == EndpointRole::Client && body["type"] == *self.request
         };
-        let request = bodies.iter().find(is_request);
-        let request = request.ok_or_else(|| format!("no client sends {}", self.request))?;
+        let request = bodies
+            .iter()
+            .find(is_request)
+            .ok_or_else(|| format!("no client sends {}", self.request))?;
         let reply = bodies.iter().find(|(row, body)| {
             row.dest == request.0.src && body["in_reply_to"] == request.1["msg_id"]
         });
@@ -106,7 +111,8 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
                 (&lines[1], reply_range, reply_y),
             ];
             let [top_x, bottom_x] = occurrences.map(|(line, range, baseline)| {
-                let (left, right) = (x(line, range.start), x(line, range.end));
+                let left = x(line, range.start);
+                let right = x(line, range.end);
                 let position = (left - 3.0, baseline - 18.0);
                 draw_rect(
                     &mut svg,

@@ -76,7 +76,8 @@ pub(super) fn update_sentence(
 
 /// Splits a template into its literal parts and its metric names. Each name lies between two consecutive literal parts.
 fn split_template(template: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
-    let (mut literals, mut names) = (Vec::new(), Vec::new());
+    let mut literals = Vec::new();
+    let mut names = Vec::new();
     let mut rest = template;
     while let Some((before, after)) = rest.split_once('{') {
         let (name, after) = after

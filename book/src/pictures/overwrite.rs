@@ -46,7 +46,8 @@ impl OverwritePicture {
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let overwrite = Overwrite::find(run).ok_or("no committed entry is overwritten")?;
         let moments = overwrite.stages.iter().map(|stage| {
-            let (seconds, index) = (stage.seconds(), overwrite.index);
+            let seconds = stage.seconds();
+            let index = overwrite.index;
             let caption = format!("{seconds:.3} s, from index {index}\n{}", stage.caption);
             (seconds, caption)
         });
@@ -95,10 +96,8 @@ impl Overwrite {
             .filter(|report| report.node == report_of_commit.node)
             .filter_map(|report| Some((report, report.state.entry(index)?)))
             .find(|(_, other)| *other != entry)?;
-        let (report_of_append, report_of_conflict) = (
-            first_report_with(entry)?,
-            first_report_with(conflicting_entry)?,
-        );
+        let report_of_append = first_report_with(entry)?;
+        let report_of_conflict = first_report_with(conflicting_entry)?;
         let completion = run
             .history()
             .completion(triggering_write(run, report_of_append)?)?;
@@ -113,7 +112,8 @@ impl Overwrite {
             at_us: report.at_us,
             caption: format!("{} {action}", report.node),
         };
-        let (entry, conflicting_entry) = (entry.text(), conflicting_entry.text());
+        let entry = entry.text();
+        let conflicting_entry = conflicting_entry.text();
         Some(Overwrite {
             index,
             stages: [

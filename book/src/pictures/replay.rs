@@ -175,12 +175,14 @@ fn schedule_lines(lesson_run: &LessonRun, table: &MessageTable) -> Vec<String> {
         .map(|mut command| {
             let mut take_field = |field| command.remove(field).unwrap_or_default();
             let seconds = take_field("at").as_f64().unwrap_or_default();
-            let (action, node, body) = (take_field("do"), take_field("node"), take_field("body"));
+            let action = take_field("do");
+            let node = take_field("node");
+            let body = take_field("body");
             let node = node.as_str().unwrap_or_default();
             let event = match action.as_str().unwrap_or_default() {
                 "request" => {
-                    let response = find_response(table, seconds, node, &body);
-                    let response = response.as_deref().unwrap_or("no response");
+                    let response = find_response(table, seconds, node, &body)
+                        .unwrap_or_else(|| "no response".to_owned());
                     format!("{node} {body}\n{:15}-> {response}", "")
                 }
                 action if command.is_empty() => format!("{action} {node}"),

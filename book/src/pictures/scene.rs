@@ -66,10 +66,9 @@ impl Scene {
         let values = std::slice::from_ref(&value);
         // Infer which message fields carry the values that clients sent. Those fields reveal how the traced value
         // spread from node to node.
-        let fields = ValueFields::learn(run.decoder(), run.history(), &table, value_kind, values);
-        let fields = fields.ok_or("a message is too long to be searched for the value")?;
-        let spread = fields.spread(&value);
-        let spread = spread.ok_or("no client sent the value")?;
+        let fields = ValueFields::learn(run.decoder(), run.history(), &table, value_kind, values)
+            .ok_or("a message is too long to be searched for the value")?;
+        let spread = fields.spread(&value).ok_or("no client sent the value")?;
         let rows_with_value = fields.rows_with(&value);
         let start_us = -i64::from(picture.before_ms) * 1000;
         let mut scene = Scene {
@@ -87,8 +86,8 @@ impl Scene {
             let endpoint = table
                 .endpoints
                 .iter()
-                .position(|endpoint_name| endpoint_name == name);
-            let endpoint = endpoint.ok_or_else(|| format!("there is no node {name}"))?;
+                .position(|endpoint_name| endpoint_name == name)
+                .ok_or_else(|| format!("there is no node {name}"))?;
             lane_indexes.insert(endpoint, index);
             let lane = build_lane(&table, &spread, &rows_with_value, endpoint, time_zero_us);
             scene.lanes.push(Lane {

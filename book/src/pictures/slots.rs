@@ -146,8 +146,8 @@ impl Slots {
         run: &Run,
         node: &str,
     ) -> Result<(), String> {
-        let capacity = capacity(run, node);
-        let capacity = capacity.ok_or_else(|| format!("the lesson gives {node} no capacity"))?;
+        let capacity =
+            capacity(run, node).ok_or_else(|| format!("the lesson gives {node} no capacity"))?;
         let jobs = self.jobs(run, node, capacity);
         draw_slots(svg, panel, y, capacity.slots, &jobs);
         draw_waiting_jobs(svg, panel, y + SLOTS_HEIGHT + 5.0, &jobs);
@@ -195,8 +195,9 @@ fn draw_slots(svg: &mut Svg, panel: &Panel, y: f64, slot_count: usize, jobs: &[J
     }
     let mut free_at = vec![i64::MIN; slot_count];
     for job in jobs {
-        let slot = (0..slot_count).min_by_key(|&slot| free_at[slot]);
-        let slot = slot.expect("a worker has a slot");
+        let slot = (0..slot_count)
+            .min_by_key(|&slot| free_at[slot])
+            .expect("a worker has a slot");
         free_at[slot] = job.end_us;
         if let Some((from, to)) = panel.visible_x_range(job.start_us, job.end_us) {
             let bottom_right = (to - 1.5, top(slot) + slot_height - 2.0);

@@ -66,8 +66,10 @@ impl Tree {
         draw_swap(&mut svg, &refused, ["compare-and-set", "is too late"]);
         let roots = [old, new, refused];
         for (key, x) in place_leaves(&roots) {
-            let write = writes.iter().find(|write| write.key == key);
-            let write = write.ok_or_else(|| format!("{}: no node writes {key}", self.file))?;
+            let write = writes
+                .iter()
+                .find(|write| write.key == key)
+                .ok_or_else(|| format!("{}: no node writes {key}", self.file))?;
             let parents: Vec<&Root<'_>> = roots
                 .iter()
                 .filter(|root| root.leaves.contains(&key))

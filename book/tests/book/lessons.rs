@@ -20,11 +20,13 @@ use eddy_harness::simulation::{find_on_all_cores, secs};
 use eddy_harness::{Test, workload};
 use expect_test::expect_file;
 use serde_json::{Value as Json, json};
+use test_support::markdown::code_blocks;
 
 fn challenge_folders() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges");
-    let folders = root.read_dir().expect("the folder of challenges exists");
-    let mut folders: Vec<PathBuf> = folders
+    let mut folders: Vec<PathBuf> = root
+        .read_dir()
+        .expect("the folder of challenges exists")
         .map(|entry| entry.expect("the folder can be read").path())
         .filter(|path| path.is_dir())
         .collect();
@@ -150,9 +152,11 @@ fn lesson_code_matches_the_sources() {
         }
         let readme = read_to_string(folder.join("README.md")).expect("a challenge has a README");
         let sources = read_sources(&folder.join("src"));
-        let blocks = readme.split("```rust\n").skip(1);
-        let blocks = blocks.filter_map(|rest| Some(rest.split_once("```")?.0));
-        for part in blocks.flat_map(|block| block.split("// …")) {
+        let blocks: Vec<String> = code_blocks(&readme)
+            .filter(|block| block.info == "rust")
+            .map(|block| block.content)
+            .collect();
+        for part in blocks.iter().flat_map(|block| block.split("// …")) {
             let part = trimmed_lines(part.trim());
             let contains_part = |source: &String| {
                 trimmed_lines(source)
@@ -294,8 +298,9 @@ fn replay_prints_responses_metrics_and_the_verdict() {
 /// operations and faults that causes a committed entry to be overwritten. The attack has been *shrunk* (minimized). The
 /// table's `shrunk` field holds a *token*, a string that encodes which operations and faults remain after shrinking.
 fn figure_8_run() -> toml::Table {
-    let lesson_toml = include_str!("../../../challenges/lin-kv/lesson.toml");
-    let lesson_toml: toml::Table = lesson_toml.parse().unwrap();
+    let lesson_toml: toml::Table = include_str!("../../../challenges/lin-kv/lesson.toml")
+        .parse()
+        .unwrap();
     let mut runs = lesson_toml["run"].as_array().unwrap().iter();
     let run = runs.find(|run| run.get("overwrite").is_some()).unwrap();
     run.as_table().unwrap().clone()

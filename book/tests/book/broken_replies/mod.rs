@@ -82,7 +82,8 @@ fn flaw_in_report(run: &Run, damage: &Damage) -> Option<String> {
         && headline.contains(damage.subject())
         && headline.contains('{');
     (!is_right).then(|| {
-        let (ending, failures) = (run.ending(), results.failures());
+        let ending = run.ending();
+        let failures = results.failures();
         format!(
             "{}, {damage:?}: {ending:?}, {failures:?}, {headline}",
             run.workload()

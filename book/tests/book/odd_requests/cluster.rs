@@ -158,8 +158,9 @@ impl Network {
         if let Some(service) = self.services.get_mut(dest) {
             // A service ignores a request that it cannot parse.
             let Some(request) = parse() else { return };
-            let reply = service.handle(src, &request, &mut Seed(1).stream("service"));
-            let mut reply = reply.expect("the service knows the request");
+            let mut reply = service
+                .handle(src, &request, &mut Seed(1).stream("service"))
+                .expect("the service knows the request");
             reply["in_reply_to"] = request["msg_id"].clone();
             let message = json!({"src": dest, "dest": src, "body": reply});
             self.deliver(src, json_text(&message));
