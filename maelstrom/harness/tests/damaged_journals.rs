@@ -50,7 +50,8 @@ impl Run {
         let directory = RunDirectory::open(self.directory.path());
         let record = directory.record().unwrap().unwrap();
         let workload = Workloads::default().find(&record.workload).unwrap();
-        let (history, settings) = (directory.history().unwrap(), record.settings(&*workload));
+        let history = directory.history().unwrap();
+        let settings = record.settings(&*workload);
         let mut run = None;
         let allocations = allocation_counter::measure(|| {
             run = Some(MaelstromRun::read(

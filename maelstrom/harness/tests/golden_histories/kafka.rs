@@ -32,7 +32,8 @@ fn kafka_results_match_maelstrom() {
     let runs = kafka_recordings();
     assert!(runs.len() >= 11, "found only {} recordings", runs.len());
     for run in runs {
-        let (eddy_results, maelstrom_results) = (analyze(&run).to_edn(), run.workload_results());
+        let eddy_results = analyze(&run).to_edn();
+        let maelstrom_results = run.workload_results();
         for (key, expected) in maelstrom_results.as_map().unwrap() {
             let name = key.as_keyword().unwrap();
             let actual = eddy_results.get(name).unwrap_or(&Value::Nil);
@@ -65,7 +66,8 @@ fn kafka_results_match_maelstrom() {
 fn assert_same_errors(actual: &Value, expected: &Value, context: &str) {
     let count = |entry: &Value| entry.get("count").and_then(Value::as_int).unwrap();
     assert_eq!(count(actual), count(expected), "{context}");
-    let (actual_errs, expected_errs) = (actual.get("errs").unwrap(), expected.get("errs").unwrap());
+    let actual_errs = actual.get("errs").unwrap();
+    let expected_errs = expected.get("errs").unwrap();
     let example_count = expected_errs.as_seq().unwrap().len();
     assert_eq!(
         actual_errs.as_seq().unwrap().len(),

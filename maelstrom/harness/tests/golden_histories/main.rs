@@ -28,15 +28,22 @@ struct Recording {
 
 impl Recording {
     fn load(folder: &Path) -> Self {
-        let name = folder.file_name().expect("a folder has a name");
-        let name = name.to_string_lossy().into_owned();
+        let name = folder
+            .file_name()
+            .expect("a folder has a name")
+            .to_string_lossy()
+            .into_owned();
         let read = |file: &str| {
             std::fs::read_to_string(folder.join(file))
                 .unwrap_or_else(|error| panic!("{name}/{file}: {error}"))
         };
         let options: serde_json::Value = serde_json::from_str(&read("options.json")).unwrap();
-        let models = options["consistency_models"].as_array().unwrap();
-        let models: Vec<String> = models.iter().map(|m| m.as_str().unwrap().into()).collect();
+        let models: Vec<String> = options["consistency_models"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|model| model.as_str().unwrap().into())
+            .collect();
         let availability = match &options["availability"] {
             serde_json::Value::Null => None,
             serde_json::Value::String(text) => Some(text.parse::<Availability>().unwrap()),

@@ -99,14 +99,19 @@ impl CheckedRun {
             "{}",
             self.run.name
         );
-        let other_sections = self.run.results.as_map().expect("results").iter();
-        let other_sections = other_sections.filter(|(key, _)| key.as_keyword() != Some("workload"));
-        let other_sections = other_sections.filter(|(_, value)| value.as_map().is_some());
+        let other_sections = self
+            .run
+            .results
+            .as_map()
+            .expect("results")
+            .iter()
+            .filter(|(key, _)| key.as_keyword() != Some("workload"))
+            .filter(|(_, value)| value.as_map().is_some());
         let overall_verdict = other_sections
             .map(|(_, value)| verdict(value))
             .chain([self.analysis.verdict()])
-            .max();
-        let overall_verdict = overall_verdict.expect("there is a verdict");
+            .max()
+            .expect("there is a verdict");
         assert_eq!(
             u64::from(overall_verdict.exit_code()),
             self.run.exit_code,
@@ -131,8 +136,9 @@ impl CheckedRun {
                 non_cycle_anomalies
                     .filter(|(name, _)| name != "cycle-search-timeout")
                     .map(|(name, value)| {
-                        let examples = value.as_seq().unwrap_or(std::slice::from_ref(&value));
-                        let examples = examples
+                        let examples = value
+                            .as_seq()
+                            .unwrap_or(std::slice::from_ref(&value))
                             .iter()
                             .map(|example| normalize_example(&name, example))
                             .collect();
@@ -256,15 +262,15 @@ fn normalize_example(anomaly: &str, example: &Value) -> Value {
     };
     let entries = entries
         .iter()
-        .filter(|(key, _)| anomaly != "incompatible-order" || key.as_keyword() != Some("values"));
-    let entries = entries.map(|(key, value)| {
-        let is_unordered = key.as_keyword() == Some("txns");
-        let items = value
-            .as_seq()
-            .filter(|_| is_unordered)
-            .map(|items| Value::set(items.iter().cloned()));
-        (key.clone(), items.unwrap_or_else(|| value.clone()))
-    });
+        .filter(|(key, _)| anomaly != "incompatible-order" || key.as_keyword() != Some("values"))
+        .map(|(key, value)| {
+            let is_unordered = key.as_keyword() == Some("txns");
+            let normalized = match value.as_seq() {
+                Some(items) if is_unordered => Value::set(items.iter().cloned()),
+                _ => value.clone(),
+            };
+            (key.clone(), normalized)
+        });
     Value::Map(entries.collect())
 }
 

@@ -115,7 +115,8 @@ fn diff(path: &str, expected: &Value, actual: &Value, differences: &mut Vec<Stri
         }
     } else if let (Some(expected), Some(actual)) = (expected.as_seq(), actual.as_seq()) {
         if expected.len() != actual.len() {
-            let (expected, actual) = (expected.len(), actual.len());
+            let expected = expected.len();
+            let actual = actual.len();
             differences.push(format!(
                 "{path}: Maelstrom has {expected} items, Eddy has {actual}"
             ));
@@ -153,14 +154,17 @@ fn compare_echoes(
     differences: &mut Vec<String>,
 ) {
     let sort_errors = |results: &Value| {
-        let entries = results.as_map().expect("results are a map").iter();
-        let entries = entries.map(|(key, value)| {
-            let mut value = value.clone();
-            if let Value::List(errors) = &mut value {
-                Arc::make_mut(errors).sort();
-            }
-            (key.clone(), value)
-        });
+        let entries = results
+            .as_map()
+            .expect("results are a map")
+            .iter()
+            .map(|(key, value)| {
+                let mut value = value.clone();
+                if let Value::List(errors) = &mut value {
+                    Arc::make_mut(errors).sort();
+                }
+                (key.clone(), value)
+            });
         Value::Map(entries.collect())
     };
     compare_exactly(

@@ -134,8 +134,8 @@ impl Node for QuorumSet {
             if self.idle_rounds.replace(self.idle_rounds.get() + 1) > IDLE_ROUNDS_MAX {
                 continue;
             }
-            let holders = self.holders.borrow();
-            let holders: Vec<_> = holders
+            let holders_by_value = self.holders.borrow();
+            let holders: Vec<_> = holders_by_value
                 .iter()
                 .map(|(value, holders)| (self.cipher(*value), holders))
                 .collect();

@@ -130,7 +130,8 @@ impl Quirks {
             (Quirk::RepeatsRepliesMuchLater, secs(40)),
         ] {
             if self.has(quirk) {
-                let (mut copy, client) = (reply.clone(), cx.sender().to_owned());
+                let mut copy = reply.clone();
+                let client = cx.sender().to_owned();
                 copy["in_reply_to"] = msg_id.into();
                 cx.spawn_with(async move |cx| {
                     cx.sleep(delay).await;
@@ -162,7 +163,8 @@ impl SetNode {
         };
         if !node.quirks.has(Quirk::NeverResends) {
             let chatters = node.quirks.has(Quirk::Chatters);
-            let (elements, interval) = (node.elements.clone(), ms(if chatters { 20 } else { 900 }));
+            let elements = node.elements.clone();
+            let interval = ms(if chatters { 20 } else { 900 });
             cx.spawn_with(async move |cx| {
                 loop {
                     cx.sleep(interval).await;
@@ -202,7 +204,9 @@ impl Node for SetNode {
 
     async fn handle(&self, request: Value, cx: &Context) -> Result<Value> {
         if let Some(elements) = request["elements"].as_array() {
-            (self.elements.borrow_mut()).extend(elements.iter().filter_map(Value::as_i64));
+            self.elements
+                .borrow_mut()
+                .extend(elements.iter().filter_map(Value::as_i64));
             return Ok(Value::Null);
         }
         let reply = match request["element"].as_i64() {
@@ -233,7 +237,9 @@ impl Node for CounterNode {
             store.write((cx.id(), shard), *sum).await?;
             json!({ "type": "add_ok" })
         } else {
-            let keys = (cx.nodes().iter())
+            let keys = cx
+                .nodes()
+                .iter()
                 .flat_map(|node| (0..self.sums.len()).map(move |shard| (node, shard)));
             let reads = Vec::from_iter(keys.map(|key| {
                 cx.call_within::<Value>(timeout, "lin-kv", &json!({ "type": "read", "key": key }))
@@ -241,7 +247,9 @@ impl Node for CounterNode {
             let mut value = 0;
             for read in reads {
                 // The only error is a key that does not exist yet.
-                value += read.await.map_or(0, |it| it["value"].as_i64().unwrap());
+                value += read
+                    .await
+                    .map_or(0, |reply| reply["value"].as_i64().unwrap());
             }
             json!({ "type": "read_ok", "value": value })
         };
@@ -255,9 +263,11 @@ fn correct_nodes_pass_across_pauses_rates_keys_sizes_and_oddities() {
         let mut rng = seed.stream("test");
         let mut oddities = ODDITIES.to_vec();
         oddities.retain(|_| rng.random_bool(0.3));
-        let (node_count, key_count) = (rng.random_range(1..=4), rng.random_range(1..=16));
+        let node_count = rng.random_range(1..=4);
+        let key_count = rng.random_range(1..=16);
         let rate = [5.0, 30.0, 100.0][rng.random_range(0..3)];
-        let (paused_at, pause_length) = (rng.random_range(1..=3), rng.random_range(0..=9));
+        let paused_at = rng.random_range(1..=3);
+        let pause_length = rng.random_range(0..=9);
         let resumed_at = paused_at + pause_length;
         let schedule = format!(
             "{}\n{}",

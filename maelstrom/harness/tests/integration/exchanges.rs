@@ -25,7 +25,7 @@ struct Counter {
 
 impl Counter {
     fn is_tenth(&self) -> bool {
-        self.count.replace_with(|it| *it + 1) == 9
+        self.count.replace_with(|count| *count + 1) == 9
     }
 }
 

@@ -187,7 +187,7 @@ impl Node for Faulty {
     type Reply = Value;
 
     async fn handle(&self, mut request: Value, cx: &Context) -> Result<Value> {
-        let count = self.count.replace_with(|it| *it + 1) + 1;
+        let count = self.count.replace_with(|count| *count + 1) + 1;
         request.as_object_mut().unwrap().remove("msg_id");
         let mut reply = match self.flaw {
             Flaw::KeepsLock | Flaw::Freezes => self.serve_set(&request, count, cx).await?,
@@ -369,7 +369,7 @@ fn audit_rejects_stories_that_break_the_rule() {
         }
         let objections = objections_to(&record);
         assert!(
-            objections.iter().any(|it| it.contains(duty)),
+            objections.iter().any(|objection| objection.contains(duty)),
             "{duty}: {objections:#?} {:#}",
             record.results["story"]
         );

@@ -133,7 +133,8 @@ impl SetNode {
             _ => Some(ms(500)),
         };
         if let Some(interval) = interval {
-            let (elements, task_cx) = (elements.clone(), cx.clone());
+            let elements = elements.clone();
+            let task_cx = cx.clone();
             cx.spawn(async move {
                 for round in 1.. {
                     task_cx.sleep(interval).await;
@@ -167,7 +168,8 @@ fn send_to_peers(elements: &BTreeSet<i64>, cx: &Context) {
 
 fn retry_until_acked(element: i64, cx: &Context) {
     for peer in cx.peers() {
-        let (peer, task_cx) = (peer.clone(), cx.clone());
+        let peer = peer.clone();
+        let task_cx = cx.clone();
         let message = SetRequest::Merge {
             elements: [element].into(),
         };
@@ -466,7 +468,8 @@ struct KvNode {
 
 impl KvNode {
     async fn should_serve(&self, key: u64, cx: &Context) -> bool {
-        let (name, uptime) = (cx.id(), self.started_at.elapsed());
+        let name = cx.id();
+        let uptime = self.started_at.elapsed();
         let count = self.request_count.replace_with(|count| *count + 1);
         let is_reachable = async |peer: &str, timeout| {
             let ping = || cx.call_within::<Value>(timeout, peer, &KvRequest::Ping);

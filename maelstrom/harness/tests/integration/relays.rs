@@ -268,7 +268,7 @@ pub fn audited_runs() -> Vec<Run> {
 }
 
 fn warning(run: &Run, kind: WarningKind) -> &str {
-    match run.warnings().iter().find(|it| it.kind == kind) {
+    match run.warnings().iter().find(|warning| warning.kind == kind) {
         Some(warning) => &warning.first,
         None => panic!("no {kind} in {:#?}", run.warnings()),
     }

@@ -33,7 +33,8 @@ impl Host for RecordingHost {
         self.received.last_mut().unwrap().push(kind.to_owned());
         let body =
             json!({ "type": format!("{kind}_ok"), "in_reply_to": request["body"]["msg_id"] });
-        (self.replies).push(json!({ "src": "n0", "dest": request["src"], "body": body }));
+        self.replies
+            .push(json!({ "src": "n0", "dest": request["src"], "body": body }));
     }
 
     fn wait(&mut self, until: Option<Duration>) -> Result<Event> {

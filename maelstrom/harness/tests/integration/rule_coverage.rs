@@ -26,13 +26,16 @@ fn every_rule_accepts_a_printed_sentence_and_rejects_a_false_one() {
         crate::warnings::audited_runs(),
     ];
     let records = Vec::from_iter(runs.iter().flatten().map(Record::of));
-    let records = records.iter().chain(crate::small_values::records());
-    let printed = Vec::from_iter(records.flat_map(statements));
+    let printed: Vec<_> = records
+        .iter()
+        .chain(crate::small_values::records())
+        .flat_map(statements)
+        .collect();
     let mut idle_rules = Vec::new();
     for &(pattern, rule) in rules() {
         let mut accepted = printed
             .iter()
-            .filter_map(|it| Some((&it.sentence, search(pattern, &it.text)?)))
+            .filter_map(|statement| Some((&statement.sentence, search(pattern, &statement.text)?)))
             .filter(|(sentence, words)| rule(sentence, words));
         // A sentence becomes false with another name or number, or when it is said about another event or run.
         let has_fired = accepted.any(|(sentence, words)| {
@@ -42,7 +45,9 @@ fn every_rule_accepts_a_printed_sentence_and_rejects_a_false_one() {
                 words
             });
             altered.any(|words| rejects(rule, sentence, &words))
-                || (printed.iter().map(|it| &it.sentence))
+                || printed
+                    .iter()
+                    .map(|statement| &statement.sentence)
                     .filter(|other| kind(other.source) == kind(sentence.source))
                     .any(|other| rejects(rule, other, &words))
         });

@@ -108,7 +108,7 @@ impl Node for Store {
         let increment = request["delta"]
             .as_i64()
             .unwrap_or((self.flaw == Flaw::ShedsLoad).into());
-        let count = self.count.replace_with(|it| *it + increment) + increment;
+        let count = self.count.replace_with(|count| *count + increment) + increment;
         let kind = request["type"].as_str().unwrap().to_owned();
         let mut reply = json!({ "type": format!("{kind}_ok") });
         match (&*kind, self.flaw) {
@@ -137,7 +137,7 @@ impl Node for Store {
                         step[2] = list(cx, &key)
                             .await
                             .into_iter()
-                            .filter(|it| !it.is_null())
+                            .filter(|element| !element.is_null())
                             .collect();
                     } else {
                         self.append(cx, &key, &step[2]).await?;
@@ -202,8 +202,8 @@ fn overwritten_value_is_followed_through_the_service() {
         let accesses = story
             .events
             .iter()
-            .filter(|it| it.text.ends_with("of lin-kv."));
-        let verbs = Vec::from_iter(accesses.filter_map(|it| it.text.split(' ').nth(1)));
+            .filter(|event| event.text.ends_with("of lin-kv."));
+        let verbs = Vec::from_iter(accesses.filter_map(|access| access.text.split(' ').nth(1)));
         assert!(
             story.cause_name.is_some() && verbs.ends_with(&["wrote", "wrote", "read"]),
             "{flaw:?}: {}",
@@ -248,7 +248,7 @@ fn forwards_of_different_clients_are_not_retries() {
     assert!(
         run.warnings()
             .iter()
-            .any(|it| it.kind.name() == "unanswered-request")
+            .any(|warning| warning.kind.name() == "unanswered-request")
     );
     assert_truthful(&run);
     let results = run.explained_results();

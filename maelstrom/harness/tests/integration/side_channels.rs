@@ -112,14 +112,14 @@ impl Node for Frontend {
             .iter()
             .skip_while(|node| node.as_ref() != cx.id())
             .nth(1);
-        match next_node.filter(|_| self.access == Access::Forwarding) {
-            Some(next_node) => {
+        match next_node {
+            Some(next_node) if self.access == Access::Forwarding => {
                 let reply = cx
                     .call(next_node, &without_field(request, "msg_id"))
                     .await?;
                 Ok(without_field(reply, "in_reply_to"))
             }
-            None => Ok(self.database.borrow_mut().execute(&self.workload, &request)),
+            _ => Ok(self.database.borrow_mut().execute(&self.workload, &request)),
         }
     }
 }
@@ -145,7 +145,8 @@ fn side_channel_warning(run: &Run) -> Option<String> {
 fn assert_only_shared_memory_is_reported(workload: impl Workload + Copy + 'static) {
     let name = workload.name();
     for access in [Access::SharedMemory, Access::Forwarding] {
-        let (database, owned_name) = (Rc::default(), name.to_owned());
+        let database = Rc::default();
+        let owned_name = name.to_owned();
         let run = Simulation::new(Seed(1))
             .nodes(3, move |_: &Context| Frontend {
                 workload: owned_name.clone(),

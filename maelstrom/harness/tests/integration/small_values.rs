@@ -71,9 +71,12 @@ fn list(value: &Value) -> Vec<Value> {
 impl Replica {
     /// Returns the values in a field of the applied writes to `key`.
     fn written(&self, key: &Value, field: &str) -> Vec<Value> {
-        let writes = self.writes.borrow();
-        let writes = writes.iter().filter(|it| it["key"] == *key);
-        writes.filter_map(|it| it.get(field).cloned()).collect()
+        self.writes
+            .borrow()
+            .iter()
+            .filter(|write| write["key"] == *key)
+            .filter_map(|write| write.get(field).cloned())
+            .collect()
     }
 
     fn write(&self, cx: &Context, mut write: Value) {
@@ -85,7 +88,8 @@ impl Replica {
                 Flaw::SkipsFirstNode if &**peer == "n0" => {}
                 Flaw::SendsTwice => (0..2).for_each(|_| cx.send(peer, &write)),
                 Flaw::RetriesBlindly => {
-                    let (peer, write) = (peer.clone(), write.clone());
+                    let peer = peer.clone();
+                    let write = write.clone();
                     cx.spawn_with(async move |cx| while call(&cx, &peer, &write).await.is_err() {});
                 }
                 _ => cx.send(peer, &write),
@@ -149,7 +153,8 @@ impl Replica {
 
     /// Returns the fields of the reply to a request, without its type.
     async fn serve(&self, cx: &Context, mut request: Value) -> Result<Value> {
-        let (key, sum_key) = (request["key"].clone(), json!("sum"));
+        let key = request["key"].clone();
+        let sum_key = json!("sum");
         let register = self.written(&key, "value").pop();
         match (request["type"].as_str().unwrap(), self.flaw) {
             ("apply", _) => self.writes.borrow_mut().push(request),
@@ -371,7 +376,8 @@ fn record(case: Case) -> Record {
 fn each_flaw_gets_a_true_story_with_its_cause() {
     let mut failures = Vec::new();
     for (case, record) in CASES.iter().zip(records()) {
-        let (story, objections) = (&record.results["story"], objections_to(record));
+        let story = &record.results["story"];
+        let objections = objections_to(record);
         if story.is_null() || story["cause"].as_str() != case.cause || !objections.is_empty() {
             failures.push(format!("{case:?}: {objections:#?}\n{story:#}"));
         }

@@ -95,8 +95,11 @@ fn manual_requests_are_checked_as_operations() {
         "the manual requests use three processes, and the final reads use three more"
     );
     // `ping` is not part of the workload, so the history records it as a generic `request` operation.
-    let raw_requests = history.iter().filter(|op| op.f == "request");
-    let raw_requests: Vec<String> = raw_requests.map(|op| op.value.to_string()).collect();
+    let raw_requests: Vec<String> = history
+        .iter()
+        .filter(|op| op.f == "request")
+        .map(|op| op.value.to_string())
+        .collect();
     assert!(
         raw_requests[1].contains(":reply {\"in_reply_to\" 1, \"type\" \"pong\"}"),
         "{raw_requests:?}"
@@ -254,9 +257,10 @@ fn traffic_command_sets_the_rate_deterministically() {
     let [first_run, second_run] = [run_schedule(schedule), run_schedule(schedule)];
     let invocations_between = |from: u64, to: u64| {
         let range = secs(from)..secs(to);
-        let invocations = first_run.history().clients();
-        let invocations = invocations.filter(|op| op.kind == Kind::Invoke && op.extra.is_empty());
-        invocations
+        first_run
+            .history()
+            .clients()
+            .filter(|op| op.kind == Kind::Invoke && op.extra.is_empty())
             .filter(|op: &&_| range.contains(&op.time))
             .count()
     };

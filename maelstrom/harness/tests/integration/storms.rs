@@ -72,10 +72,8 @@ impl Node for Flooder {
             return Ok(json!({ "type": "read_ok", "value": *self.elements.borrow() }));
         };
         self.elements.borrow_mut().insert(element);
-        let (is_from_client, message) = (
-            matches!(request, Request::Add { .. }),
-            Request::Merge { element },
-        );
+        let is_from_client = matches!(request, Request::Add { .. });
+        let message = Request::Merge { element };
         for peer in cx.peers() {
             match self.traffic {
                 Traffic::ForwardsAlways => cx.send(peer, &message),

@@ -93,9 +93,11 @@ impl Replica {
                 writes.extend(value.map(|value| (key, value)));
                 continue;
             }
-            let own_write = writes
-                .get(&key)
-                .filter(|_| self.flaw != Flaw::IgnoresOwnWrites);
+            let own_write = if self.flaw == Flaw::IgnoresOwnWrites {
+                None
+            } else {
+                writes.get(&key)
+            };
             let default = (self.flaw == Flaw::ReadsZeroForMissingKeys).then_some(0);
             *value = own_write.copied().or(self.get(&key)).or(default);
         }

@@ -53,8 +53,9 @@ impl Tally {
 
     /// Formats this tally as the last cells of the mutant's table row.
     fn result_cells(&self, seed_count: usize) -> String {
-        let other_outcomes = self.other_outcomes.iter();
-        let other_outcomes: Vec<String> = other_outcomes
+        let other_outcomes: Vec<String> = self
+            .other_outcomes
+            .iter()
             .map(|(reason, count)| format!("{count}: {reason}"))
             .collect();
         let other_outcomes = if other_outcomes.is_empty() {

@@ -181,7 +181,8 @@ impl ElectionNode {
         state.last_request = (state.term, now);
         state.votes = BTreeSet::from([cx.id().to_owned()]);
         for peer in cx.peers() {
-            let (term, round) = (state.term, state.round);
+            let term = state.term;
+            let round = state.round;
             let request =
                 json!({ "type": "ask", "term": term, "round": round, "leads": is_leader });
             cx.send(peer, &request);
@@ -235,9 +236,11 @@ impl ElectionNode {
         let state = self.state.borrow();
         let is_leader = state.leader.as_deref() == Some(cx.id());
         let lease_has_expired = is_leader && Instant::now() >= state.lease_end;
-        let leader = state.leader.as_ref();
-        let leader = leader.filter(|_| !lease_has_expired || self.flaw == Flaw::NeverStepsDown);
-        let leader = leader.ok_or_else(|| Error::temporarily_unavailable("no leader"))?;
+        let has_stepped_down = lease_has_expired && self.flaw != Flaw::NeverStepsDown;
+        let leader = match &state.leader {
+            Some(leader) if !has_stepped_down => leader,
+            _ => return Err(Error::temporarily_unavailable("no leader")),
+        };
         let term = match self.flaw {
             Flaw::TermIsString => json!(state.term.to_string()),
             Flaw::TermResetsOnRestart => json!(state.leaders_seen),

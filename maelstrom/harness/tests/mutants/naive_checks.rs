@@ -70,7 +70,8 @@ fn check_sums(run: &Run) -> Result<&'static str, String> {
         return Ok(MISSING_FINAL_READ);
     };
     let adds = run.history().pairs().filter(|(add, _)| add.f == "add");
-    let (mut sum, mut all_outcomes_known) = (0, true);
+    let mut sum = 0;
+    let mut all_outcomes_known = true;
     for (add, completion) in adds {
         match completion.map(|completion| completion.kind) {
             Some(Kind::Ok) => sum += add.value.as_int().unwrap_or_default(),

@@ -29,20 +29,21 @@ fn sentences_about_every_node_are_true_on_demand() {
     let mut seeds = Vec::from_iter(seeds(30));
     seeds.truncate(seeds.len().div_ceil(10));
     let workloads = var("EDDY_WORKLOADS").unwrap_or_default();
-    let (mut run_count, mut failures) = (0, Vec::new());
+    let mut run_count = 0;
+    let mut failures = Vec::new();
     for suite in ALL_SUITES {
         let name = suite.workload.name();
-        if !workloads.is_empty() && workloads.split(',').all(|it| it.trim() != name) {
+        if !workloads.is_empty() && workloads.split(',').all(|workload| workload.trim() != name) {
             continue;
         }
-        let profiles = BTreeSet::from_iter(suite.mutants.iter().map(|it| it.profile));
+        let profiles = BTreeSet::from_iter(suite.mutants.iter().map(|mutant| mutant.profile));
         let correct = profiles
             .into_iter()
             .map(|profile| (suite.run_correct_version, profile));
         for (scenario, profile) in suite
             .mutants
             .iter()
-            .map(|it| (it.run, it.profile))
+            .map(|mutant| (mutant.run, mutant.profile))
             .chain(correct)
         {
             for &seed in &seeds {

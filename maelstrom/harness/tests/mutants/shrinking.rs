@@ -8,9 +8,11 @@ use crate::{broadcast, g_set};
 /// Picks the first mutant that fails under partitions, and shrinks a failing run of that mutant. Asserts that a
 /// partition still drops messages in the shrunk run.
 fn assert_partition_is_kept(suite: &MutantSuite) {
-    let mut mutants = suite.mutants.iter();
-    let index = mutants.position(|mutant| mutant.profile == FaultProfile::Partitions);
-    let index = index.expect("a mutant fails under partitions");
+    let index = suite
+        .mutants
+        .iter()
+        .position(|mutant| mutant.profile == FaultProfile::Partitions)
+        .expect("a mutant fails under partitions");
     let shrunk_run = suite
         .smallest_failing_run(index)
         .expect("the mutant is rejected");

@@ -156,8 +156,11 @@ fn execute_buffered(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64
 /// Runs a database under high contention, and checks the history against the isolation level `level`.
 fn run<D: Database>(level: &str, profile: FaultProfile, seed: Seed) -> Run {
     let cluster = Simulation::new(seed).nodes(1, |_: &Context| Server(D::default()));
-    let load = Load::of(workload::TxnRwRegister).consistency_model(level);
-    let load = load.rate(400.0).concurrency(8).key_count(4);
+    let load = Load::of(workload::TxnRwRegister)
+        .consistency_model(level)
+        .rate(400.0)
+        .concurrency(8)
+        .key_count(4);
     let run = profile.apply_to(cluster).run(load.time_limit(secs(10)));
     assert_eq!(run.protocol_violations(), 0);
     run
@@ -195,8 +198,10 @@ fn mutants_pass_at_their_actual_isolation_levels() {
 #[test]
 fn writing_before_reading_causes_g1c_but_not_g1a_or_g1b() {
     let run = run::<WritesBeforeReading>("read-committed", FaultProfile::NoFaults, Seed(0));
-    let analysis = run.results().workload_as::<TxnAnalysis>();
-    let analysis = analysis.expect("the workload has transactions");
+    let analysis = run
+        .results()
+        .workload_as::<TxnAnalysis>()
+        .expect("the workload has transactions");
     let types = analysis.anomaly_types();
     assert!(types.contains(&"G1c"), "{types:?}");
     assert!(

@@ -145,9 +145,13 @@ impl Raft {
         let forwards_again = self.0.borrow().has_flaw(Flaw::ForwardsAgain);
         let reply_timeout = Duration::from_millis(if forwards_again { 300 } else { 30_000 });
         for attempt in 0..if forwards_again { 5 } else { 1 } {
-            let leader = self.0.borrow().leader.clone();
             // Forward only requests that come directly from a client. Client names start with `c`.
-            let Some(leader) = leader.filter(|_| cx.sender().starts_with('c')) else {
+            let leader = if cx.sender().starts_with('c') {
+                self.0.borrow().leader.clone()
+            } else {
+                None
+            };
+            let Some(leader) = leader else {
                 if attempt == 0 {
                     return Err(Error::new(ErrorCode::TemporarilyUnavailable, "no leader"));
                 }

@@ -108,12 +108,13 @@ impl Broker {
     fn poll(&self) -> PolledMessages {
         let committed_offsets = self.committed_offsets.borrow();
         let journal = self.journal.borrow();
-        let messages = journal.iter().map(|(offset, msg)| (*offset, msg.clone()));
-        let messages = messages
+        let messages = journal
+            .iter()
+            .map(|(offset, msg)| (*offset, msg.clone()))
             .enumerate()
-            .take_while(|(index, (offset, _))| index == offset);
-        let messages = messages.map(|(_, message)| message);
-        let messages = messages.take_while(|(offset, _)| committed_offsets.contains(offset));
+            .take_while(|(index, (offset, _))| index == offset)
+            .map(|(_, message)| message)
+            .take_while(|(offset, _)| committed_offsets.contains(offset));
         BTreeMap::from([("k".to_owned(), messages.collect())])
     }
 }

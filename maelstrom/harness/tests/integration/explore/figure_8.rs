@@ -70,8 +70,11 @@ impl Server {
 
     /// Runs an election, which needs only n1's vote. Returns the new term.
     async fn campaign(&self, cx: &Context) -> Result<u64> {
-        let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
-        let node_index = node_index.expect("the node is in the cluster") as u64;
+        let node_index = cx
+            .nodes()
+            .iter()
+            .position(|node| **node == *cx.id())
+            .expect("the node is in the cluster") as u64;
         // Pick a higher term with `term % 3 == node_index`, so that no two candidates share a term.
         let term = 3 * (self.term.get() / 3 + 1) + node_index;
         self.term.set(term);

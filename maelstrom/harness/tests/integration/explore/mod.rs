@@ -29,8 +29,8 @@ fn assert_search_finds_bug(
     let literal = panic.downcast_ref::<&str>().copied();
     let message = panic
         .downcast_ref::<String>()
-        .map_or(literal, |text| Some(text));
-    let message = message.unwrap_or_default();
+        .map_or(literal, |text| Some(text))
+        .unwrap_or_default();
     assert!(
         message.contains(expected_text),
         "found something else: {message}"

@@ -61,8 +61,11 @@ impl Register {
 
 /// Returns the node before this one in the node list. The first node's predecessor is the last node.
 fn predecessor(cx: &Context) -> &str {
-    let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
-    let node_index = node_index.expect("the node is in the cluster");
+    let node_index = cx
+        .nodes()
+        .iter()
+        .position(|node| **node == *cx.id())
+        .expect("the node is in the cluster");
     &cx.nodes()[(node_index + cx.nodes().len() - 1) % cx.nodes().len()]
 }
 

@@ -139,7 +139,9 @@ impl AcknowledgesEarly {
 
     /// Persists a log to lin-kv after a delay.
     fn persist_later(&self, key: &str, cx: &Context) {
-        let (logs, key, context) = (Rc::clone(&self.0.0), key.to_owned(), cx.clone());
+        let logs = Rc::clone(&self.0.0);
+        let key = key.to_owned();
+        let context = cx.clone();
         cx.spawn(async move {
             sleep(ms(300)).await;
             let log = logs.borrow()[&key].clone();
