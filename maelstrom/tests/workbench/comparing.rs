@@ -312,7 +312,10 @@ fn equal_seeds_with_different_results_are_two_builds() {
 fn run_counts(dir: &TempDir, command: &str) -> Vec<Json> {
     let comparison = run_eddy_json(dir, &format!("{command} --json"), 0);
     let builds = comparison["builds"].as_array().unwrap();
-    builds.iter().map(|it| it["counted-runs"].clone()).collect()
+    builds
+        .iter()
+        .map(|build| build["counted-runs"].clone())
+        .collect()
 }
 
 #[test]
@@ -412,7 +415,9 @@ fn every_workload_with_messages_ranks_both_solutions() {
         }
         let json = parse_json(&run_eddy(&dir, &format!("rank {name} --json"), 0));
         let programs = json.as_array().unwrap();
-        let hardened = programs.iter().find(|it| it["name"] == "hardened");
+        let hardened = programs
+            .iter()
+            .find(|program| program["name"] == "hardened");
         assert_eq!(hardened.unwrap()["program"], hardened_id);
     }
 }

@@ -169,8 +169,10 @@ fn custom_suite_is_checked_against_its_targets() {
         .command("NODE")
         .get_args()
         .next()
-        .map(|node| node.to_owned());
-    let node = node.expect("a path").into_string().expect("UTF-8");
+        .expect("a path")
+        .to_str()
+        .expect("UTF-8")
+        .to_owned();
     // The TOML table `ours` holds our targets for the suite. `ok` is the minimum fraction of successful operations, and
     // `max` is the maximum latency.
     let suite = |name: &str, max: f64| {

@@ -15,6 +15,7 @@ use std::process::{Command, Output};
 use eddy_harness::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use tempfile::TempDir;
+use test_support::markdown::{Part, parts};
 
 use crate::executable::write_executable;
 
@@ -64,9 +65,10 @@ fn build_directory() -> &'static Path {
 /// Returns the `eddy` and `make` commands in a line of shell code. Removes the prompt and any comment. Keeps only the
 /// first command of a pipeline.
 fn commands_in_line(line: &str) -> impl Iterator<Item = String> {
-    let line = line.trim().trim_start_matches("$ ");
-    let line = line.split(" #").next().unwrap_or_default();
-    line.split(" && ")
+    let without_prompt = line.trim().trim_start_matches("$ ");
+    let without_comment = without_prompt.split(" #").next().unwrap_or_default();
+    without_comment
+        .split(" && ")
         .filter_map(|command| command.split(" | ").next())
         .map(|command| command.trim().trim_start_matches("target/release/"))
         .filter(|command| command.starts_with("eddy ") || command.starts_with("make "))
@@ -76,13 +78,16 @@ fn commands_in_line(line: &str) -> impl Iterator<Item = String> {
 /// Returns the commands in a Markdown page, from both code blocks and inline code.
 fn commands_in_page(page: &str) -> Vec<String> {
     let mut commands = Vec::new();
-    for (index, part) in page.split("```").enumerate() {
-        if index % 2 == 1 {
-            let joined = part.replace("\\\n", " ");
-            commands.extend(joined.lines().flat_map(commands_in_line));
-        } else {
-            for code in part.split('`').skip(1).step_by(2) {
-                commands.extend(commands_in_line(&code.replace('\n', " ")));
+    for part in parts(page) {
+        match part {
+            Part::Code(block) => {
+                let joined = block.content.replace("\\\n", " ");
+                commands.extend(joined.lines().flat_map(commands_in_line));
+            }
+            Part::Prose(prose) => {
+                for code in prose.split('`').skip(1).step_by(2) {
+                    commands.extend(commands_in_line(&code.replace('\n', " ")));
+                }
             }
         }
     }
@@ -186,7 +191,11 @@ impl Sandbox {
             // arguments. Eddy would otherwise start the stubs several times to investigate why they exit.
             fs::write(directory.join("store"), "").unwrap();
         }
-        if let Some(file) = words.iter().skip_while(|it| **it != "--schedule").nth(1) {
+        if let Some(file) = words
+            .iter()
+            .skip_while(|word| **word != "--schedule")
+            .nth(1)
+        {
             // The page has the reader write this file.
             fs::write(directory.join(file), "").unwrap();
         }

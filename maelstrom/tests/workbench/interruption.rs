@@ -146,7 +146,8 @@ fn interrupted_recovery_check_does_not_fail_a_swarm() {
         return eddy_harness::skip::skipped("python3");
     };
     let eddy = Eddy::new();
-    let (node, pid_file) = (eddy.path("node.py"), eddy.path("pid"));
+    let node = eddy.path("node.py");
+    let pid_file = eddy.path("pid");
     std::fs::write(&node, INTERRUPTING_NODE).unwrap();
     let mut command = eddy.command("test 3a --swarm --bench eddy --seed 1 --time-limit 1 --bin");
     command.args([python, "--"]).args([&node, &pid_file]);

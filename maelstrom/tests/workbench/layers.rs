@@ -17,7 +17,7 @@ fn rank(name: &str) -> Option<usize> {
         "write_report" => "report",
         module => module,
     };
-    MODULES.split(' ').position(|it| it == module)
+    MODULES.split(' ').position(|listed| listed == module)
 }
 
 /// Returns the names in `source` that `module` must not import. Every name in a list such as `crate::{a, b::c}` counts.
@@ -26,7 +26,7 @@ fn upward_imports(module: &str, source: &str) -> Vec<String> {
     let code = String::from_iter(
         source
             .lines()
-            .filter(|it| !it.trim_start().starts_with("//")),
+            .filter(|line| !line.trim_start().starts_with("//")),
     );
     let mut names = Vec::new();
     for path in code.split("crate::").skip(1) {

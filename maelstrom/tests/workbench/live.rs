@@ -341,8 +341,8 @@ fn browser_shows_raft_votes_commits_and_failover() {
         "document.querySelector('.cluster .leads .squares .safe, .cluster .leads .squares [data-entry]')?.classList.contains('safe')",
     );
     let leader_expression = "(document.querySelector('.cluster .leads')?.dataset.node ?? '')";
-    let first_leader = page.evaluate(leader_expression);
-    let first_leader = first_leader.as_str().expect("a node leads");
+    let evaluated = page.evaluate(leader_expression);
+    let first_leader = evaluated.as_str().expect("a node leads");
     page.evaluate(&format!(
         "document.querySelector('[data-node={first_leader}]').dispatchEvent(new KeyboardEvent('keydown', {{ key: 'Enter', bubbles: true }}))"
     ));

@@ -77,7 +77,7 @@ impl TestDirectory {
         let history = fs::read_to_string(&path).unwrap();
         let lines = history
             .split_inclusive('\n')
-            .filter(|it| !it.contains(":final?"));
+            .filter(|line| !line.contains(":final?"));
         fs::write(path, String::from_iter(lines)).unwrap();
     }
 
@@ -142,7 +142,8 @@ fn assert_output((code, text): (i32, String), expected_code: i32, parts: &[&str]
 fn eddy_subcommands_can_inspect_a_maelstrom_run() {
     let dir = TestDirectory::new();
     fs::write(dir.path("recorded/timeline.html"), "Maelstrom's").unwrap();
-    let (first_run, second_run) = ("20260101T000001.000Z", "20260101T000002.000Z");
+    let first_run = "20260101T000001.000Z";
+    let second_run = "20260101T000002.000Z";
     let report = format!("Report: store/upstream/store/broadcast/{first_run}/index.html");
     let explanation = "n0 had it, and did not pass it on to n1";
     assert_output(
@@ -295,7 +296,7 @@ fn our_results_appear_only_beside_the_same_options() {
         ));
         let page = fs::read_to_string(dir.path("store/latest/index.html")).unwrap();
         assert_eq!(
-            [&text, &page].map(|it| it.contains("our one-file")),
+            [&text, &page].map(|output| output.contains("our one-file")),
             [expected; 2],
             "{text}"
         );
@@ -371,7 +372,7 @@ fn named_runs_and_stores_of_one_build_are_separate_sides() {
     fs::rename(dir.path("store"), dir.path("before")).unwrap();
     dir.eddy("suite 3d --bin ./node --repeat 2");
     let [first, second] =
-        [1, 2].map(|it| format!("before/upstream/store/broadcast/20260101T00000{it}.000Z"));
+        [1, 2].map(|run| format!("before/upstream/store/broadcast/20260101T00000{run}.000Z"));
     for (names, run_counts) in [
         ("before store".to_owned(), "runs 2 2 "),
         ("before/latest store".to_owned(), "runs 1 2 "),
@@ -772,10 +773,8 @@ fn missing_tool_is_reported_before_the_first_run() {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("bin").join(tool)).unwrap();
         let message = format!("Maelstrom needs {tool}, which does not run here");
-        let (apt_hint, brew_hint) = (
-            format!("apt-get install {package}"),
-            format!("brew install {package}"),
-        );
+        let apt_hint = format!("apt-get install {package}");
+        let brew_hint = format!("brew install {package}");
         let parts = [&*message, &apt_hint, &brew_hint];
         assert_output(
             dir.eddy(&format!("suite {suite} --bin ./node")),

@@ -40,7 +40,8 @@ fn stored_results_are_complete_before_the_last_line_is_printed() {
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap() == SUCCESS_LINE));
     let read = |name| fs::read_to_string(eddy.path("store/latest").join(name));
-    let (log, results) = (read("jepsen.log"), read("results.edn"));
+    let log = read("jepsen.log");
+    let results = read("results.edn");
     assert!(child.wait().unwrap().success());
     assert_eq!(log.unwrap().lines().last(), Some(SUCCESS_LINE));
     let results = results.unwrap();

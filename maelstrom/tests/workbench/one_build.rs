@@ -240,7 +240,7 @@ fn fix_during_the_search_for_a_cause_confirms_nothing() {
         write_executable(&eddy.path("run"), script);
         let output = eddy.run(&arguments);
         output.expect(1, &[]);
-        let claims = ["Confirmed", "or an edit"].map(|it| output.text.contains(it));
+        let claims = ["Confirmed", "or an edit"].map(|claim| output.text.contains(claim));
         assert_eq!(claims, [is_confirmed, !is_confirmed], "{}", output.text);
     }
 }

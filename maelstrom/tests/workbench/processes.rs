@@ -472,8 +472,8 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
         let path = eddy.path(name);
         write_executable(&path, text);
     };
-    let node = misbehaving_node_path();
-    let node = node.display();
+    let node_path = misbehaving_node_path();
+    let node = node_path.display();
     write("node.sh", format!("exec '{node}'\n"));
     eddy.run("test -w echo --bin /bin/sh --node-count 1 --time-limit 1 -- node.sh")
         .expect(0, &["Everything looks good!"]);

@@ -42,8 +42,8 @@ impl Stores {
             .current_dir(self.0.path())
             .output()
             .unwrap();
-        let [stdout, stderr] =
-            [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+        let stdout = String::from_utf8(output.stdout).unwrap();
+        let stderr = String::from_utf8(output.stderr).unwrap();
         (output.status.code().unwrap(), stdout, stderr)
     }
 
@@ -68,9 +68,11 @@ fn recorded(name: &str) -> PathBuf {
 
 /// Returns each recorded run that has a history, as the only run of a store.
 fn finished_runs() -> impl Iterator<Item = (String, Stores)> {
-    let entries = fs::read_dir(recorded("")).unwrap();
-    let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let names = BTreeSet::from_iter(names.filter(|it| recorded(it).join("history.edn").exists()));
+    let names: BTreeSet<String> = fs::read_dir(recorded(""))
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .filter(|name| recorded(name).join("history.edn").exists())
+        .collect();
     assert!(names.len() >= 15);
     names.into_iter().map(|name| {
         let stores = Stores::new().with(&name, "store/workload/run");
@@ -80,7 +82,8 @@ fn finished_runs() -> impl Iterator<Item = (String, Stores)> {
 
 /// Returns whether a request has the type and the value of an invocation.
 fn is_request_of(request: &Json, invocation: &Json) -> bool {
-    let (f, value) = (&invocation["f"], &invocation["value"]);
+    let f = &invocation["f"];
+    let value = &invocation["value"];
     let has = |fields: &[&str]| json!(Vec::from_iter(fields.iter().map(|name| &request[name])));
     match request["type"].as_str().unwrap() {
         "list_committed_offsets" => f == "assign" && request["keys"] == *value,
@@ -122,10 +125,15 @@ fn every_request_is_linked_to_its_own_operation() {
             let (_, rest) = log.split_once(&format!("\n :{name} ")).unwrap();
             rest.lines().next().unwrap().parse().unwrap()
         };
-        let (concurrency, node_count) = (option("concurrency"), option("node-count"));
-        let is_setup = |it: &Json| it["body"]["type"] == "init" || it["body"]["type"] == "topology";
-        let requests = messages.iter().filter(|it| {
-            it["src"].as_str().unwrap().starts_with('c') && it["writer"].is_null() && !is_setup(it)
+        let concurrency = option("concurrency");
+        let node_count = option("node-count");
+        let is_setup = |message: &Json| {
+            message["body"]["type"] == "init" || message["body"]["type"] == "topology"
+        };
+        let requests = messages.iter().filter(|message| {
+            message["src"].as_str().unwrap().starts_with('c')
+                && message["writer"].is_null()
+                && !is_setup(message)
         });
         let mut workers = BTreeMap::new();
         let mut request_counts: BTreeMap<usize, usize> = BTreeMap::new();
@@ -136,7 +144,7 @@ fn every_request_is_linked_to_its_own_operation() {
             let process = &invocation["process"];
             let completion = history[index + 1..]
                 .iter()
-                .find(|it| it["process"] == *process)
+                .find(|entry| entry["process"] == *process)
                 .unwrap();
             let worker = process.as_u64().unwrap() % concurrency;
             assert_eq!(invocation["type"], "invoke", "{context}");
@@ -152,13 +160,13 @@ fn every_request_is_linked_to_its_own_operation() {
             );
             assert!(is_request_of(&request["body"], invocation), "{context}");
             let [invoked_us, completed_us] =
-                [invocation, completion].map(|it| it["time"].as_i64().unwrap() / 1000);
+                [invocation, completion].map(|entry| entry["time"].as_i64().unwrap() / 1000);
             let sent_us = request["sent_us"].as_i64().unwrap();
             assert!((invoked_us..=completed_us).contains(&sent_us), "{context}");
-            let reply = messages.iter().find(|it| {
-                it["dest"] == request["src"]
-                    && it["body"]["in_reply_to"] == request["body"]["msg_id"]
-                    && it["received_us"]
+            let reply = messages.iter().find(|message| {
+                message["dest"] == request["src"]
+                    && message["body"]["in_reply_to"] == request["body"]["msg_id"]
+                    && message["received_us"]
                         .as_i64()
                         .is_some_and(|at| at <= completed_us)
             });
@@ -204,7 +212,7 @@ fn sentences_are_true_and_the_cause_comes_first() {
         let is_hint = |line: &&str| {
             ["next:", "repeat:", "page:"]
                 .iter()
-                .any(|it| line.starts_with(it))
+                .any(|prefix| line.starts_with(prefix))
         };
         let lines = stdout.lines().skip(2).take_while(|line| !is_hint(line));
         analyses += &format!(
@@ -291,8 +299,14 @@ fn runs_without_a_version_are_never_averaged() {
             .parse()
             .unwrap();
         let builds = json["builds"].as_array().unwrap();
-        assert_eq!(Vec::from_iter(builds.iter().map(|it| &it["label"])), labels);
-        assert!(builds.iter().all(|it| it["runs"][1].is_null()), "{json:#}");
+        assert_eq!(
+            Vec::from_iter(builds.iter().map(|build| &build["label"])),
+            labels
+        );
+        assert!(
+            builds.iter().all(|build| build["runs"][1].is_null()),
+            "{json:#}"
+        );
     }
     assert!(stores.text("compare").contains("One run can show"));
     assert!(stores.text("compare b b/latest").contains("the same run"));
@@ -307,7 +321,7 @@ fn report_never_replaces_a_file_of_maelstrom() {
         let entries = WalkDir::new(stores.path(""))
             .sort_by_file_name()
             .into_iter();
-        Vec::from_iter(entries.map(|it| fs::read(it.unwrap().path()).ok()))
+        Vec::from_iter(entries.map(|entry| fs::read(entry.unwrap().path()).ok()))
     };
     let before = files();
     for directory in ["run", "other"] {
@@ -350,7 +364,7 @@ fn incomplete_journal_is_named_and_explains_nothing() {
     let files = fs::read_dir(stores.path("store/broadcast/1/net-journal")).unwrap();
     let largest = files
         .map(Result::unwrap)
-        .max_by_key(|it| it.metadata().unwrap().len());
+        .max_by_key(|file| file.metadata().unwrap().len());
     fs::remove_file(largest.unwrap().path()).unwrap();
     for command in ["analyze store", "traffic store", "messages store", "list"] {
         let text = stores.text(command);

@@ -157,10 +157,8 @@ fn analyze_says_what_the_test_said() {
     };
     assert!(findings(&tested).len() > 3, "{tested}");
     assert_eq!(findings(&analyzed), findings(&tested));
-    let (stored, analyzed) = (
-        stored_results(&dir),
-        parse_json(&run_eddy(&dir, "analyze --json", 1)),
-    );
+    let stored = stored_results(&dir);
+    let analyzed = parse_json(&run_eddy(&dir, "analyze --json", 1));
     for key in [
         "explanation",
         "story",

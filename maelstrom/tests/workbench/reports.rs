@@ -25,7 +25,8 @@ use serde_json::Value as Json;
 fn messages_page_lists_every_message_and_its_fate() {
     let run = simulate_hostile_gossip(20.0);
     let totals = run.journal().all();
-    let (sent, received) = (totals.sent as usize, totals.received as usize);
+    let sent = totals.sent as usize;
+    let received = totals.received as usize;
     assert!(sent > received, "no message was lost");
     let reports = Reports::from_run(&run);
     let data = reports.embedded_json("messages.html");
@@ -68,7 +69,8 @@ fn every_fault_is_shaded_in_the_plots_and_each_kind_is_labeled_once() {
     let run = simulate_hostile_gossip(20.0);
     // Each fault has two history entries: its invocation and its completion.
     let count_faults = |f: &str| run.history().iter().filter(|op| op.f == f).count() / 2;
-    let (partitions, kills) = (count_faults("start-partition"), count_faults("kill"));
+    let partitions = count_faults("start-partition");
+    let kills = count_faults("kill");
     assert!(partitions > 1 && kills == 1);
     let reports = Reports::from_run(&run);
     for name in ["latency-raw.svg", "latency-quantiles.svg", "rate.svg"] {
@@ -93,8 +95,8 @@ fn every_fault_is_shaded_in_the_plots_and_each_kind_is_labeled_once() {
             .count();
         assert_eq!(label_count, 1, "{name}");
     }
-    let faults = reports.embedded_json("timeline.html")["faults"].clone();
-    let faults = faults.as_array().unwrap();
+    let timeline = reports.embedded_json("timeline.html");
+    let faults = timeline["faults"].as_array().unwrap();
     assert_eq!(faults.len(), partitions + kills);
 }
 
@@ -112,10 +114,8 @@ fn index_page_explains_the_failure_and_has_no_broken_links() {
         page.contains(&format!("timeline.html#i{invocation_index}")),
         "{page}"
     );
-    let (links, operations) = (
-        links::extract_urls(&page),
-        links::operation_indexes(&reports),
-    );
+    let links = links::extract_urls(&page);
+    let operations = links::operation_indexes(&reports);
     assert!(links.len() > 10, "{links:?}");
     assert!(!links.contains("messages.svg"));
     for link in links {

@@ -77,7 +77,9 @@ fn request_that_hangs_is_shown_with_the_message_that_repeats() {
     assert!(warning.first.contains("generate"), "{warning}");
     let results = simulate(Flaw::Loops, None).explained_results();
     assert_eq!(
-        results.diagnosis().and_then(|it| it.cause_name),
+        results
+            .diagnosis()
+            .and_then(|diagnosis| diagnosis.cause_name),
         Some("repeats-without-progress")
     );
 }

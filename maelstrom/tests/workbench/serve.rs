@@ -128,8 +128,8 @@ fn browser_can_filter_runs_and_list_messages() {
             &format!("document.getElementById('count').textContent === '{count} runs'"),
         );
     }
-    let run_url = browser.evaluate("document.querySelector('#runs a').href");
-    let run_url = run_url.as_str().expect("an address");
+    let href = browser.evaluate("document.querySelector('#runs a').href");
+    let run_url = href.as_str().expect("an address");
     browser.navigate(&format!("{run_url}messages.html"));
     browser.wait_until("the message viewer has loaded", ready_expression);
     browser.wait_until(

@@ -112,10 +112,8 @@ fn merged_shards_match_a_single_process() {
     spawn_job(None, &unsharded_file, None)
         .wait()
         .expect("the job ends");
-    let (unsharded, merged) = (
-        merge_results(&[unsharded_file]),
-        merge_results(&run_three_shards(directory.path(), None)),
-    );
+    let unsharded = merge_results(&[unsharded_file]);
+    let merged = merge_results(&run_three_shards(directory.path(), None));
     assert!(
         unsharded.status.success() && merged.status.success(),
         "{merged:?}"

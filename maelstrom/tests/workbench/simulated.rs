@@ -24,9 +24,10 @@ pub(crate) fn python_path() -> Option<&'static str> {
     let find_python = || {
         let script = "import sys; print(sys.executable, end='')";
         let output = Command::new("python3").args(["-c", script]).output().ok()?;
-        String::from_utf8(output.stdout)
-            .ok()
-            .filter(|_| output.status.success())
+        if !output.status.success() {
+            return None;
+        }
+        String::from_utf8(output.stdout).ok()
     };
     PATH.get_or_init(find_python).as_deref()
 }
@@ -34,10 +35,12 @@ pub(crate) fn python_path() -> Option<&'static str> {
 /// Returns a fixture that runs Eddy in a temporary directory, with the node program installed as `./node`. Returns
 /// `None` if Python is missing or the platform does not support simulation.
 pub(crate) fn python_fixture() -> Option<Eddy> {
-    let python = python_path().filter(|_| SupervisedHost::check_available().is_ok());
-    let Some(python) = python else {
-        skipped("python3, and ptrace on Linux");
-        return None;
+    let python = match python_path() {
+        Some(python) if SupervisedHost::check_available().is_ok() => python,
+        _ => {
+            skipped("python3, and ptrace on Linux");
+            return None;
+        }
     };
     let eddy = Eddy::new();
     let node = include_str!("simulated/node.py");

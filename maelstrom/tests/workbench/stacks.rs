@@ -9,6 +9,7 @@ use eddy_harness::skip::skipped;
 use eddy_supervised_host::SupervisedHost;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
+use test_support::markdown::code_blocks;
 
 use crate::executable::{isolated_eddy, write_executable};
 
@@ -369,8 +370,10 @@ fn deadlock_in_the_broadcast_lesson_fails_as_quoted() {
     let lesson = include_str!("../../../challenges/broadcast/README.md");
     let (_, section) = lesson.split_once("### Waiting inside a lock").unwrap();
     let block = |language: &str| {
-        let (_, rest) = section.split_once(&format!("```{language}\n")).unwrap();
-        rest.split_once("```").unwrap().0
+        code_blocks(section)
+            .find(|block| block.info == language)
+            .unwrap()
+            .content
     };
     let starter = include_str!("../../starters/go/node.go");
     let (head, _) = starter.split_once("func handle(").unwrap();

@@ -38,10 +38,11 @@ fn states_are_stored_as_deltas_and_exported_in_full() {
     eddy.run(ECHO_TEST).expect(0, &[]);
 
     let stored = fs::read_to_string(eddy.path("store/latest/states.jsonl")).unwrap();
-    let changes = stored
+    let changes: Vec<&str> = stored
         .lines()
-        .filter_map(|line| line.split_once(r#""+=","#));
-    let changes: Vec<&str> = changes.map(|(_, change)| change).collect();
+        .filter_map(|line| line.split_once(r#""+=","#))
+        .map(|(_, change)| change)
+        .collect();
     assert_eq!(changes, [r#"{"has":[100]}]"#, r#"{"has":[101]}]"#]);
 
     let exported = eddy.run("export states").text;

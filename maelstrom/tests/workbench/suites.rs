@@ -62,16 +62,18 @@ fn suite_command_forwards_options_to_maelstrom_and_reports_the_results() {
     let arguments = "suite echo --bench maelstrom --bin-dir . --json out.json -- --rate 7 -- -v";
     let (code, text) = run_eddy(dir.path(), arguments);
     assert_eq!(code, Some(0), "{text}");
-    let row = text.lines().find(|line| line.starts_with("echo "));
-    let row = row.unwrap_or_else(|| panic!("the table has a row for echo:\n{text}"));
+    let row = text
+        .lines()
+        .find(|line| line.starts_with("echo "))
+        .unwrap_or_else(|| panic!("the table has a row for echo:\n{text}"));
     for cell in ["valid", "0.25", "met"] {
         assert!(row.contains(cell), "{cell} is missing in {row}");
     }
     for note in ["0 of 7 ops/s", "1 of 1 met on Maelstrom"] {
         assert!(text.contains(note), "{note} is missing in {text}");
     }
-    let received_arguments = fs::read_to_string(dir.path().join("store/upstream/arguments"));
-    let received_arguments = received_arguments.expect("the stand-in ran");
+    let received_arguments =
+        fs::read_to_string(dir.path().join("store/upstream/arguments")).expect("the stand-in ran");
     assert!(
         received_arguments
             .starts_with("test -w echo --node-count 1 --time-limit 10 --rate 7 --bin /")
@@ -119,8 +121,10 @@ fn both_solutions_on_maelstrom_keep_the_row_and_the_json_object_of_the_suite() {
     ] {
         assert!(words.contains(text), "{text}: {output}");
     }
-    let json = fs::read_to_string(dir.path().join("results.json")).unwrap();
-    let json: serde_json::Value = json.parse().unwrap();
+    let json: serde_json::Value = fs::read_to_string(dir.path().join("results.json"))
+        .unwrap()
+        .parse()
+        .unwrap();
     assert_eq!(json.as_array().unwrap().len(), 1);
     assert_eq!(json[0]["args"], serde_json::json!([]));
     assert_eq!(json[0]["one-file"]["args"][1], "simple");

@@ -44,11 +44,8 @@ impl Browser {
         });
         let child = spawn_browser(&program, &profile, &to_browser, &from_browser);
         let open = |path: &PathBuf| OpenOptions::new().read(true).write(true).open(path);
-        let (to_browser, from_browser) = (open(&to_browser), open(&from_browser));
-        let (to_browser, from_browser) = (
-            to_browser.expect("a pipe opens"),
-            from_browser.expect("a pipe opens"),
-        );
+        let to_browser = open(&to_browser).expect("a pipe opens");
+        let from_browser = open(&from_browser).expect("a pipe opens");
         let (sender, responses) = channel();
         thread::spawn(move || {
             let messages = BufReader::new(from_browser).split(0).map_while(Result::ok);
@@ -90,8 +87,10 @@ impl Browser {
         }
         write!(self.to_browser, "{message}\0").expect("the pipe to the browser is writable");
         loop {
-            let response = self.responses.recv_timeout(TIMEOUT);
-            let response = response.unwrap_or_else(|_| panic!("no answer to {method}"));
+            let response = self
+                .responses
+                .recv_timeout(TIMEOUT)
+                .unwrap_or_else(|_| panic!("no answer to {method}"));
             if response["method"] == "Runtime.exceptionThrown" {
                 self.errors.push(response["params"].to_string());
             }

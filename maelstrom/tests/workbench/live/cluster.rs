@@ -48,10 +48,14 @@ impl Cluster {
             lines,
         };
         while cluster.base_url.is_empty() {
-            let line = cluster.lines.recv_timeout(TIMEOUT);
-            let line = line.expect("eddy prints the address");
-            let address = line.trim().strip_suffix('/');
-            let address = address.filter(|address| address.starts_with("http://"));
+            let line = cluster
+                .lines
+                .recv_timeout(TIMEOUT)
+                .expect("eddy prints the address");
+            let address = line
+                .trim()
+                .strip_suffix('/')
+                .filter(|address| address.starts_with("http://"));
             cluster.base_url = address.unwrap_or_default().to_owned();
         }
         cluster
