@@ -69,9 +69,6 @@ fn partition_loses_values_with_flooding_but_not_with_retries() {
     );
 }
 
-/// A request can choose between two network models, `maelstrom` and `independent`. A plain `Simulation` uses the
-/// `maelstrom` model, so a request for that model must report the same latency. In the `independent` model, messages do
-/// not queue behind each other, so the latency is lower.
 #[test]
 fn page_gets_a_one_line_reason_only_for_a_failed_run() {
     let reason = |commands: &str| {
@@ -88,6 +85,9 @@ fn page_gets_a_one_line_reason_only_for_a_failed_run() {
     assert_eq!(reason(cut).map(|reason| reason.lines().count()), Some(1));
 }
 
+/// A request can choose between two network models, `maelstrom` and `independent`. A plain `Simulation` uses the
+/// `maelstrom` model, so a request for that model must report the same latency. In the `independent` model, messages do
+/// not queue behind each other, so the latency is lower.
 #[test]
 fn maelstrom_network_model_has_same_latency_as_plain_simulation() {
     let max_latency_ms = |network: &str| {

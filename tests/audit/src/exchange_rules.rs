@@ -119,7 +119,8 @@ impl<'a> Exchange<'a> {
             && (link["from"].is_null() || link["from"] == *message.src)
     }
 
-    /// Returns whether a message is cited, belongs to a shown request, or has to do with the subject's link or data.
+    /// Returns whether a message is cited, belongs to a shown request, or has to do with the
+    /// subject's link or data.
     fn concerns_subject(&self, message: &'a Message) -> bool {
         let request = self
             .messages()
@@ -145,7 +146,8 @@ impl<'a> Exchange<'a> {
             || is_on_subject_node && self.has_failed_request()
     }
 
-    /// Returns whether a node handled a message while it had another shown request open. Such a request counts too.
+    /// Returns whether a node handled a message while it had another shown request open. Such a
+    /// request counts too.
     fn is_during_shown_request(&self, message: &'a Message) -> bool {
         self.messages().any(|request| {
             let Some(arrival) = request.received else {
@@ -174,7 +176,8 @@ impl<'a> Exchange<'a> {
             .any(|request| request.is_from_client() && self.story.has_failed(request))
     }
 
-    /// Returns whether a message has the subject's value or one of its keys. Without either, all data is the subject.
+    /// Returns whether a message has the subject's value or one of its keys. Without either, all
+    /// data is the subject.
     fn has_data(&self, message: &Message) -> bool {
         let value = Some(&self.subject["value"]).filter(|value| !value.is_null());
         let data: Vec<&Json> = items(&self.subject["keys"]).iter().chain(value).collect();
@@ -190,7 +193,8 @@ fn time_us(event: &Json) -> i64 {
     (event["time-ms"].as_f64().unwrap() * 1e3).round() as i64
 }
 
-/// A line stands for the arrival of a request, and for the sending of a reply or of a message that never arrived.
+/// A line stands for the arrival of a request, and for the sending of a reply or of a message that
+/// never arrived.
 fn keeps_order(exchange: &Exchange<'_>) -> bool {
     let is_reply = |message: &Message| {
         let mut requests = exchange.messages();
@@ -245,7 +249,8 @@ fn shows_faults(exchange: &Exchange<'_>) -> bool {
         })
 }
 
-/// If a node is blamed for not passing a value on, one of its later requests on that link must appear.
+/// If a node is blamed for not passing a value on, one of its later requests on that link must
+/// appear.
 fn shows_link(exchange: &Exchange<'_>) -> bool {
     if exchange.story.source["cause"] != "not-forwarded" {
         return true;
@@ -272,7 +277,8 @@ fn shows_link(exchange: &Exchange<'_>) -> bool {
     !is_used || shown.any(|message| exchange.is_on_link(message))
 }
 
-/// Checks a line of the form `SENDER → RECEIVER  TYPE FIELDS ← TYPE FIELDS  (NOTES)`. The reply and the notes are optional.
+/// Checks a line of the form `SENDER → RECEIVER  TYPE FIELDS ← TYPE FIELDS  (NOTES)`. The reply and
+/// the notes are optional.
 fn describes(event: &Json, message: &Message, record: &Record) -> bool {
     let line = event["text"].as_str().unwrap();
     let text = line.rsplit_once("  (").map_or(line, |(text, _notes)| text);
@@ -290,7 +296,8 @@ fn describes(event: &Json, message: &Message, record: &Record) -> bool {
         && [Some(message.sent), message.received].contains(&Some(time_us(event)))
 }
 
-/// Returns whether a text such as `write key=1 value=[…,4,5]` has a message's type, and only parts of its fields.
+/// Returns whether a text such as `write key=1 value=[…,4,5]` has a message's type, and only parts
+/// of its fields.
 fn quotes(text: &str, message: &Message) -> bool {
     let text = text.trim();
     let Some(mut rest) = text.strip_prefix(message.body["type"].as_str().unwrap_or("message"))

@@ -15,7 +15,8 @@ use crate::trace::{EndpointRole, Log, MessageRow, role};
 pub(super) struct Moment {
     /// The time in microseconds since the history began.
     pub at_us: i64,
-    /// Orders the events of one microsecond. Messages have even numbers, so that a log line fits in between.
+    /// Orders the events of one microsecond. Messages have even numbers, so that a log line fits in
+    /// between.
     order: u64,
 }
 
@@ -89,7 +90,8 @@ pub(super) struct Activity<'a> {
 impl<'a> Activity<'a> {
     pub fn new(records: &'a Records<'a>, log: &'a Log) -> Activity<'a> {
         let table = records.table;
-        // One reply answers a client's request and its relayed copies. In reverse, the original comes last and stays.
+        // One reply answers a client's request and its relayed copies. In reverse, the original
+        // comes last and stays.
         let requests = table
             .rows
             .iter()
@@ -135,7 +137,8 @@ impl<'a> Activity<'a> {
         (self.request_of(reply) == Some(request)).then(|| self.message(reply))
     }
 
-    /// Returns the place of an item's first line. A message appears when it arrived, because that order decides a race.
+    /// Returns the place of an item's first line. A message appears when it arrived, because that
+    /// order decides a race.
     pub fn start(&self, item: Item) -> Moment {
         match item {
             Item::Message(row) => {
@@ -159,7 +162,8 @@ impl<'a> Activity<'a> {
         }
     }
 
-    /// A fault precedes the messages of its instant, but an aimed crash and its partition follow the reply that set them off.
+    /// A fault precedes the messages of its instant, but an aimed crash and its partition follow
+    /// the reply that set them off.
     fn moment_of_fault(&self, time: Duration) -> Moment {
         let mut faults = self.records.faults.iter();
         let is_aimed = faults.any(|fault| {
@@ -231,7 +235,8 @@ impl<'a> Activity<'a> {
                 .any(|copy| id(copy) == id(request) && copy.answer.is_some())
     }
 
-    /// Returns whether two messages have the same sender, receiver and content, apart from their IDs.
+    /// Returns whether two messages have the same sender, receiver and content, apart from their
+    /// IDs.
     pub fn is_repetition(&self, row: Row, other: Row) -> bool {
         let table = self.records.table;
         let [message, other] = [row, other].map(|row| self.message(row));

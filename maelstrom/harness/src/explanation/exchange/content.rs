@@ -44,7 +44,8 @@ impl Activity<'_> {
         keys
     }
 
-    /// Returns whether a client's request may change something: it writes, or its reply only acknowledges it.
+    /// Returns whether a client's request may change something: it writes, or its reply only
+    /// acknowledges it.
     pub fn is_update(&self, row: Row) -> bool {
         let writes =
             |operation: Operation| self.records.workload.writes(&operation).next().is_some();

@@ -1,4 +1,5 @@
-//! Fits the strands of an exchange on a screen. It keeps both ends of each, and says how many items it left out.
+//! Fits the strands of an exchange on a screen. It keeps both ends of each, and says how many items
+//! it left out.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -8,11 +9,12 @@ use super::strands::Strand;
 use crate::check::exchange::ExchangeEvent;
 use crate::text::log_line_kind;
 
-/// The exchange has more lines than this only if the cited items need them. With the headline and the commands, a failure
-/// then fits in about 30 lines.
+/// The exchange has more lines than this only if the cited items need them. With the headline and
+/// the commands, a failure then fits in about 30 lines.
 const LINES_MAX: usize = 13;
 
-/// With more gaps than this, one line at the end counts them all. The gaps would otherwise crowd out the messages.
+/// With more gaps than this, one line at the end counts them all. The gaps would otherwise crowd
+/// out the messages.
 const GAPS_MAX: usize = 2;
 
 /// Each end of a strand has this many items, which bounds the time for comparing their bodies.
@@ -83,8 +85,8 @@ impl Scope<'_> {
         excerpt
     }
 
-    /// Returns the items at both ends of a strand that may get a line. Of consecutive repetitions, those are the first and
-    /// the last.
+    /// Returns the items at both ends of a strand that may get a line. Of consecutive repetitions,
+    /// those are the first and the last.
     fn ends_of_runs(&self, strand: &[Item]) -> VecDeque<Item> {
         let is_near_end = |index: usize| index.min(strand.len() - 1 - index) < END_LEN_MAX;
         let is_inside_run = |index: usize| {
@@ -122,7 +124,8 @@ impl Scope<'_> {
         }
     }
 
-    /// Returns the items, and the copies that their lines mention. A copy for one of the subject's nodes needs its own line.
+    /// Returns the items, and the copies that their lines mention. A copy for one of the subject's
+    /// nodes needs its own line.
     fn covered_by(&self, items: &BTreeSet<Item>) -> BTreeSet<Item> {
         let mut covered = items.clone();
         for &item in items {

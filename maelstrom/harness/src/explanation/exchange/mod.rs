@@ -1,12 +1,14 @@
-//! Shows the exchange behind a failure: the messages, log lines and faults that concern its subject.
+//! Shows the exchange behind a failure: the messages, log lines and faults that concern its
+//! subject.
 //!
-//! One rule selects them, for every workload, phase and harness. A line is there because it concerns the subject, and
-//! never because it is near in time.
+//! One rule selects them, for every workload, phase and harness. A line is there because it
+//! concerns the subject, and never because it is near in time.
 //!
 //! | module | job |
 //! |---|---|
 //! | `activity` | puts the record's messages, log lines and faults in one order |
-//! | `scope` | derives the subject's keys, nodes and period from what the headline cites |
+//! | `citations` | finds what the headline cites |
+//! | `scope` | derives the subject's keys, nodes and period from that |
 //! | `content` | tells whether a message has a key or a value |
 //! | `work` | follows what a node did for one request |
 //! | `strands` | lists everything that concerns the subject |
@@ -14,6 +16,7 @@
 //! | `wording` | turns the excerpt into aligned lines |
 
 mod activity;
+mod citations;
 mod content;
 mod excerpt;
 mod scope;
@@ -30,7 +33,8 @@ use crate::warning::Warning;
 use activity::{Activity, Item};
 use scope::Scope;
 
-/// Returns the exchange behind the events of the run's diagnosis, or else behind its failing request.
+/// Returns the exchange behind the events of the run's diagnosis, or else behind its failing
+/// request.
 pub(super) fn find(records: &Records<'_>, log: &Log, warnings: &[Warning]) -> Exchange {
     let activity = Activity::new(records, log);
     let Some(scope) = Scope::of(&activity, warnings) else {

@@ -1,4 +1,5 @@
-//! Turns the items of an exchange into lines, with the sender, the receiver and the type in columns.
+//! Turns the items of an exchange into lines, with the sender, the receiver and the type in
+//! columns.
 
 use std::collections::BTreeSet;
 
@@ -145,7 +146,8 @@ impl<'a> Page<'a> {
                 });
             }
         }
-        // A reply that gets its own line widens the columns, and may so push another one off its request's line.
+        // A reply that gets its own line widens the columns, and may so push another one off its
+        // request's line.
         for _ in 0..2 {
             for &row in &requests {
                 if let Some(reply) = activity.reply(row)
@@ -237,8 +239,8 @@ impl<'a> Page<'a> {
         format!("{columns}{fields}{ending}").trim_end().to_owned()
     }
 
-    /// Returns one line for a request and its reply, unless that would be too long, hide a time that the headline names, or
-    /// put the reply before something that came first.
+    /// Returns one line for a request and its reply, unless that would be too long, hide a time
+    /// that the headline names, or put the reply before something that came first.
     fn line_with_reply(&self, row: Row, reply: &MessageRow) -> Option<String> {
         let activity = self.scope.activity;
         let request = activity.message(row);
@@ -352,7 +354,8 @@ impl<'a> Page<'a> {
             .collect()
     }
 
-    /// States when a client's operation ended, if the headline has that time. A client sees a reply after it was sent.
+    /// States when a client's operation ended, if the headline has that time. A client sees a reply
+    /// after it was sent.
     fn named_completion(&self, row: Row, line: Moment) -> Option<String> {
         let activity = self.scope.activity;
         let history = activity.records.history;

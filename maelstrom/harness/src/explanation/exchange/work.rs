@@ -1,7 +1,8 @@
-//! Follows what a node did for one request: the messages that it sent, the answers that it waited for, and its log lines.
+//! Follows what a node did for one request: the messages that it sent, the answers that it waited
+//! for, and its log lines.
 //!
-//! A message is work for a request if it has the request's key, or if the node's latest input belonged to the request.
-//! That only decides what is shown, and no sentence rests on it.
+//! A message is work for a request if it has the request's key, or if the node's latest input
+//! belonged to the request. That only decides what is shown, and no sentence rests on it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,10 +15,12 @@ use crate::trace::EndpointRole;
 /// A request without a reply counts as open for this long, which is the usual timeout of a client.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A node on a busy machine may take this long to react to an input. Whatever it does later is set off by a timer.
+/// A node on a busy machine may take this long to react to an input. Whatever it does later is set
+/// off by a timer.
 const REACTION_US: i64 = 50_000;
 
-/// A request is followed through this many further nodes, as from a follower to its leader and on to a replica.
+/// A request is followed through this many further nodes, as from a follower to its leader and on
+/// to a replica.
 const HOPS_MAX: usize = 2;
 
 impl Activity<'_> {
@@ -53,7 +56,8 @@ impl Activity<'_> {
             .collect()
     }
 
-    /// Returns the keys of the clients' requests that a node received from a timeout before `request` until its reply.
+    /// Returns the keys of the clients' requests that a node received from a timeout before
+    /// `request` until its reply.
     pub fn keys_near(&self, request: Row) -> Vec<Value> {
         let message = self.message(request);
         let earliest = to_history_time(message.sent_us).saturating_sub(TIMEOUT);
@@ -113,7 +117,8 @@ struct Handler<'a> {
     is_latest_input_own: bool,
     /// The time of that input.
     latest_input_us: i64,
-    /// The peers that got a message which expects no reply. The next message from each may acknowledge it.
+    /// The peers that got a message which expects no reply. The next message from each may
+    /// acknowledge it.
     notified_peers: BTreeSet<usize>,
     work: Vec<Item>,
 }

@@ -6,7 +6,8 @@ use super::VALUE_LEN_MAX;
 use crate::explanation::phrases::Subject;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 
-/// The lengths to which values are abridged in turn, until a line fits. The last still shows an item with its neighbors.
+/// The lengths to which values are abridged in turn, until a line fits. The last still shows an
+/// item with its neighbors.
 const VALUE_LENS: [usize; 3] = [VALUE_LEN_MAX, 44, 28];
 
 /// The length of values on a line that is too long even so.
@@ -49,7 +50,8 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Removes the lists that the reply repeats with its results filled in, such as the steps of a transaction.
+    /// Removes the lists that the reply repeats with its results filled in, such as the steps of a
+    /// transaction.
     pub fn without_those_in(mut self, reply: &Fields<'_>) -> Fields<'a> {
         self.fields.retain(|(name, request)| {
             let mut results = reply.fields.iter().filter(|(other, _)| other == name);
@@ -58,7 +60,8 @@ impl<'a> Fields<'a> {
         self
     }
 
-    /// Returns ever shorter texts that each have all fields. The first also has the ID of a request.
+    /// Returns ever shorter texts that each have all fields. The first also has the ID of a
+    /// request.
     pub fn renderings(&self) -> impl Iterator<Item = String> {
         let id = if self.id.starts_with(" msg_id") {
             &self.id
@@ -71,7 +74,8 @@ impl<'a> Fields<'a> {
             .chain(VALUE_LENS.map(|len| self.render(len)))
     }
 
-    /// Returns the fullest text of at most `room` characters. The fields about the subject stay even if they do not fit.
+    /// Returns the fullest text of at most `room` characters. The fields about the subject stay
+    /// even if they do not fit.
     pub fn fitted(mut self, room: usize) -> String {
         let fits = |text: &String| text.chars().count() <= room;
         let with_id = self.render(VALUE_LEN_MAX) + &self.id;
@@ -92,7 +96,8 @@ impl<'a> Fields<'a> {
         self.subject.is_in(value) || name == "key" && self.subject.key.is_some()
     }
 
-    /// Returns the index of the longest field that is not about the subject. The last remaining field stays.
+    /// Returns the index of the longest field that is not about the subject. The last remaining
+    /// field stays.
     fn longest_other_field(&self) -> Option<usize> {
         if self.fields.len() < 2 {
             return None;

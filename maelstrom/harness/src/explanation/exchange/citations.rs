@@ -1,0 +1,119 @@
+//! Finds what a headline cites: the events of its story, and the operations and times that it
+//! names.
+
+use std::collections::BTreeSet;
+
+use super::activity::{Activity, Item};
+use crate::check::references::{Part, parts};
+use crate::explanation::onset::warning_with_operation;
+use crate::explanation::records::{Row, to_history_time};
+use crate::explanation::{EVENTS_MAX, Explanation, Record};
+use crate::warning::{Warning, format_seconds};
+
+/// Returns the sentences below which the exchange appears.
+pub(super) fn headline(activity: &Activity<'_>, warnings: &[Warning]) -> String {
+    let results = activity.records.results;
+    let breach = results.breach().map(|breach| breach.headline.clone());
+    let diagnosis = results.diagnosis().map(Explanation::headline);
+    let sentences: Vec<String> = breach.into_iter().chain(diagnosis).collect();
+    if !sentences.is_empty() {
+        return sentences.join(" ");
+    }
+    match warning_with_operation(warnings) {
+        Some(warning) => warning.first.clone(),
+        None => {
+            let reason = results.main_reason().unwrap_or_default();
+            reason.lines().next().unwrap_or_default().to_owned()
+        }
+    }
+}
+
+/// Returns the unanswered requests that a breach, such as a deadlock, names by their node and time.
+pub(super) fn unanswered_requests_in_breach(activity: &Activity<'_>) -> Vec<Row> {
+    let records = activity.records;
+    let Some(breach) = records.results.breach() else {
+        return Vec::new();
+    };
+    let words = parts(&breach.headline);
+    let find_request = |time: &String| {
+        (0..records.table.rows.len()).find(|&row| {
+            let request = activity.message(row);
+            let invocation = request
+                .operation
+                .and_then(|index| records.history.get(index));
+            let times = [
+                request.received_us.map(to_history_time),
+                invocation.map(|entry| entry.time),
+            ];
+            request.answer.is_none()
+                && request.msg_id.is_some()
+                && words.contains(&Part::Word(records.table.ends(request)[1]))
+                && times
+                    .into_iter()
+                    .flatten()
+                    .any(|at| format_seconds(at) == *time)
+        })
+    };
+    times_in(&breach.headline)
+        .iter()
+        .filter_map(find_request)
+        .collect()
+}
+
+pub(super) fn operations_in(text: &str) -> Vec<usize> {
+    parts(text)
+        .into_iter()
+        .filter_map(|part| match part {
+            Part::Operation(index) => index.parse().ok(),
+            _ => None,
+        })
+        .take(EVENTS_MAX)
+        .collect()
+}
+
+pub(super) fn times_in(text: &str) -> Vec<String> {
+    parts(text)
+        .into_iter()
+        .filter_map(|part| match part {
+            Part::Time(seconds) => Some(format!("{seconds} s")),
+            _ => None,
+        })
+        .collect()
+}
+
+/// Returns the events of the story and the operations that the headline names, or else the run's
+/// failing request.
+pub(super) fn cited_items(
+    activity: &Activity<'_>,
+    warnings: &[Warning],
+    operations: &[usize],
+) -> BTreeSet<Item> {
+    let records = activity.records;
+    let mut items = BTreeSet::new();
+    let mut rows: Vec<Row> = operations
+        .iter()
+        .filter_map(|&index| records.message_row(Record::Operation(index)))
+        .collect();
+    // The line of a fault says when it ended.
+    let is_repair_of_cited_fault = |record: Record| {
+        records.faults.iter().any(|fault| {
+            let mut events = activity.story.iter();
+            fault.repair.map(Record::Fault) == Some(record)
+                && events.any(|event| event.record == Record::Fault(fault.index))
+        })
+    };
+    for (index, event) in activity.story.iter().enumerate() {
+        if let Some(row) = records.message_row(event.record) {
+            rows.push(row);
+        } else if !is_repair_of_cited_fault(event.record) {
+            items.insert(Item::Event(index));
+        }
+    }
+    if activity.story.is_empty() {
+        rows.extend(records.failing_request(warnings));
+    }
+    for row in rows {
+        items.insert(Item::Message(activity.request_of(row).unwrap_or(row)));
+    }
+    items
+}

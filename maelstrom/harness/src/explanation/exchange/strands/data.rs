@@ -1,0 +1,226 @@
+//! The strands about the subject's data: its value, its keys or the whole state, and the link on
+//! which it should have traveled.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use super::Strand;
+use crate::explanation::exchange::activity::{Item, Moment};
+use crate::explanation::exchange::scope::{Scope, Topic};
+use crate::explanation::records::{Row, to_history_time};
+use crate::trace::EndpointRole;
+use crate::values::{ValueKind, element};
+use crate::workload::{DataModel, Effect};
+
+impl Scope<'_> {
+    /// Returns what was sent on the link while it should have carried the value, whether in
+    /// requests or in replies. The strand begins with a blamed sender's last message before that.
+    pub(super) fn on_blamed_link(&self) -> Strand {
+        let Some(link) = &self.subject.link else {
+            return Strand::new();
+        };
+        let activity = self.activity;
+        let table = activity.records.table;
+        let is_on_link = |row: Row| {
+            let message = activity.message(row);
+            let [sender, receiver] = table.ends(message);
+            let is_bare_reply =
+                || activity.request_of(row).is_some() && table.data(message).is_empty();
+            receiver == link.to
+                && link.from.as_ref().is_none_or(|from| from == sender)
+                && !activity.is_from_client(row)
+                && !is_bare_reply()
+        };
+        let [start, end] = [link.period.start(), link.period.end()].map(|time| {
+            table
+                .rows
+                .partition_point(|row| to_history_time(row.sent_us) < *time)
+        });
+        let previous = link
+            .from
+            .as_ref()
+            .and_then(|_| (0..start).rfind(|&row| is_on_link(row)));
+        previous
+            .into_iter()
+            .chain((start..end).filter(|&row| is_on_link(row)))
+            .map(|row| Item::Message(activity.request_of(row).unwrap_or(row)))
+            .collect()
+    }
+
+    /// Returns the messages with the value, up to its first arrival at each node. All of those
+    /// count that went to the wrong node or to a service, or that a blamed sender sent elsewhere.
+    pub(super) fn with_value(&self) -> Strand {
+        let activity = self.activity;
+        let Some(value) = &self.subject.member else {
+            return Strand::new();
+        };
+        let key = self.subject.key.as_ref().unwrap_or(Effect::NO_KEY);
+        let traced_rows = self.traced_rows();
+        let has_value = |row: Row| match &traced_rows {
+            Some(rows) if !activity.is_from_client(row) => rows.contains(&row),
+            _ => activity.has_value(row, key, value),
+        };
+        let wrong_node = self.wrong_node();
+        let mut updates: Vec<Row> = self.updates_in(self.period.clone()).collect();
+        updates.sort_by_key(|&row| activity.start(Item::Message(row)));
+
+        let mut holders = BTreeSet::new();
+        let mut strand = Strand::new();
+        for update in updates {
+            let carrier = self.with_reply(update).find(|&row| {
+                let receiver = activity.message(row).dest;
+                let is_news = self.nodes.contains(&receiver) && !holders.contains(&receiver);
+                let is_from_blamed_sender = Some(activity.message(row).src) == self.blamed_sender();
+                (is_news
+                    || is_from_blamed_sender
+                    || Some(receiver) == wrong_node
+                    || activity.is_to_service(row))
+                    && has_value(row)
+            });
+            if let Some(carrier) = carrier.map(|row| activity.message(row)) {
+                strand.push(Item::Message(update));
+                if carrier.received_us.is_some() {
+                    holders.insert(carrier.dest);
+                }
+            }
+        }
+        strand
+    }
+
+    /// Returns the updates of the keys. If one value of a list or a log is in question, the other
+    /// values matter only where the wrong node got them in its place.
+    pub(super) fn with_keys(&self) -> Strand {
+        let activity = self.activity;
+        let keys = self.subject.keys();
+        if keys.is_empty() {
+            return Strand::new();
+        }
+        let is_any_update_relevant = self.topic == Topic::Keys || activity.records.has_registers();
+        let wrong_node = self.wrong_node();
+        let is_relevant = |row: Row| {
+            let is_for_wrong_node =
+                Some(activity.message(row).dest) == wrong_node && !activity.is_from_client(row);
+            (is_any_update_relevant || is_for_wrong_node) && activity.has_any_key(row, &keys)
+        };
+        self.updates_in(self.period.clone())
+            .filter(|&row| self.with_reply(row).any(is_relevant))
+            .map(Item::Message)
+            .collect()
+    }
+
+    /// Returns the retries of the cited calls to nodes.
+    pub(super) fn repetitions_of_cited_calls(&self) -> Strand {
+        let activity = self.activity;
+        let mut calls = self.cited_calls();
+        calls.retain(|&call| !activity.is_to_service(call));
+        self.messages_in(self.period.clone())
+            .filter(|&row| calls.iter().any(|&call| activity.is_repetition(row, call)))
+            .map(Item::Message)
+            .collect()
+    }
+
+    /// Returns every update, unless the headline narrows the subject to some calls. Then it returns
+    /// the other calls to the services in between those, and the later ones of the same type on the
+    /// same link.
+    pub(super) fn about_state(&self) -> Strand {
+        let activity = self.activity;
+        let calls = self.cited_calls();
+        let starts = || {
+            calls
+                .iter()
+                .map(|&call| activity.start(Item::Message(call)))
+        };
+        let Some((first, last)) = starts().min().zip(starts().max()) else {
+            return self
+                .updates_in(self.period.clone())
+                .map(Item::Message)
+                .collect();
+        };
+        let concerns_calls = |row: Row| {
+            if activity.is_to_service(row) {
+                (first..=last).contains(&activity.start(Item::Message(row)))
+            } else {
+                let route = |row: Row| {
+                    let message = activity.message(row);
+                    [message.src, message.dest, message.kind]
+                };
+                calls
+                    .iter()
+                    .any(|&call| call < row && route(call) == route(row))
+            }
+        };
+        self.messages_in(self.period.clone())
+            .filter(|&row| concerns_calls(row))
+            .map(Item::Message)
+            .collect()
+    }
+
+    /// Returns the messages that carry an element of a set, if it is known which of their fields
+    /// hold elements. Any other field may have an equal number by chance.
+    fn traced_rows(&self) -> Option<BTreeSet<Row>> {
+        let records = self.activity.records;
+        if records.workload.data_model() != Some(DataModel::Set) {
+            return None;
+        }
+        let values = [element(self.subject.member.as_ref()?)?];
+        let fields = records.trace(ValueKind::Elements, &values)?;
+        Some(fields.rows_with(&values[0]).into_iter().collect())
+    }
+
+    /// Returns the messages in `period` that one of the nodes sent or was sent, without their
+    /// replies.
+    fn messages_in(&self, period: RangeInclusive<Moment>) -> impl Iterator<Item = Row> {
+        let activity = self.activity;
+        (0..activity.records.table.rows.len()).filter(move |&row| {
+            let message = activity.message(row);
+            (self.nodes.contains(&message.src) || self.nodes.contains(&message.dest))
+                && activity.start(Item::Message(row)) <= *period.end()
+                && activity.end(Item::Message(row)) >= *period.start()
+                && activity.request_of(row).is_none()
+        })
+    }
+
+    /// Returns the messages that can tell one of the nodes something about the subject: the
+    /// clients' updates, the calls to services, and whatever else the nodes get or ask for. A
+    /// forwarded update stands for the client's own, and a forwarded read is left out.
+    fn updates_in(&self, period: RangeInclusive<Moment>) -> impl Iterator<Item = Row> {
+        let activity = self.activity;
+        let blamed_sender = self.blamed_sender();
+        let is_forwarded_read = |row: Row| {
+            self.subject.key.is_some()
+                && ["read", "poll"].contains(&activity.records.kind(activity.message(row)))
+        };
+        self.messages_in(period).filter(move |&row| {
+            let message = activity.message(row);
+            match activity.role(message.dest) {
+                EndpointRole::Client => false,
+                EndpointRole::Service => true,
+                EndpointRole::Node if activity.is_from_client(row) => {
+                    activity.is_update(row) && !activity.is_forwarded(row)
+                }
+                EndpointRole::Node if is_forwarded_read(row) => false,
+                EndpointRole::Node => {
+                    self.nodes.contains(&message.dest)
+                        || Some(message.src) == blamed_sender
+                        || activity
+                            .reply(row)
+                            .is_some_and(|reply| !activity.records.table.data(reply).is_empty())
+                }
+            }
+        })
+    }
+
+    /// Returns the node that gave the wrong result.
+    fn wrong_node(&self) -> Option<usize> {
+        match &self.subject.link {
+            Some(link) => self.activity.records.endpoint_index(&link.to),
+            None => Some(self.activity.message(*self.requests.last()?).dest),
+        }
+    }
+
+    /// Returns the node that should have passed the value on.
+    fn blamed_sender(&self) -> Option<usize> {
+        let name = self.subject.link.as_ref()?.from.as_ref()?;
+        self.activity.records.endpoint_index(name)
+    }
+}
