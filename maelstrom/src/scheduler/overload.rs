@@ -82,8 +82,10 @@ pub(super) fn with_overload_detection<T>(monitor: &Monitor, work: impl FnOnce() 
         let (sender, end) = mpsc::channel::<()>();
         let watcher = scope.spawn(move || {
             while end.try_recv() == Err(TryRecvError::Empty) {
-                let is_running = monitor.status().is_running();
-                if measure_scheduling_delay() > OVERLOAD_THRESHOLD && is_running {
+                // The nodes may start or stop during a sample.
+                let was_running = monitor.status().is_running();
+                let is_late = measure_scheduling_delay() > OVERLOAD_THRESHOLD;
+                if is_late && (was_running || monitor.status().is_running()) {
                     return true;
                 }
             }
