@@ -171,9 +171,10 @@ impl Context {
 
     /// Stops the node because of an error that it cannot recover from, such as a failed disk.
     ///
-    /// Messages sent before this call are still written, later ones are dropped, handlers and tasks
-    /// are canceled, and [`serve`](crate::serve) returns the error. [`run`](crate::run) prints it
-    /// to stderr and exits with code 1. Only the first error counts.
+    /// Messages sent before this call are still written, and later ones are dropped. The caller
+    /// runs until it returns or waits, but no other handler or task runs again.
+    /// [`serve`](crate::serve) returns the error, and [`run`](crate::run) prints it to stderr and
+    /// exits with code 1. Only the first error counts.
     ///
     /// If only one request has failed, return the error from its handler instead.
     pub fn fail(&self, error: impl Into<Error>) {

@@ -1,6 +1,6 @@
 //! The state that the event loop shares with the node's contexts.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 
 use tokio::sync::oneshot;
 
@@ -13,7 +13,7 @@ pub(crate) struct Host {
     pub(crate) outbox: Outbox,
     pub(crate) seams: Seams,
     /// Passes a fatal error to the event loop. The first such error takes the sender.
-    fatal_error: Cell<Option<oneshot::Sender<Error>>>,
+    fatal_error: RefCell<Option<oneshot::Sender<Error>>>,
 }
 
 impl Host {
@@ -21,7 +21,7 @@ impl Host {
         Self {
             outbox: Outbox::default(),
             seams,
-            fatal_error: Cell::new(Some(fatal_error)),
+            fatal_error: RefCell::new(Some(fatal_error)),
         }
     }
 
@@ -36,5 +36,11 @@ impl Host {
             // The event loop may have stopped already.
             let _ = sender.send(error);
         }
+    }
+
+    /// Returns whether the node has failed. None of its code may run then, although the event loop
+    /// may not have stopped yet.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.fatal_error.borrow().is_none()
     }
 }

@@ -12,6 +12,7 @@ use std::task::{Poll, Waker};
 use serde::de::IgnoredAny;
 use serde::ser::Error as _;
 use serde::{Deserialize, Serialize};
+use serde_json::ser::{Formatter, Serializer};
 use serde_json::value::RawValue;
 
 use crate::link::clear_batch;
@@ -50,12 +51,29 @@ pub(crate) trait ToJson {
 
 impl<T: Serialize> ToJson for T {
     fn append_to(&self, buffer: &mut Vec<u8>) -> serde_json::Result<()> {
-        serde_json::to_writer(buffer, self)
+        self.serialize(&mut Serializer::with_formatter(buffer, SingleLine))
+    }
+}
+
+/// Writes compact JSON without line breaks, even if a [`RawValue`] in it has some.
+struct SingleLine;
+
+impl Formatter for SingleLine {
+    fn write_raw_fragment<W>(&mut self, writer: &mut W, fragment: &str) -> io::Result<()>
+    where
+        W: Write + ?Sized,
+    {
+        // A string must escape these characters, so in valid JSON they are only white space.
+        fragment
+            .as_bytes()
+            .split(|byte| matches!(byte, b'\r' | b'\n'))
+            .try_for_each(|line| writer.write_all(line))
     }
 }
 
 impl Outbox {
-    /// Appends a message, unless its body serializes to `null` or the outbox is closed.
+    /// Appends a message, unless the outbox is closed. A body that serializes to `null` means that
+    /// there is nothing to send, except in a call, which would then wait in vain.
     ///
     /// `field` replaces a field of the same name in the body, so a handler can return a reply that
     /// it has received.
@@ -82,8 +100,9 @@ impl Outbox {
         buffer.extend_from_slice(br#","body":"#);
         let body_start = buffer.len();
         body.append_to(buffer)?;
+        let is_call = matches!(field, Some(HeaderField::MsgId(_)));
         match &buffer[body_start..] {
-            b"null" => return Ok(()),
+            b"null" if !is_call => return Ok(()),
             json => check_body(json)?,
         }
         if let Some(field) = field {

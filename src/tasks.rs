@@ -1,6 +1,9 @@
 //! The tasks of a node: its background task, handlers that wait, and the futures that it spawns.
 
+use std::future::poll_fn;
 use std::panic::Location;
+use std::pin::Pin;
+use std::task::Poll;
 
 use tokio::task::JoinSet;
 
@@ -35,10 +38,19 @@ impl Tasks {
         // A `JoinSet` keeps each finished task until it is collected.
         while self.running.try_join_next().is_some() {}
 
-        let tracked = cx.shared.pending.track(origin, future);
+        let mut tracked = cx.shared.pending.track(origin, future);
         let task_cx = cx.clone();
-        self.running
-            .spawn_local(async move { finish(&task_cx, tracked.await) });
+        self.running.spawn_local(async move {
+            let outcome = poll_fn(|task| {
+                if task_cx.shared.host.has_failed() {
+                    // The event loop is about to cancel this task.
+                    return Poll::Pending;
+                }
+                Pin::new(&mut tracked).poll(task)
+            })
+            .await;
+            finish(&task_cx, outcome);
+        });
         self.backlog
             .observe(self.running.len(), |line| cx.log(line));
     }

@@ -52,8 +52,8 @@ fn file_and_line(caller: Caller) -> String {
 /// The reason why a task exists.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Origin {
-    /// The task handles a request, whose type is given if it is known.
-    Handler(Option<Box<str>>),
+    /// The task handles a request of this type.
+    Handler(Box<str>),
     Background,
     Spawned(Caller),
     Delivery(Caller),
@@ -62,8 +62,7 @@ pub(crate) enum Origin {
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Handler(Some(kind)) => write!(f, "handler of {}", kind.escape_debug()),
-            Self::Handler(None) => f.write_str("handler"),
+            Self::Handler(kind) => write!(f, "handler of {}", kind.escape_debug()),
             Self::Background => f.write_str("background task"),
             Self::Spawned(caller) => write!(f, "task spawned at {}", file_and_line(caller)),
             Self::Delivery(_) => f.write_str("delivery"),

@@ -29,6 +29,10 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(1);
 /// which leaves room for 2^53 - 2^48 calls.
 const FIRST_ID_BITS: u32 = 48;
 
+/// 2^64 divided by the golden ratio. Its consecutive multiples are spread evenly over the range of
+/// a `u64` (Fibonacci hashing).
+const GOLDEN_RATIO_STEP: u64 = 0x9e37_79b9_7f4a_7c15;
+
 /// The unparsed body of a reply, or the error that has ended the call.
 type RawReply = Result<Box<RawValue>>;
 
@@ -48,7 +52,8 @@ impl Context {
     /// - [`ErrorCode::Timeout`] if no reply arrives in time.
     /// - [`ErrorCode::Crash`] if the reply does not deserialize to `R`. The other node may have
     ///   acted on the request, so this error is not definite.
-    /// - [`ErrorCode::MalformedRequest`] if `body` cannot be serialized. Nothing was sent then.
+    /// - [`ErrorCode::MalformedRequest`] if `body` does not serialize to an object with a `type`.
+    ///   Nothing was sent then.
     ///
     /// [`ErrorCode::Timeout`]: crate::ErrorCode::Timeout
     /// [`ErrorCode::Crash`]: crate::ErrorCode::Crash
@@ -199,14 +204,16 @@ struct ReplySlot {
 }
 
 impl Calls {
-    /// Creates an empty table whose first `msg_id` comes from the low bits of `seed`.
+    /// Creates an empty table whose first `msg_id` is a hash of `seed`.
     ///
     /// A restarted node has another seed, so it does not mistake a late reply to its previous
-    /// incarnation for a reply to one of its own calls.
+    /// incarnation for a reply to one of its own calls. That holds for neighboring seeds too. With
+    /// seed 1, which tests often use, the IDs start at 1.
     pub(crate) fn new(seed: u64) -> Self {
+        let hash = seed.wrapping_sub(1).wrapping_mul(GOLDEN_RATIO_STEP);
         Self {
             slots: RefCell::default(),
-            last_msg_id: Cell::new(seed.wrapping_sub(1) % (1 << FIRST_ID_BITS)),
+            last_msg_id: Cell::new(hash >> (u64::BITS - FIRST_ID_BITS)),
             default_timeout: Cell::new(CALL_TIMEOUT),
             late_replies: Cell::new(0),
             backlog: Backlog::new("calls without a reply"),

@@ -40,7 +40,7 @@ impl Handler<'_> {
         }
 
         // The header borrows from the line, which the task outlives.
-        let origin = Origin::Handler(header.kind.map(Box::from));
+        let origin = Origin::Handler(header.kind.into());
         let msg_id = header.msg_id.map(ToOwned::to_owned);
         tasks.spawn(&cx, origin, future, move |cx, outcome| {
             responder(cx, msg_id.as_deref()).answer(outcome);

@@ -64,15 +64,11 @@ impl<'m> Server<'m> {
     /// Processes a batch of lines in order. A bad line does not affect the others.
     fn receive_batch(&mut self, batch: &[u8]) {
         wire::for_each_line(batch, |line| match line {
+            // The rest of the batch could still change the node's files.
+            _ if self.host.has_failed() => {}
             Ok("") => {}
             Ok(LIST_TASKS) => self.list_tasks(),
-            Ok(line) => {
-                // Parsing runs the node's own `Deserialize` code, which may panic.
-                if let Err(panic) = catch_panic(|| self.receive_line(line)) {
-                    self.host
-                        .log(&format!("skipped a line: parsing it panicked: {panic}"));
-                }
-            }
+            Ok(line) => self.receive_line(line),
             Err(error) => self.host.log(&format!("skipped a line: {error}")),
         });
     }
@@ -80,9 +76,10 @@ impl<'m> Server<'m> {
     fn receive_line(&mut self, line: &str) {
         // A shortcut for valid requests, which reads the line once instead of three times. Without
         // it, an echo takes 50% more instructions, and gossip among 1,000 nodes 16% more. It only
-        // parses: both ways end in `Handler::start`, and every refusal happens below.
+        // parses: both ways end in `Handler::start`, and every refusal happens below. That includes
+        // the refusal after a panic in the node's `Deserialize` code, since the line may be a reply.
         if let State::Running(node, cx) = &self.state
-            && let Some(handler) = Rc::clone(node).handler_for_line(line, cx)
+            && let Ok(Some(handler)) = catch_panic(|| Rc::clone(node).handler_for_line(line, cx))
         {
             handler.start(&mut self.handlers);
             return;
@@ -113,7 +110,7 @@ impl<'m> Server<'m> {
         } else if body.header.kind == "init" {
             self.initialize(wire::parse_init(body.json)?, message)
         } else {
-            self.start_handler(&message.src, body)
+            self.start_handler(message, body)
         }
     }
 
@@ -150,11 +147,16 @@ impl<'m> Server<'m> {
         }
     }
 
-    fn start_handler(&mut self, sender: &str, body: &Body<'_>) -> Result<()> {
+    fn start_handler(&mut self, message: &Message<'_>, body: &Body<'_>) -> Result<()> {
         match &self.state {
             State::Running(node, cx) => {
-                let handler = Rc::clone(node).handler_for_body(body, cx.begin_request(sender))?;
-                handler.start(&mut self.handlers);
+                let cx = cx.begin_request(&message.src);
+                match catch_panic(|| Rc::clone(node).handler_for_body(body, cx)) {
+                    Ok(handler) => handler?.start(&mut self.handlers),
+                    Err(panic) => self
+                        .responder(message)
+                        .report_panic("parsing the request", &panic),
+                }
                 Ok(())
             }
             State::AwaitingInit => Err(Error::temporarily_unavailable("the node waits for init")),

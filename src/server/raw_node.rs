@@ -3,6 +3,7 @@
 //! Generic code is compiled again for every node, so the server knows its node only as a
 //! `dyn RawNode`. This module holds the few steps that need the node's own types.
 
+use std::borrow::Cow;
 use std::rc::Rc;
 
 use super::any_node::into_raw_node;
@@ -46,7 +47,7 @@ impl<N: Node> RawNode for N {
         nesting::check_body(body.json, &|| cx.is_node(cx.sender()))?;
         let request = wire::parse_request(body)?;
         let header = RequestHeader {
-            kind: Some(&body.header.kind),
+            kind: Cow::Borrowed(&body.header.kind),
             msg_id: body.header.msg_id,
         };
         Ok(handler(self, header, request, cx))

@@ -33,13 +33,16 @@ impl Responder<'_> {
         match outcome {
             Ok(Ok(reply)) => self.reply(&*reply),
             Ok(Err(error)) => self.refuse(&error),
-            Err(panic) => {
-                let error = Error::crash(format!("the handler panicked: {panic}"));
-                // A panic is a bug in the node, so it is logged even if the requester hears of it.
-                self.log_error(&error);
-                self.send_error(&error);
-            }
+            Err(panic) => self.report_panic("the handler", &panic),
         }
+    }
+
+    /// Sends error 13. A panic is a bug in the node, so it is logged even if the requester hears of
+    /// it.
+    pub(super) fn report_panic(self, culprit: &str, panic: &Panic) {
+        let error = Error::crash(format!("{culprit} panicked: {panic}"));
+        self.log_error(&error);
+        self.send_error(&error);
     }
 
     /// Sends a reply, or error 13 if the reply cannot be serialized.

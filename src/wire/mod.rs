@@ -18,6 +18,8 @@ pub(crate) mod nesting;
 mod node_ids;
 mod reply;
 mod request;
+#[cfg(test)]
+mod tests;
 mod text;
 mod type_as_variant;
 

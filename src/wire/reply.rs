@@ -6,7 +6,7 @@
 use serde::de::{DeserializeOwned, Visitor};
 use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 
-use super::request::{Expected, HeaderFilter, RequestHeader};
+use super::request::{Expected, HeaderFilter, PartialHeader};
 
 /// The body of a reply.
 pub(super) struct ReplyBody<R>(pub(super) R);
@@ -36,7 +36,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for EnumByType<D> {
     ) -> Result<V::Value, D::Error> {
         let fields = HeaderFilter {
             inner: self.0,
-            header: &mut RequestHeader::default(),
+            header: &mut PartialHeader::default(),
             expected: Expected::Reply,
         };
         fields.deserialize_enum(name, variants, visitor)

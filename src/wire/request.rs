@@ -20,23 +20,36 @@ pub(crate) struct RequestBody<'a, R> {
 }
 
 /// The fields of a request that the runtime uses.
-#[derive(Clone, Copy, Default)]
 pub(crate) struct RequestHeader<'a> {
     pub(crate) msg_id: Option<&'a RawValue>,
-    /// The `type`, unless it has escapes and so cannot be borrowed.
-    pub(crate) kind: Option<&'a str>,
+    pub(crate) kind: Cow<'a, str>,
 }
 
 impl<'de: 'a, 'a, R: DeserializeOwned> Deserialize<'de> for RequestBody<'a, R> {
     fn deserialize<D: Deserializer<'de>>(body: D) -> Result<Self, D::Error> {
-        let mut header = RequestHeader::default();
+        let mut header = PartialHeader::default();
         let request = R::deserialize(HeaderFilter {
             inner: body,
             header: &mut header,
             expected: Expected::Request,
         })?;
+        let header = RequestHeader {
+            msg_id: header.msg_id,
+            // A request type such as `Value` does not require a type itself.
+            kind: header.kind.ok_or_else(|| D::Error::missing_field("type"))?,
+        };
         Ok(Self { header, request })
     }
+}
+
+/// The part of a header that has been read so far.
+#[derive(Default)]
+pub(super) struct PartialHeader<'a> {
+    kind: Option<Cow<'a, str>>,
+    msg_id: Option<&'a RawValue>,
+    // A field must not appear twice, even if its first value is `null`.
+    has_msg_id: bool,
+    has_in_reply_to: bool,
 }
 
 /// The kind of body that is being parsed. Only a reply may have an `in_reply_to`.
@@ -52,7 +65,7 @@ pub(super) enum Expected {
 /// two in turn, and [`VisibleFields`] wraps the map.
 pub(super) struct HeaderFilter<'h, 'de, T> {
     pub(super) inner: T,
-    pub(super) header: &'h mut RequestHeader<'de>,
+    pub(super) header: &'h mut PartialHeader<'de>,
     pub(super) expected: Expected,
 }
 
@@ -95,7 +108,6 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for HeaderFilter<'_, 'de, V> {
             header: self.header,
             expected: self.expected,
             peeked_type: None,
-            has_type: false,
         })
     }
 }
@@ -103,11 +115,10 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for HeaderFilter<'_, 'de, V> {
 /// The fields of a body, without its IDs.
 struct VisibleFields<'h, 'de, A> {
     map: A,
-    header: &'h mut RequestHeader<'de>,
+    header: &'h mut PartialHeader<'de>,
     expected: Expected,
     /// The value of `type`, which is read with its key and kept until the visitor asks for it.
     peeked_type: Option<Text<'de>>,
-    has_type: bool,
 }
 
 impl<'de, A: MapAccess<'de>> VisibleFields<'_, 'de, A> {
@@ -118,26 +129,32 @@ impl<'de, A: MapAccess<'de>> VisibleFields<'_, 'de, A> {
         let map = &mut self.map;
         while let Some(key) = map.next_key::<Text<'de>>()? {
             match key.0.as_ref() {
-                "msg_id" if self.header.msg_id.is_some() => {
+                "msg_id" if self.header.has_msg_id => {
                     return Err(A::Error::duplicate_field("msg_id"));
                 }
-                "msg_id" => self.header.msg_id = map.next_value()?,
+                "msg_id" => {
+                    self.header.has_msg_id = true;
+                    self.header.msg_id = map.next_value()?;
+                }
+                "in_reply_to" if self.header.has_in_reply_to => {
+                    return Err(A::Error::duplicate_field("in_reply_to"));
+                }
                 "in_reply_to" => {
+                    self.header.has_in_reply_to = true;
                     let is_reply = map.next_value::<Option<&RawValue>>()?.is_some();
                     if is_reply && self.expected == Expected::Request {
                         return Err(A::Error::custom("this is a reply"));
                     }
                 }
-                "type" if self.has_type => return Err(A::Error::duplicate_field("type")),
+                "type" if self.header.kind.is_some() => {
+                    return Err(A::Error::duplicate_field("type"));
+                }
                 "type" => {
-                    self.has_type = true;
                     let kind = map.next_value::<Text<'de>>()?;
                     if kind.0 == "init" {
                         return Err(A::Error::custom("this is an init"));
                     }
-                    if let Cow::Borrowed(kind) = kind.0 {
-                        self.header.kind = Some(kind);
-                    }
+                    self.header.kind = Some(kind.0.clone());
                     self.peeked_type = Some(kind);
                     return Ok(Some(key));
                 }

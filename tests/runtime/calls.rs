@@ -92,31 +92,34 @@ fn call_without_reply_times_out_and_is_removed() {
     });
 }
 
-/// Call ids start at a seed, so a late reply to a previous incarnation matches no new call.
+/// Each incarnation gets late replies to all calls of the earlier ones.
 #[test]
 fn restarted_node_ignores_replies_to_its_previous_incarnation() {
     in_virtual_time(async || {
-        let mut ids = Vec::new();
-        for seed in [1, 1 << 20, u64::MAX] {
+        let mut earlier_ids = Vec::new();
+        for seed in [0, 1, 2, 3, 1 << 20, (1 << 48) + 1, u64::MAX] {
             let mut rig = Rig::with_seed(seed, |_| ScriptedNode);
             rig.send("c0", crate::rig::init());
             rig.output().await;
-            rig.send("c1", ask(1));
-            let output = rig.output().await;
-            let id = output[0]
-                .rsplit_once(r#""msg_id":"#)
-                .unwrap()
-                .1
-                .trim_end_matches('}');
-            let id: u64 = id.parse().unwrap();
-            assert!(id <= 1 << 48, "{id}");
-            ids.push(id);
-            for former in ids.iter().filter(|former| **former != id) {
-                rig.send("n2", json!({"type": "answer", "in_reply_to": former}));
+            rig.send("c1", ask(3));
+            let ids: Vec<u64> = rig
+                .output_lines()
+                .await
+                .iter()
+                .map(|line| {
+                    let call: Value = serde_json::from_str(line).unwrap();
+                    call["body"]["msg_id"].as_u64().unwrap()
+                })
+                .collect();
+            assert!(ids[0] <= 1 << 48, "{ids:?}");
+            for id in earlier_ids.iter().chain(&ids) {
+                rig.send("n2", json!({"type": "answer", "in_reply_to": id}));
             }
-            assert_eq!(rig.output().await, [""; 0]);
-            rig.send("n2", json!({"type": "answer", "in_reply_to": id}));
-            assert_eq!(rig.output().await.len(), 1);
+            let output = rig.output().await;
+            assert!(ids.iter().all(|id| !earlier_ids.contains(id)), "{seed}");
+            let late = format!(r#""late":{},"#, earlier_ids.len());
+            assert!(output[0].contains(&late), "{output:?}");
+            earlier_ids.extend(ids);
         }
     });
 }
@@ -289,6 +292,30 @@ fn unserializable_request_fails_with_a_definite_error() {
         assert_eq!(rig.output().await, [error]);
         let take_log = "a message to n2 cannot be serialized: a message body must be an object";
         assert_eq!(rig.take_log(), [take_log]);
+    });
+}
+
+#[test]
+fn null_body_fails_a_call_or_a_delivery_at_once() {
+    struct Speechless;
+    impl Node for Speechless {
+        type Request = Value;
+        type Reply = Value;
+        async fn handle(&self, _: Value, cx: &Context) -> Result<Value> {
+            cx.send("n2", &());
+            cx.deliver("n2", None::<Value>);
+            cx.call("n2", &Value::Null).await
+        }
+    }
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| Speechless).await;
+        rig.take_log();
+        rig.send("c1", json!({"type": "ask", "msg_id": 5}));
+        let text = "the request cannot be serialized: a message body must be an object";
+        let error = format!(r#"c1 {{"type":"error","code":12,"text":"{text}","in_reply_to":5}}"#);
+        assert_eq!(rig.output().await, [error]);
+        let line = format!("a message to n2 is not repeated: {text} (error 12)");
+        assert_eq!(rig.take_log(), [line]);
     });
 }
 

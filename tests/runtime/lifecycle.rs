@@ -190,6 +190,42 @@ fn failed_node_drops_later_messages_and_returns_the_first_error() {
     });
 }
 
+/// The messages of a failed node are dropped anyway, but its code could also write to a disk.
+#[test]
+fn no_handler_starts_or_resumes_after_the_node_has_failed() {
+    /// Each handler fails the node, so only one may get that far.
+    struct Fragile(Rc<Cell<u32>>);
+    #[derive(Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    enum Request {
+        Write { after_ms: u64 },
+    }
+    impl Node for Fragile {
+        type Request = Request;
+        type Reply = ();
+        async fn handle(&self, Request::Write { after_ms }: Request, cx: &Context) -> Result<()> {
+            if after_ms > 0 {
+                cx.sleep(ms(after_ms)).await;
+            }
+            self.0.set(self.0.get() + 1);
+            cx.fail(Error::crash("the disk failed"));
+            Ok(())
+        }
+    }
+    for after_ms in [0, 10] {
+        in_virtual_time(async || {
+            let writes = Rc::new(Cell::new(0));
+            let node = Fragile(Rc::clone(&writes));
+            let rig = Rig::started(|_| node).await;
+            let body = json!({"type": "write", "after_ms": after_ms});
+            let line = json!({"src": "c1", "dest": "n1", "body": body});
+            rig.line(format!("{line}\n").repeat(3));
+            assert!(rig.outcome().await.is_err());
+            assert_eq!(writes.get(), 1, "after {after_ms} ms");
+        });
+    }
+}
+
 #[test]
 fn killed_node_cancels_all_its_tasks() {
     in_virtual_time(async || {

@@ -205,7 +205,7 @@ fn task_that_stores_no_waker_is_listed_without_frames() {
         let rig = waiting_in(&["hang", "two\nlines"]).await;
         assert_eq!(
             with_source(&list(&rig).await),
-            "handler [unknown]:\nhandler of hang [unknown]:\n"
+            "handler of hang [unknown]:\nhandler of two\\nlines [unknown]:\n"
         );
     });
 }

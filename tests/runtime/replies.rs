@@ -2,6 +2,7 @@
 
 use glomers::prelude::*;
 use serde_json::json;
+use serde_json::value::RawValue;
 
 use crate::rig::{Rig, ScriptedNode, in_virtual_time, ms};
 
@@ -168,17 +169,46 @@ fn panic_in_serde_code_does_not_stop_the_node() {
             rig.send("c1", json!({"type": "pass", "load": load, "msg_id": load}));
         }
         let output = rig.output().await;
-        assert_eq!(output.len(), 2, "{output:?}");
-        assert!(output[0].contains(r#""code":13"#) && output[0].contains("blown while writing"));
-        assert!(output[0].ends_with(r#""in_reply_to":2}"#), "{output:?}");
+        assert_eq!(output.len(), 3, "{output:?}");
+        assert!(output[0].contains(r#""code":13"#) && output[0].contains("blown while reading"));
+        assert!(output[0].ends_with(r#""in_reply_to":1}"#), "{output:?}");
+        assert!(output[1].contains(r#""code":13"#) && output[1].contains("blown while writing"));
+        assert!(output[1].ends_with(r#""in_reply_to":2}"#), "{output:?}");
         assert_eq!(
-            output[1],
+            output[2],
             r#"c1 {"type":"pass_ok","load":3,"in_reply_to":3}"#
         );
         let take_log = rig.take_log();
         assert!(
             take_log.len() == 1 && take_log[0].contains("blown while reading"),
             "{take_log:?}"
+        );
+    });
+}
+
+#[test]
+fn line_breaks_in_raw_json_do_not_split_a_message() {
+    struct Pretty;
+    impl Node for Pretty {
+        type Request = Value;
+        type Reply = Box<RawValue>;
+        async fn handle(&self, _: Value, cx: &Context) -> Result<Box<RawValue>> {
+            let body = "{\r\n \"type\": \"news\",\n \"text\": \"a\\nb\"\n}";
+            let body = RawValue::from_string(body.to_owned()).unwrap();
+            cx.send("n2", &body);
+            Ok(body)
+        }
+    }
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| Pretty).await;
+        let body = "{\"type\":\"ask\",\"msg_id\":[1,\r2]}";
+        rig.line(format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#));
+        assert_eq!(
+            rig.output().await,
+            [
+                r#"n2 { "type": "news", "text": "a\nb"}"#,
+                r#"c1 { "type": "news", "text": "a\nb","in_reply_to":[1,2]}"#,
+            ]
         );
     });
 }

@@ -434,3 +434,32 @@ fn type_selects_the_variant_wherever_it_stands() {
         }
     });
 }
+
+#[test]
+fn malformed_header_is_refused_even_if_the_request_type_accepts_anything() {
+    struct Lenient;
+    impl Node for Lenient {
+        type Request = Value;
+        type Reply = Value;
+        async fn handle(&self, _: Value, _: &Context) -> Result<Value> {
+            Ok(json!({"type": "handled"}))
+        }
+    }
+    let table = [
+        (r#"{"msg_id":5}"#, "missing field `type`"),
+        (
+            r#"{"type":"a","msg_id":5,"in_reply_to":null,"in_reply_to":null}"#,
+            "duplicate field `in_reply_to`",
+        ),
+    ];
+    in_virtual_time(async || {
+        let mut rig = Rig::started(|_| Lenient).await;
+        for (body, reason) in table {
+            rig.line(format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#));
+            let output = rig.output().await;
+            let start =
+                format!(r#"c1 {{"type":"error","code":12,"text":"malformed body: {reason}"#);
+            assert!(output[0].starts_with(&start), "{output:?}");
+        }
+    });
+}
