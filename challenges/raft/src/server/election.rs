@@ -112,7 +112,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Counts a pre-vote.
+    /// Counts a pre-vote. A grant outlasts election timeouts, so that a pre-vote can succeed on a slow network. A
+    /// refusal therefore withdraws the peer's earlier grant: the peer may have heard from a leader since.
     ///
     /// This server may have been removed from the cluster without noticing. A peer that knows of the removal puts the
     /// new list of voters in `voters`. This server then asks those voters for pre-votes too. One of these requests can
@@ -124,9 +125,14 @@ impl<C: Command> Raft<C> {
         voters: Option<Voters>,
     ) {
         self.request_pre_votes(voters.as_deref().unwrap_or_default());
-        if granted && let Role::Candidate(candidate) = &mut self.role {
+        let Role::Candidate(candidate) = &mut self.role else {
+            return;
+        };
+        if granted {
             candidate.pre_votes.insert(from.clone());
             self.start_election_if_pre_vote_won();
+        } else {
+            candidate.pre_votes.remove(from);
         }
     }
 

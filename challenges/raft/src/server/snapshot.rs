@@ -69,8 +69,9 @@ impl<C: Command> Raft<C> {
         (is_needed && self.snapshot_data_to_send(snapshot).is_none()).then_some(snapshot)
     }
 
-    /// Provides the current snapshot's data in a form that other servers can read. All servers must provide
-    /// the same text for the same index, because a new leader may resume a transfer that the old leader began.
+    /// Provides the current snapshot's data in a form that other servers can read. If the leader asks again for the
+    /// same snapshot, the text must be the same, because an interrupted transfer resumes within a term. A new term
+    /// restarts the transfer, so the texts of two servers may differ.
     pub fn provide_snapshot(&mut self, data: Rc<str>) {
         let snapshot_index = self.log().last_included_index();
         self.provided_snapshot = Some((snapshot_index, data));
@@ -80,7 +81,9 @@ impl<C: Command> Raft<C> {
                 .values_mut()
                 .filter(|follower| follower.next_index <= snapshot_index);
             // Clearing `sent_at` makes the next request to the follower due immediately.
-            waiting_followers.for_each(|follower| follower.sent_at = None);
+            for follower in waiting_followers {
+                follower.sent_at = None;
+            }
         }
     }
 

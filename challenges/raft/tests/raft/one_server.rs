@@ -243,3 +243,46 @@ fn silent_follower_gets_no_data_until_it_replies() {
         assert!(next_heartbeat_has_data(&mut leader));
     }
 }
+
+/// `n1` grants a pre-vote. After the next timeout, `n2` grants one too, which would complete a quorum of three.
+#[test]
+fn pre_vote_counts_across_timeouts_unless_its_sender_has_since_refused() {
+    let pre_vote = |granted| Rpc::PreVoteReply {
+        granted,
+        voters: None,
+    };
+    for (has_refused, expected_term) in [(false, 2), (true, 1)] {
+        let mut server = Server::follower(0);
+        server.advance_clock(Config::default().election_timeout.end);
+        server.receive("n1", 1, pre_vote(true));
+        server.advance_clock(Config::default().election_timeout.end);
+        if has_refused {
+            server.receive("n1", 1, pre_vote(false));
+        }
+        server.receive("n2", 1, pre_vote(true));
+        assert_eq!(server.raft.current_term(), expected_term);
+    }
+}
+
+/// Two leaders may serialize the same state differently, so a follower must not join their chunks.
+#[test]
+fn snapshot_transfer_resumes_only_within_its_term() {
+    let chunk = |offset, data: &str, done| Rpc::InstallSnapshot {
+        last_included_index: 3,
+        last_included_term: 1,
+        voters: None,
+        offset,
+        data: data.into(),
+        done,
+    };
+    for (leader, term, expected_data) in [("n1", 1, Some("state")), ("n2", 2, None)] {
+        let mut follower = Server::follower(0);
+        follower.receive("n1", 1, chunk(0, "st", false));
+        follower.receive(leader, term, chunk(2, "ate", true));
+        let installed = follower.raft.output().snapshot;
+        assert_eq!(
+            installed.as_ref().map(|snapshot| &*snapshot.data),
+            expected_data
+        );
+    }
+}

@@ -286,7 +286,11 @@ impl Scenario {
                 self.deliver_with_slow_write(to.expect("the receiver is given"));
             }
             "heal" => self.blocked_links.clear(),
-            "show" => (0..self.cluster.names.len()).for_each(|i| self.transcribe_state(i)),
+            "show" => {
+                for i in 0..self.cluster.names.len() {
+                    self.transcribe_state(i);
+                }
+            }
             directive => {
                 for (name, values) in args {
                     let i = self.cluster.index_of(&name);
