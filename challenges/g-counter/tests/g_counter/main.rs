@@ -114,6 +114,20 @@ fn reads_are_fresh_at_any_start_latency_and_load() {
     });
 }
 
+/// The slowest add waits for the write before it, for the refresh after that write, and for its own write.
+#[test]
+fn add_takes_up_to_three_round_trips() {
+    let round_trip = ms(200);
+    let run = Simulation::new(Seed(1))
+        .nodes(3, counter(Ack::SeqKv))
+        .latency(Latency::constant(round_trip / 2))
+        .run(load());
+    run.assert_valid();
+    let slowest = run.latency_of("add", 1.0);
+    assert!(slowest > 2 * round_trip, "{slowest:?}");
+    assert!(slowest <= 3 * round_trip, "{slowest:?}");
+}
+
 #[test]
 fn acknowledged_adds_survive_kills() {
     for_each_seed(|seed| {
