@@ -257,9 +257,9 @@ fn values_reach_every_node_over_any_connected_network() {
             if rng.random() {
                 cluster.publish(source, 1 + step);
             } else {
-                (0..node_count)
-                    .filter(|&node| node != source)
-                    .for_each(|node| cluster.restart(node));
+                for node in (0..node_count).filter(|&node| node != source) {
+                    cluster.restart(node);
+                }
             }
             cluster.run_until(secs(10) + secs(300) * step as u32);
             assert!(cluster.has_converged(), "step {step} of {case}");

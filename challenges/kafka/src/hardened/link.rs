@@ -197,7 +197,8 @@ impl Link {
 
     /// Cancels the scheduled message. Call this if there turns out to be nothing to send.
     pub fn cancel_send(&mut self) {
-        (self.send_at, self.reply_deadline) = (None, None);
+        self.send_at = None;
+        self.reply_deadline = None;
     }
 
     /// Returns whether the scheduled message must be sent now.

@@ -115,9 +115,9 @@ mod tests {
 
     fn replica_sets(placement: &Placement, joined: &[NodeId]) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = placement.rankings(joined);
-        rankings
-            .values_mut()
-            .for_each(|ranking| ranking.truncate(REPLICAS));
+        for ranking in rankings.values_mut() {
+            ranking.truncate(REPLICAS);
+        }
         rankings
     }
 

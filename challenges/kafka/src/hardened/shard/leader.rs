@@ -136,7 +136,8 @@ impl Leader {
             joining: !self.joining.is_empty(),
         };
         batch.appended.push((shard_index, append));
-        (progress.sent, progress.committed_sent) = (end, committed);
+        progress.sent = end;
+        progress.committed_sent = committed;
         true
     }
 

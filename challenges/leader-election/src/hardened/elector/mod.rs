@@ -225,7 +225,8 @@ impl Elector {
             self.leader = None;
         }
         self.output.vote = Some((term, voted_for.clone()));
-        (self.term, self.voted_for) = (term, voted_for);
+        self.term = term;
+        self.voted_for = voted_for;
     }
 
     /// Enters a later term as a follower. A leader stops leading.
