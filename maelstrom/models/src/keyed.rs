@@ -182,9 +182,9 @@ impl Analysis for KeyedAnalysis {
     fn findings(&self) -> Vec<Finding> {
         let findings_for_key = |(key, analysis): &(Value, KeyAnalysis)| {
             let mut findings = analysis.findings();
-            findings
-                .iter_mut()
-                .for_each(|finding| finding.text = prefix_with_key(key, &finding.text));
+            for finding in &mut findings {
+                finding.text = prefix_with_key(key, &finding.text);
+            }
             findings
         };
         self.analyses_by_key

@@ -104,7 +104,8 @@ pub(super) fn check(
                     ),
                 ));
             };
-            (operation.f, operation.value) = ("txn".into(), Value::vector(steps));
+            operation.f = "txn".into();
+            operation.value = Value::vector(steps);
             if operation.kind == Kind::Ok {
                 operation.kind = outcome;
             }

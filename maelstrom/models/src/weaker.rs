@@ -215,7 +215,9 @@ fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<Histo
             let micro_ops = Value::vector(micro_ops);
             entries.push((invoked, Kind::Invoke, micro_ops.clone()));
             // If the call has no completion, `completed` equals `invoked`.
-            entries.extend((completed != invoked).then_some((completed, call.outcome, micro_ops)));
+            if completed != invoked {
+                entries.push((completed, call.outcome, micro_ops));
+            }
         }
     }
     entries.sort_unstable_by_key(|(position, ..)| *position);

@@ -90,7 +90,9 @@ mod tests {
             ..ValueCache::default()
         };
         let mut values = [(); 4].map(|()| Value::vector([1_i64, 2]));
-        values.iter_mut().for_each(|value| cache.deduplicate(value));
+        for value in &mut values {
+            cache.deduplicate(value);
+        }
         let [a, b, c, d] = values
             .each_ref()
             .map(|value| value.as_seq().unwrap().as_ptr());

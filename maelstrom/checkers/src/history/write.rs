@@ -135,8 +135,9 @@ impl Operation {
         };
         write_field("process", &self.process.to_edn());
         write_field("value", &self.value);
-        self.optional_fields()
-            .for_each(|(name, value)| write_field(name, value));
+        for (name, value) in self.optional_fields() {
+            write_field(name, value);
+        }
         if include_edn {
             out.push_str(",\"edn\":");
             write_json_string(&self.edn_line(), out);

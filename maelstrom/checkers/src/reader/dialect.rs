@@ -236,7 +236,8 @@ impl Dialect {
 
     /// Declares how the entries are put in chronological order.
     pub fn set_order(&mut self, order: Order) {
-        (self.order, self.is_order_declared) = (Some(order), true);
+        self.order = Some(order);
+        self.is_order_declared = true;
         self.record_declared_option(order.option());
     }
 
@@ -301,8 +302,9 @@ impl Dialect {
     pub(super) fn infer_order(&mut self, order: Order, is_nonstandard: bool) {
         if self.order.is_none() {
             self.order = Some(order);
-            self.cli_options
-                .extend(is_nonstandard.then(|| CliOption::inferred(order.option())));
+            if is_nonstandard {
+                self.cli_options.push(CliOption::inferred(order.option()));
+            }
         }
     }
 

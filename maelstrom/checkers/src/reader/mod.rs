@@ -266,9 +266,9 @@ impl From<&History> for Transcript {
     /// Converts a history directly, without inferring a dialect.
     fn from(history: &History) -> Transcript {
         let mut transcript = Transcript::default();
-        history
-            .iter()
-            .for_each(|operation| transcript.push_operation(operation));
+        for operation in history.iter() {
+            transcript.push_operation(operation);
+        }
         transcript.lacks_invocations = history.iter().all(|op| op.kind != Kind::Invoke);
         transcript
     }

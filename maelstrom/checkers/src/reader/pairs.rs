@@ -92,12 +92,12 @@ impl Transcript {
                 entry.process = dedicated_client(position.min(counterparts[position] as usize));
             }
         }
-        let tied_entries = transcript
+        let ties = transcript
             .entries
             .chunk_by_mut(|a, b| a.timestamp == b.timestamp);
-        tied_entries.for_each(|tied_entries| {
-            tied_entries.sort_by_key(|entry| entry.kind != Some(Kind::Invoke))
-        });
+        for tied_entries in ties {
+            tied_entries.sort_by_key(|entry| entry.kind != Some(Kind::Invoke));
+        }
         transcript.assign_indices();
         transcript
     }

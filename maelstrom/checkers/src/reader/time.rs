@@ -230,8 +230,9 @@ impl TimeNormalizer {
         let is_unit_known = self.has_unit || self.unit_of_fractional_times.is_some();
         if let Some(unit) = unix_time_unit(earliest) {
             let unit = if is_unit_known { 1 } else { unit };
-            known_timestamps(entries)
-                .for_each(|timestamp| timestamp.0 = (timestamp.0 - earliest).saturating_mul(unit));
+            for timestamp in known_timestamps(entries) {
+                timestamp.0 = (timestamp.0 - earliest).saturating_mul(unit);
+            }
         }
     }
 }

@@ -149,7 +149,8 @@ impl Database {
         let txn: Vec<_> = txn.collect();
         self.record_entry(self.clients[client].process, Kind::Invoke, &txn, &[]);
         let client_state = &mut self.clients[client];
-        (client_state.txn, client_state.snapshot) = (txn, self.state.commit_count);
+        client_state.txn = txn;
+        client_state.snapshot = self.state.commit_count;
     }
 
     /// Executes the next micro-operation of a client's transaction, or finishes the transaction if no micro-operations
@@ -217,7 +218,9 @@ impl Database {
             && writes().any(|(_, key, _)| self.state.was_written_after(*key, snapshot));
         if self.are_writes_buffered() && !has_conflict {
             self.state.commit_count += 1;
-            writes().for_each(|&(_, key, value)| self.state.write(key, value));
+            for &(_, key, value) in writes() {
+                self.state.write(key, value);
+            }
         }
         let (kind, reads) = match outcome_selector {
             _ if has_conflict => (Kind::Fail, vec![]),

@@ -74,7 +74,8 @@ pub(super) fn resolve_reads(
                 return Err(writes.anomaly("incompatible-order", reader, mop.key, &detail));
             }
             if elements.len() > longest.elements.len() {
-                (longest.reader, longest.elements) = (reader, elements);
+                longest.reader = reader;
+                longest.elements = elements;
             }
         }
     }
@@ -197,7 +198,9 @@ impl<'h> ListReadResolver<'_, 'h> {
                 );
                 return Err(writes.anomaly("G0", reader, key, &detail));
             }
-            writers.extend((append.ordinal == 0).then_some(append.txn));
+            if append.ordinal == 0 {
+                writers.push(append.txn);
+            }
             longest.appends.push((append, writers.len() as u32));
         }
         Ok(writers)

@@ -230,7 +230,9 @@ impl Observations {
                 self.real_time.transaction_ending_at(moment),
                 txn_count + moment,
             ));
-            edges.extend((moment > 0).then(|| (txn_count + moment - 1, txn_count + moment)));
+            if moment > 0 {
+                edges.push((txn_count + moment - 1, txn_count + moment));
+            }
         }
         edges
     }

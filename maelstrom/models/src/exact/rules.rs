@@ -376,16 +376,16 @@ impl Prefix {
                         .source
                         .into_iter()
                         .chain(appenders.iter().rev().skip(1).copied());
-                    sources
-                        .take_while(is_in_window)
-                        .for_each(|source| visit(source, None));
+                    for source in sources.take_while(is_in_window) {
+                        visit(source, None);
+                    }
                 }
             }
             Dependency::Session => {
                 let previous = observations.session_predecessor(node);
-                previous
-                    .into_iter()
-                    .for_each(|predecessor| visit(predecessor, None));
+                if let Some(predecessor) = previous {
+                    visit(predecessor, None);
+                }
             }
             Dependency::Write => {
                 for key in updated_keys {

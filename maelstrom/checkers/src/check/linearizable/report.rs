@@ -44,7 +44,9 @@ fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
     });
     let mut return_indices = order.iter().rev().map(|&call| key.calls[call].returned);
     let mut is_linearized = vec![false; key.calls.len()];
-    order.iter().for_each(|&call| is_linearized[call] = true);
+    for &call in order {
+        is_linearized[call] = true;
+    }
     let calls = key.calls.iter().zip(is_linearized);
     let pending_calls =
         calls.filter(|(call, is_linearized)| call.returned.is_none() && !is_linearized);

@@ -114,7 +114,9 @@ fn minimized_counterexample<M: Model>(
     // `subset` as unanswered, which means that they may or may not have taken effect.
     let mut check_subset = |subset: &[usize]| {
         let mut is_in_subset = vec![false; calls.len()];
-        subset.iter().for_each(|&call| is_in_subset[call] = true);
+        for &call in subset {
+            is_in_subset[call] = true;
+        }
         let relaxed_calls: Vec<_> = relevant_calls
             .iter()
             .map(|&call| Call {

@@ -140,7 +140,8 @@ fn relevant_unanswered<M: Model>(
             .iter()
             .copied()
             .partition(|call| is_relevant(call));
-        (newly_relevant, remaining) = (found, rest);
+        newly_relevant = found;
+        remaining = rest;
         relevant.extend(&newly_relevant);
     }
     relevant.sort_unstable();

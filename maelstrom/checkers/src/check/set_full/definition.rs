@@ -7,6 +7,12 @@ use test_support::seeds::property_cases;
 use super::*;
 use crate::check::tests::history;
 
+const PROCESS_COUNT: usize = 5;
+const MAX_STEPS: usize = 80;
+
+/// The time between two entries. It is less than a millisecond, so that latencies are rounded.
+const STEP_NANOS: usize = 700_000;
+
 /// Returns the expected outcome and latency of `element`, or `None` if no client tried to add it.
 ///
 /// An element becomes *known* when its add is acknowledged or a read returns it. It is *stable* if
@@ -50,12 +56,7 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
         .filter(|completion| contains_element(completion));
     let first_known_op = acks.chain(containing_reads).min_by_key(|op| op.index);
 
-    let index = |op: Option<&Operation>| op.map_or(-1, |op| op.index as i64);
-    let latency = |read: Option<&Operation>, first_known_op: &Operation| {
-        let end_nanos = read.map_or(0, |op| op.time.as_nanos() as i64 + 1);
-        let nanos = (end_nanos - first_known_op.time.as_nanos() as i64).max(0);
-        Duration::from_millis(nanos as u64 / 1_000_000)
-    };
+    let index = |op: Option<&Operation>| op.map(|op| op.index);
     let final_reads = || reads.iter().filter(|(op, _)| op.is_final());
     let final_phase_start = history
         .clients()
@@ -74,11 +75,46 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
         (Some(first_known_op), _) if index(last_present) > index(last_absent) => {
             (Outcome::Stable, latency(last_absent, first_known_op))
         }
-        (Some(first_known_op), Some(_)) if index(last_absent) > first_known_op.index as i64 => {
+        (Some(first_known_op), Some(last_absent)) if last_absent.index > first_known_op.index => {
             (Outcome::Lost, latency(last_present, first_known_op))
         }
         _ => (Outcome::NeverRead, Duration::ZERO),
     })
+}
+
+/// Returns the whole milliseconds from `first_known_op` until just after the invocation of `read`.
+fn latency(read: Option<&Operation>, first_known_op: &Operation) -> Duration {
+    let Some(read) = read else {
+        return Duration::ZERO;
+    };
+    let end = read.time + Duration::from_nanos(1);
+    let exact = end.saturating_sub(first_known_op.time);
+    Duration::from_millis(exact.as_millis() as u64)
+}
+
+/// The next entry of a process. That is an invocation unless the process has a pending operation.
+#[derive(Debug)]
+struct Step {
+    process: usize,
+    /// Whether an invocation is an add or a read.
+    is_add: bool,
+    /// The type of a completion.
+    outcome: &'static str,
+    /// The result of a successful read.
+    read_values: Vec<i64>,
+}
+
+fn steps() -> impl Strategy<Value = Step> {
+    let outcome = prop::sample::select(&["ok", "ok", "fail", "info"]);
+    let read_values = prop::collection::vec(0..10i64, 0..10);
+    (0..PROCESS_COUNT, any::<bool>(), outcome, read_values).prop_map(
+        |(process, is_add, outcome, read_values)| Step {
+            process,
+            is_add,
+            outcome,
+            read_values,
+        },
+    )
 }
 
 /// Generates histories of up to five processes. In each step, a process completes its pending
@@ -86,42 +122,37 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
 /// returns a random list of elements from 0 to 9. From a randomly chosen step onward, all reads are
 /// marked as final reads.
 fn histories() -> impl Strategy<Value = History> {
-    // A step is `(process, is_add, outcome_index, read_values)`. An invocation uses `is_add`, and a
-    // completion uses the last two fields.
-    let step = (
-        0..5usize,
-        any::<bool>(),
-        0..4usize,
-        prop::collection::vec(0..10i64, 0..10),
-    );
-    let steps = prop::collection::vec(step, 0..80);
-    (steps, 0..80usize).prop_map(|(steps, first_final_step)| {
-        let mut pending: [Option<String>; 5] = Default::default();
-        let mut adds = 0..;
-        let entries = steps.into_iter().enumerate().map(|(i, step)| {
-            let (process, is_add, outcome_index, read_values) = step;
-            let pending = &mut pending[process];
-            let entry = match pending.take() {
-                Some(request) => match ["ok", "ok", "fail", "info"][outcome_index] {
-                    "ok" => {
-                        format!("ok {}", request.replace("nil", &format!("{read_values:?}")))
-                    }
-                    outcome => format!("{outcome} {request}"),
-                },
+    let steps = prop::collection::vec(steps(), 0..MAX_STEPS);
+    (steps, 0..MAX_STEPS).prop_map(|(steps, first_final_step)| {
+        let mut pending: [Option<String>; PROCESS_COUNT] = Default::default();
+        let mut add_count = 0;
+        let mut lines = Vec::new();
+        for (index, step) in steps.into_iter().enumerate() {
+            let entry = match pending[step.process].take() {
+                Some(request) if step.outcome == "ok" => {
+                    let result = format!("{:?}", step.read_values);
+                    format!("ok {}", request.replace("nil", &result))
+                }
+                Some(request) => format!("{} {request}", step.outcome),
                 None => {
-                    let request = if is_add {
-                        format!("add {}", adds.next().unwrap_or(0))
-                    } else if i >= first_final_step {
+                    let request = if step.is_add {
+                        add_count += 1;
+                        format!("add {}", add_count - 1)
+                    } else if index >= first_final_step {
                         "read nil :final? true".to_owned()
                     } else {
                         "read nil".to_owned()
                     };
-                    format!("invoke {}", pending.insert(request))
+                    format!("invoke {}", pending[step.process].insert(request))
                 }
             };
-            format!("{process} {entry} :time {}", i * 700_000)
-        });
-        history(&entries.collect::<Vec<_>>().join("\n"))
+            lines.push(format!(
+                "{} {entry} :time {}",
+                step.process,
+                index * STEP_NANOS
+            ));
+        }
+        history(&lines.join("\n"))
     })
 }
 
@@ -130,7 +161,7 @@ proptest! {
     #[test]
     fn outcomes_match_the_definition(history in histories()) {
         let analysis = check(&history, "add");
-        let outcomes: Vec<_> = (0..80)
+        let outcomes: Vec<_> = (0..MAX_STEPS as i64)
             .map_while(|element| Some((element, expected_outcome(&history, element)?)))
             .collect();
         let with_outcome = |outcome| {

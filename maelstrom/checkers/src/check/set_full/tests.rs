@@ -310,7 +310,9 @@ fn long_history_with_large_reads_is_checked() {
     let template = crate::check::tests::operation("0 invoke read nil");
     let entry = |kind, f: &'static str, value| {
         let mut op = template.clone();
-        (op.kind, op.f, op.value) = (kind, f.into(), value);
+        op.kind = kind;
+        op.f = f.into();
+        op.value = value;
         op
     };
     for n in 0..4000usize {

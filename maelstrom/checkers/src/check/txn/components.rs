@@ -84,7 +84,8 @@ fn for_each_component(
         loop {
             if let Some(node) = next_node.take() {
                 visit_count += 1;
-                (preorder[node], lowlink[node]) = (visit_count, visit_count);
+                preorder[node] = visit_count;
+                lowlink[node] = visit_count;
                 stack.push(node);
                 path.push((node, 0));
             }
@@ -110,9 +111,9 @@ fn for_each_component(
                     .iter()
                     .rposition(|&other| other == node)
                     .expect("the node is on the stack");
-                stack[start..]
-                    .iter()
-                    .for_each(|&node| preorder[node] = DONE);
+                for &node in &stack[start..] {
+                    preorder[node] = DONE;
+                }
                 yield_component(&stack[start..]);
                 stack.truncate(start);
             }
@@ -136,13 +137,15 @@ impl Components {
     /// Computes the components of the graph with the given edges.
     pub fn from_edges(node_count: usize, edges: impl Iterator<Item = (Node, Node)>) -> Components {
         let mut sources = vec![Vec::new(); node_count];
-        edges.for_each(|(source, target)| sources[target].push(source));
+        for (source, target) in edges {
+            sources[target].push(source);
+        }
         let predecessor = |node: Node, edge_index: usize| sources[node].get(edge_index).copied();
         let (mut component_of, mut members) = (vec![0; node_count], Vec::new());
         for_each_component(node_count, predecessor, |component| {
-            component
-                .iter()
-                .for_each(|&node| component_of[node] = members.len());
+            for &node in component {
+                component_of[node] = members.len();
+            }
             let mut component = component.to_vec();
             component.sort_unstable();
             members.push(component);
@@ -182,10 +185,14 @@ mod tests {
             };
             let edges: Vec<(Node, Node)> = (0..2 * node_count).map(|_| random_edge()).collect();
             let mut reaches = vec![vec![false; node_count]; node_count];
-            (0..node_count).for_each(|node| reaches[node][node] = true);
+            for (node, reached) in reaches.iter_mut().enumerate() {
+                reached[node] = true;
+            }
             for _ in 0..node_count {
                 for &(source, target) in &edges {
-                    (0..node_count).for_each(|node| reaches[node][target] |= reaches[node][source]);
+                    for reached in &mut reaches {
+                        reached[target] |= reached[source];
+                    }
                 }
             }
             let components = Components::from_edges(node_count, edges.iter().copied());
@@ -228,7 +235,9 @@ mod tests {
             expected.sort_unstable();
             let graph = Graph::build(node_count, |node, add_edge| {
                 let edges = edges.iter().filter(|edge| edge.1 == node);
-                edges.for_each(|edge| add_edge(edge.0, Relation::Wr));
+                for edge in edges {
+                    add_edge(edge.0, Relation::Wr);
+                }
             });
             let real_time = RealTime::new(spans.iter().copied());
             assert_eq!(cyclic_components(&graph, &real_time), expected);

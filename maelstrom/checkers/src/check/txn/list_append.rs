@@ -111,8 +111,9 @@ impl<'h> Dependencies<'h> for ListDependencies<'_, 'h> {
             if let Some(writer) = self.unless_failed(list.writer_of_version(length_before)) {
                 add_link(Relation::Ww, writer);
             }
-            list.readers_at(length_before)
-                .for_each(|reader| add_link(Relation::Rw, reader));
+            for reader in list.readers_at(length_before) {
+                add_link(Relation::Rw, reader);
+            }
         }
         if !txn.is_ok() {
             return;

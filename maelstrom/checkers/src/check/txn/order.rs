@@ -109,9 +109,9 @@ pub fn for_each_direct_pair(
             frontier.retain(|earlier| !superseded.contains(earlier));
             frontier.push(span);
         } else {
-            frontier
-                .iter()
-                .for_each(|&earlier| yield_pair(earlier, span));
+            for &earlier in &frontier {
+                yield_pair(earlier, span);
+            }
             predecessors[span].clone_from(&frontier);
         }
     }

@@ -114,13 +114,19 @@ impl<'h> Dependencies<'h> for RegisterDependencies<'_, 'h> {
             for version in self.versions.predecessors(key, write.value) {
                 let writers = self.versions.writers(key, version);
                 let readers = self.versions.readers(key, version);
-                writers.for_each(|writer| add_link(Relation::Ww, writer, Some(version)));
-                readers.for_each(|reader| add_link(Relation::Rw, reader, Some(version)));
+                for writer in writers {
+                    add_link(Relation::Ww, writer, Some(version));
+                }
+                for reader in readers {
+                    add_link(Relation::Rw, reader, Some(version));
+                }
             }
             // Every write overwrites the initial version (`nil`), directly or indirectly. A read of `nil` must
             // therefore precede this write.
             let readers = self.versions.readers(key, &Value::Nil);
-            readers.for_each(|reader| add_link(Relation::Rw, reader, None));
+            for reader in readers {
+                add_link(Relation::Rw, reader, None);
+            }
         }
     }
 }

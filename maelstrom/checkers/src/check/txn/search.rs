@@ -58,8 +58,9 @@ pub fn cycles(graph: &Graph, real_time: &RealTime) -> Vec<Cycle> {
     let cyclic_components = cyclic_components(graph, real_time).into_iter();
     cyclic_components
         .flat_map(|nodes| {
-            let numbered = nodes.iter().enumerate();
-            numbered.for_each(|(i, &node)| local_index[node] = i);
+            for (i, &node) in nodes.iter().enumerate() {
+                local_index[node] = i;
+            }
             Component::new(graph, real_time, &nodes, &local_index).cycles()
         })
         .collect()

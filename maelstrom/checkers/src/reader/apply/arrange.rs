@@ -205,7 +205,9 @@ impl Transcript {
                 self.has_nonstandard_steps |= is_uppercase;
                 let has_function = |entry: &&mut Entry| entry.function == function;
                 let entries = self.entries.iter_mut().filter(has_function);
-                entries.for_each(|entry| entry.function = lowercase_function);
+                for entry in entries {
+                    entry.function = lowercase_function;
+                }
             }
         }
     }

@@ -307,9 +307,9 @@ impl DraftEntry {
             .iter()
             .any(|(resolved_field, _)| is_argument(resolved_field))
         {
-            fields
-                .into_iter()
-                .for_each(|(resolved_field, value)| self.set(resolved_field, value));
+            for (resolved_field, value) in fields {
+                self.set(resolved_field, value);
+            }
         } else {
             self.set(
                 ResolvedField {

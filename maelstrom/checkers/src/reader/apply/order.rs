@@ -85,8 +85,9 @@ impl Transcript {
             .filter(|entry| entry.client().is_some());
         // An operation's ID is the original position of its first entry. Each operation has two entries, so the IDs
         // advance in steps of 2.
-        client_entries
-            .for_each(|entry| entry.process = dedicated_client(entry.operation_id as usize / 2));
+        for entry in client_entries {
+            entry.process = dedicated_client(entry.operation_id as usize / 2);
+        }
         let note = "operations of one client overlap, so each was given a client of its own";
         self.notes.push(note.to_owned());
     }
@@ -125,7 +126,8 @@ pub(in crate::reader) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
         if !entry.timestamp.is_none() {
             previous_time = entry.timestamp;
         }
-        (entry.timestamp, entry.index) = (previous_time, NO_INDEX);
+        entry.timestamp = previous_time;
+        entry.index = NO_INDEX;
     }
     entries.sort_by_key(|entry| entry.timestamp);
     break_ties(entries)

@@ -158,8 +158,8 @@ impl ResponseClassifier {
                 self.may_have_explicit_success |= answer_kind <= AnswerKind::Success;
             }
             _ => {
-                (self.may_have_explicit_success, self.unknown_count) =
-                    (true, self.unknown_count + 1)
+                self.may_have_explicit_success = true;
+                self.unknown_count += 1;
             }
         }
         self.interpretations.insert(answer, interpretation);

@@ -165,7 +165,9 @@ fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -
         for value in columns[row.shape].iter().map(|column| row.values[*column]) {
             if !recent_values.contains(&value) {
                 recent_values = [value, recent_values[0]];
-                values.extend(seen.insert(value).then_some(value));
+                if seen.insert(value) {
+                    values.push(value);
+                }
             }
         }
     }
@@ -200,9 +202,9 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
             .unwrap_or(map);
         names.extend(fields.iter().filter_map(|(name, _)| name.as_name()));
     }
-    names
-        .into_iter()
-        .for_each(|name| infer_field(name, dialect));
+    for name in names {
+        infer_field(name, dialect);
+    }
 }
 
 /// Returns the entry type that a value denotes, or `None` if the value is not recognized.

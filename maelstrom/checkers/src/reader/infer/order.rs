@@ -66,7 +66,9 @@ impl Transcript {
         if !is_order_unset {
             let note = "the entries were taken in the order of their indices; if their times give the order, use \
                         --field ignore=index";
-            self.notes.extend(is_concatenated.then(|| note.to_owned()));
+            if is_concatenated {
+                self.notes.push(note.to_owned());
+            }
         } else if self.would_time_order_be_malformed() {
             self.keep_file_order("times");
         } else {
@@ -76,12 +78,12 @@ impl Transcript {
                 "ignore",
                 self.cells.interned_text(self.time_field_name),
             );
-            self.notes.extend((!is_concatenated).then(|| {
-                format!(
+            if !is_concatenated {
+                self.notes.push(format!(
                     "the entries were put into the order of their times; if the clocks of clients differ and the \
                      file has the true order, use {ignore_option}"
-                )
-            }));
+                ));
+            }
         }
     }
 

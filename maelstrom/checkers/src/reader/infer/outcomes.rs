@@ -160,9 +160,9 @@ impl Transcript {
             cli_options.extend(classifier.cli_options(self));
         }
         self.unknown_response_hint = first_hint;
-        cli_options
-            .into_iter()
-            .for_each(|cli_option| self.dialect.add_cli_option(cli_option));
+        for cli_option in cli_options {
+            self.dialect.add_cli_option(cli_option);
+        }
         signals
     }
 

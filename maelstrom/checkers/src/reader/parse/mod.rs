@@ -131,7 +131,8 @@ impl Table {
             .collect();
         for mut block in other.blocks {
             for (line, shape) in &mut block.rows {
-                (*line, *shape) = (*line + line_offset, shapes[*shape as usize]);
+                *line += line_offset;
+                *shape = shapes[*shape as usize];
             }
             for value in &mut block.values {
                 *value = remapping.remap_cell(*value);

@@ -150,9 +150,9 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
                     message: rng.random_range(0..5),
                 });
             }
-            polled_records
-                .iter()
-                .for_each(|record| position[record.key] = record.offset + 1);
+            for record in &polled_records {
+                position[record.key] = record.offset + 1;
+            }
             operation.polled_records = Some(polled_records);
         }
         if action >= 5 {

@@ -252,7 +252,8 @@ impl ObjectOracle<'_> {
                 step.f = "read"
             }
             ("cas", Some(_), Some(CasReturns::Left)) => {
-                (step.span.outcome, step.result) = (Kind::Info, None);
+                step.span.outcome = Kind::Info;
+                step.result = None;
             }
             ("cas", ..) => step.result = None,
             ("add" | "subtract", ..) if self.options.increments_return_sums != Some(true) => {

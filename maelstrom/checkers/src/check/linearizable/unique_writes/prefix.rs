@@ -130,7 +130,8 @@ impl<'a> Prefix<'a> {
             };
             match self.op(setter).expected_value() {
                 Some(replaced) if self.return_time(setter).is_none() => {
-                    (value, call) = (replaced, setter)
+                    value = replaced;
+                    call = setter;
                 }
                 _ => break,
             }
@@ -302,8 +303,9 @@ impl<'a> Prefix<'a> {
     fn cycle_conflict(&self, blocks: &[Block]) -> Conflict {
         let mut is_visited = vec![false; self.values.len()];
         for block in blocks {
-            self.values_from(block.first_value)
-                .for_each(|value| is_visited[value as usize] = true);
+            for value in self.values_from(block.first_value) {
+                is_visited[value as usize] = true;
+            }
         }
         let mut all_values = 0..self.values.len() as Symbol;
         let start = all_values
@@ -381,9 +383,9 @@ impl<'a> Prefix<'a> {
         let values = blocks
             .iter()
             .flat_map(|block| self.values_from(block.first_value));
-        values
-            .zip(0..)
-            .for_each(|(value, position)| positions[value as usize] = position);
+        for (value, position) in values.zip(0..) {
+            positions[value as usize] = position;
+        }
         // The sort key of a call is `(position of its value, is_read, call)`. Each value's setter
         // therefore comes before the reads of that value.
         let sort_keys = (0..self.writes.calls.len()).filter_map(|call| {

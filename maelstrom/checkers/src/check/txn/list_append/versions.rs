@@ -145,9 +145,9 @@ impl<'h> ListVersions<'h> {
                 self.writers[position as usize] = Some(writer.1);
                 length_before = position;
             }
-            appends
-                .iter()
-                .for_each(|append| record_length(append.1, length_before));
+            for append in appends {
+                record_length(append.1, length_before);
+            }
         }
         self.appends = unique_appends;
     }

@@ -116,9 +116,9 @@ impl<'h> Versions<'h> {
             }
         }
         if has_cycle {
-            registers
-                .iter_mut()
-                .for_each(|register| register.predecessors.clear());
+            for register in &mut registers {
+                register.predecessors.clear();
+            }
         }
         Versions(registers)
     }

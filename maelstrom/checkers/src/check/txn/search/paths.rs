@@ -88,7 +88,9 @@ impl PathFinder {
     /// Builds a graph with `node_count` nodes and the given edges.
     pub fn new(node_count: usize, edges: impl Iterator<Item = (usize, usize)>) -> PathFinder {
         let mut successors = vec![Vec::new(); node_count];
-        edges.for_each(|(source, target)| successors[source].push(target));
+        for (source, target) in edges {
+            successors[source].push(target);
+        }
         PathFinder {
             successors,
             parents: vec![(0, 0); node_count],

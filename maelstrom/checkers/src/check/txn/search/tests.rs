@@ -13,7 +13,9 @@ use super::*;
 fn graph(node_count: usize, links: &[(Node, Node, Relation)]) -> Graph {
     Graph::build(node_count, |node, add_edge| {
         let links = links.iter().filter(|link| link.1 == node);
-        links.for_each(|&(from, _, relation)| add_edge(from, relation));
+        for &(from, _, relation) in links {
+            add_edge(from, relation);
+        }
     })
 }
 
