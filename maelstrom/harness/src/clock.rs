@@ -35,7 +35,8 @@ impl Clock {
     /// Sets the speed from `base_time` onward.
     pub(crate) fn set_speed(&mut self, base_time: Duration, speed: f64) {
         self.reading_at_change = self.reading_at(base_time);
-        (self.base_time_at_change, self.speed) = (base_time, speed);
+        self.base_time_at_change = base_time;
+        self.speed = speed;
     }
 
     /// Returns this clock's reading at `base_time`.

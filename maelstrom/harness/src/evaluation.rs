@@ -333,7 +333,9 @@ impl RunWriter<'_> {
         let directory = self.directory;
         let history = self.run.history;
         let mut history_files = vec!["history.txt"];
-        history_files.extend((!directory.omits_json_history()).then_some("history.jsonl"));
+        if !directory.omits_json_history() {
+            history_files.push("history.jsonl");
+        }
         thread::scope(|scope| {
             let history_writer = scope.spawn(|| directory.write_history(history));
             let mut problems = Vec::new();

@@ -276,7 +276,8 @@ impl Node {
     /// `MAX_LINES_PER_SECOND`.
     fn count_lines(&mut self, lines: &[String], now: Duration) -> Result<()> {
         if now.as_secs() != self.current_second {
-            (self.current_second, self.lines_in_second) = (now.as_secs(), 0);
+            self.current_second = now.as_secs();
+            self.lines_in_second = 0;
         }
         self.lines_in_second += lines.len() as u64;
         if self.lines_in_second <= MAX_LINES_PER_SECOND {

@@ -46,8 +46,10 @@ fn histories() -> impl Strategy<Value = History> {
                     (Kind::Invoke, f)
                 }
             };
-            (op.process, op.kind) = (Process::Client(process), kind);
-            (op.f, op.value) = (f.into(), value);
+            op.process = Process::Client(process);
+            op.kind = kind;
+            op.f = f.into();
+            op.value = value;
             op.extra = vec![("final?".into(), is_final.into())];
             history.push(op);
         }

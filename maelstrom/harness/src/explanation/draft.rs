@@ -118,7 +118,9 @@ impl<'a> Draft<'a> {
         let lane = self.ensure_lane(node);
         let marks = self.timeline.marks.iter_mut();
         let spans = marks.filter(|mark| mark.shape == Shape::Span && mark.lanes[0] == lane);
-        spans.for_each(|span| span.to = Some(at));
+        for span in spans {
+            span.to = Some(at);
+        }
     }
 
     /// Adds an event and a mark for a server-to-server message, and returns the event's index. The event's time is the
@@ -472,10 +474,11 @@ impl<'a> Draft<'a> {
                     .clash
                     .map(|(a, b)| (sorted_position(a), sorted_position(b)));
             }
-            Picture::Grid(grid) => grid
-                .rows
-                .iter_mut()
-                .for_each(|row| row.event = sorted_position(row.event)),
+            Picture::Grid(grid) => {
+                for row in &mut grid.rows {
+                    row.event = sorted_position(row.event);
+                }
+            }
             Picture::Cycle(_) => {}
         }
         let events = order.iter().map(|&index| Event {

@@ -34,7 +34,9 @@ impl Threads {
     /// Creates `count` free threads. Thread *i* starts with process number *i*.
     pub fn new(count: usize) -> Threads {
         let mut free = vec![0; count.div_ceil(WORD_BITS)];
-        (0..count).for_each(|thread| free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS));
+        for thread in 0..count {
+            free[thread / WORD_BITS] |= 1 << (thread % WORD_BITS);
+        }
         Threads {
             free,
             free_count: count,
@@ -226,7 +228,9 @@ mod tests {
         let mut rng = Seed(2).stream("threads");
         let mut threads = Threads::new(70);
         // Occupy threads 0 to 65, which leaves four threads free.
-        (0..66).for_each(|thread| threads.dispatch(Some(thread)));
+        for thread in 0..66 {
+            threads.dispatch(Some(thread));
+        }
         let mut counts = [0; 4];
         for _ in 0..4000 {
             counts[threads.random_free(&mut rng).unwrap() - 66] += 1;

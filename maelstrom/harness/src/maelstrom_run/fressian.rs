@@ -274,7 +274,8 @@ fn to_decimal(bytes: &[u8]) -> String {
     let mut multiply_and_add = |factor: u32, mut carry: u32| {
         for digit in &mut digits {
             carry += *digit * factor;
-            (*digit, carry) = (carry % 10, carry / 10);
+            *digit = carry % 10;
+            carry /= 10;
         }
         while carry > 0 {
             digits.push(carry % 10);

@@ -172,7 +172,9 @@ impl Candidate {
         let mut is_new_client = true;
         'operations: for &(entry, completion) in operations {
             if entry.process != process && !is_reusable {
-                (process, client, is_new_client) = (entry.process, workload.client(settings), true);
+                process = entry.process;
+                client = workload.client(settings);
+                is_new_client = true;
             }
             let invocation = Invocation {
                 f: entry.f.clone(),
@@ -188,7 +190,8 @@ impl Candidate {
                     self.is_exact = false;
                     break 'operations;
                 };
-                (client_name, is_new_client) = (Some(&call.request.message.src), false);
+                client_name = Some(&call.request.message.src);
+                is_new_client = false;
                 self.origins = intersection(&self.origins, &call.origins(entry, completion));
                 if self.origins.is_empty() {
                     return None;

@@ -59,7 +59,9 @@ impl Replay<'_> {
                 Kind::Recv => recorded.add_receipt(message.id),
             }
         }
-        entries.for_each(|entry| recorded.add_entry(entry));
+        for entry in entries {
+            recorded.add_entry(entry);
+        }
         recorded.finish();
 
         let run = CompletedRun::new(

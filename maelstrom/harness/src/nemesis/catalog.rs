@@ -66,7 +66,8 @@ impl FaultSpec {
         label: impl Into<Cow<'static, str>>,
         description: impl Into<Cow<'static, str>>,
     ) -> FaultSpec {
-        (self.label, self.description) = (label.into(), description.into());
+        self.label = label.into();
+        self.description = description.into();
         self
     }
 
@@ -77,7 +78,8 @@ impl FaultSpec {
         start: impl Into<Cow<'static, str>>,
         stop: impl Into<Cow<'static, str>>,
     ) -> FaultSpec {
-        (self.start, self.stop) = (start.into(), stop.into());
+        self.start = start.into();
+        self.stop = stop.into();
         self
     }
 

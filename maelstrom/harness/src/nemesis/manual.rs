@@ -74,7 +74,9 @@ impl ManualFaults {
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         let mut faults = Faults::default();
-        history.iter().for_each(|entry| faults.observe(entry));
+        for entry in history.iter() {
+            faults.observe(entry);
+        }
         let node_index = |name: &String| node_index(name, cx);
         for fault in faults.in_force() {
             let nodes = fault.nodes.iter().map(node_index);

@@ -367,7 +367,8 @@ impl Nemesis {
     pub fn heal(&mut self, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         let mut records = self.manual_faults.end_all(cx);
         for schedule in &mut self.schedules {
-            (schedule.is_active, schedule.next_at) = (false, None);
+            schedule.is_active = false;
+            schedule.next_at = None;
             records.push(schedule.fault.stop(cx));
         }
         records

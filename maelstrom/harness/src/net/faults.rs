@@ -278,12 +278,16 @@ impl Faults {
                             continue;
                         }
                         self.counts.delayed += 1;
-                        delays.iter_mut().for_each(|delay| *delay += extra_delay);
+                        for delay in &mut delays {
+                            *delay += extra_delay;
+                        }
                     }
                 }
                 LinkFault::LatencyFactor(factor) => {
                     self.counts.delayed += 1;
-                    delays.iter_mut().for_each(|delay| *delay *= factor);
+                    for delay in &mut delays {
+                        *delay *= factor;
+                    }
                 }
             }
         }

@@ -147,7 +147,8 @@ impl MessageLog {
     pub(super) fn continuation(&self, out: MemoryLog) -> MessageLog {
         let mut log = MessageLog::new(out);
         log.names.clone_from(&self.names);
-        (log.quota, log.first_omitted) = (self.quota, self.first_omitted);
+        log.quota = self.quota;
+        log.first_omitted = self.first_omitted;
         log
     }
 

@@ -74,7 +74,8 @@ impl<'a> Request<'a> {
             ..
         } = &mut self.action
         {
-            (*create_if_not_exists, *quotes_strings) = (false, false);
+            *create_if_not_exists = false;
+            *quotes_strings = false;
         }
         self
     }

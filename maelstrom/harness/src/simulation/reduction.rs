@@ -95,7 +95,8 @@ impl Reduction {
             *fault_free_tail = settings.time_limit.saturating_sub(faults_end);
         }
         if self.moves != Kept::All && self.operations == Kept::Only(BTreeSet::new()) {
-            (settings.rate, *fault_free_tail) = (0.0, Duration::ZERO);
+            settings.rate = 0.0;
+            *fault_free_tail = Duration::ZERO;
         }
     }
 

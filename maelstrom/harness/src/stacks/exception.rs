@@ -87,9 +87,9 @@ mod tests {
             ("thread 'a' panicked at src/main.rs:3:5:", "src/main.rs:3"),
         ] {
             let mut place = None;
-            trace
-                .lines()
-                .for_each(|line| Place::update(&mut place, line));
+            for line in trace.lines() {
+                Place::update(&mut place, line);
+            }
             assert_eq!(place.unwrap().location(), expected);
         }
     }

@@ -67,7 +67,9 @@ impl<T: Send + 'static> LineStream<T> {
     where
         T: Clone,
     {
-        items.iter().for_each(|item| self.push(item.clone()));
+        for item in items {
+            self.push(item.clone());
+        }
         self.finish()
     }
 

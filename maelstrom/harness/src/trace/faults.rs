@@ -203,7 +203,8 @@ impl Faults {
             .iter_mut()
             .filter(|fault| fault.name == name);
         for fault in faults.filter(|fault| fault.repair == request_index) {
-            (fault.repair, fault.to) = (Some(entry.index), entry.time);
+            fault.repair = Some(entry.index);
+            fault.to = entry.time;
         }
     }
 
@@ -260,7 +261,9 @@ impl Faults {
 /// Returns the fault intervals of a history, sorted by kind and then by time.
 pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     let mut faults = Faults::default();
-    history.iter().for_each(|entry| faults.observe(entry));
+    for entry in history.iter() {
+        faults.observe(entry);
+    }
     let end = history.end();
     faults.intervals(end)
 }

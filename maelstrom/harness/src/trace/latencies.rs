@@ -46,10 +46,11 @@ pub fn latencies(
     f: Option<&str>,
     faults: &[FaultInterval],
 ) -> Chart {
-    let mut groups = ["without faults", "during faults"].map(|name| Group {
-        name: name.to_owned(),
-        samples: Vec::new(),
-    });
+    let [mut without_faults, mut during_faults] =
+        ["without faults", "during faults"].map(|name| Group {
+            name: name.to_owned(),
+            samples: Vec::new(),
+        });
     for (invocation, completion) in history.pairs() {
         let ok_completion =
             completion.filter(|op| op.kind == Kind::Ok && f.is_none_or(|f| op.f == f));
@@ -58,12 +59,16 @@ pub fn latencies(
             let to = ok_completion.time;
             let overlaps_fault = faults.iter().any(|fault| fault.overlaps(from, to));
             let latency_ms = to.saturating_sub(from).as_secs_f64() * 1000.0;
-            groups[usize::from(overlaps_fault)].samples.push(latency_ms);
+            if overlaps_fault {
+                during_faults.samples.push(latency_ms);
+            } else {
+                without_faults.samples.push(latency_ms);
+            }
         }
     }
     Chart::Distribution {
         title: title.to_owned(),
         unit: "ms".to_owned(),
-        groups: groups.into(),
+        groups: vec![without_faults, during_faults],
     }
 }

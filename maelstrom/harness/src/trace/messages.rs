@@ -265,7 +265,8 @@ impl MessageTable {
         let mut inherited_operation = None;
         while let Some(request) = answered.map(|index| &mut self.rows[index]) {
             request.answer.get_or_insert(row);
-            (answered, inherited_operation) = (request.original, request.operation);
+            answered = request.original;
+            inherited_operation = request.operation;
         }
         let msg_id = parse_number(header.msg_id);
         let names_client = role(endpoint_names[1]) == EndpointRole::Client;
@@ -326,7 +327,8 @@ impl MessageTable {
             Fate::Duplicated => row.is_duplicated = true,
             // A duplicated message counts as received if any copy arrives, even if another copy was lost.
             Fate::Received if row.received_us.is_none() => {
-                (row.received_us, row.ended_us) = (Some(at), Some(at));
+                row.received_us = Some(at);
+                row.ended_us = Some(at);
                 row.fate = Some(fate);
                 self.event_count += 1;
                 row.received_order = self.event_count;

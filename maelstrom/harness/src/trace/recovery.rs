@@ -131,7 +131,8 @@ impl RecoveryRecord {
             .map(|fault| (fault.at_us, &*fault.f, Value::from_json(&fault.value)));
         for (at_us, f, value) in faults.chain([(self.ended_us, "end", Value::Nil)]) {
             let mut entry = Invocation::new("", value).to_entry(Process::Nemesis, Kind::Info);
-            (entry.time, entry.f) = (Duration::from_micros(at_us), f.to_owned().into());
+            entry.time = Duration::from_micros(at_us);
+            entry.f = f.to_owned().into();
             history.push(entry);
         }
         history

@@ -189,8 +189,12 @@ impl SetNode {
         let is_dropped = quirks.has(Quirk::DropsValue) && element == 0
             || quirks.has_by_now(Quirk::DropsValuesLater);
         let mut elements = self.elements.borrow_mut();
-        elements.extend((!is_dropped).then_some(element));
-        elements.extend(quirks.has(Quirk::InventsValue).then_some(-1));
+        if !is_dropped {
+            elements.insert(element);
+        }
+        if quirks.has(Quirk::InventsValue) {
+            elements.insert(-1);
+        }
         if quirks.has(Quirk::NeverResends) {
             gossip(&elements, cx);
         }

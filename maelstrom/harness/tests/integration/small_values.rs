@@ -86,7 +86,11 @@ impl Replica {
             match self.flaw {
                 Flaw::KeepsWrites | Flaw::ForwardsOnOneNode | Flaw::GivesUpEarly => {}
                 Flaw::SkipsFirstNode if &**peer == "n0" => {}
-                Flaw::SendsTwice => (0..2).for_each(|_| cx.send(peer, &write)),
+                Flaw::SendsTwice => {
+                    for _ in 0..2 {
+                        cx.send(peer, &write);
+                    }
+                }
                 Flaw::RetriesBlindly => {
                     let peer = peer.clone();
                     let write = write.clone();

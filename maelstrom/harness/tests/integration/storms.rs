@@ -79,7 +79,11 @@ impl Node for Flooder {
                 Traffic::ForwardsAlways => cx.send(peer, &message),
                 _ if !is_from_client => {}
                 Traffic::AcknowledgesForever => cx.send(peer, &message),
-                Traffic::Burst => (0..11_000).for_each(|_| cx.send(peer, &message)),
+                Traffic::Burst => {
+                    for _ in 0..11_000 {
+                        cx.send(peer, &message);
+                    }
+                }
                 traffic => retry(cx, peer.clone(), message.clone(), traffic),
             }
         }

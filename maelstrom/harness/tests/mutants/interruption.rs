@@ -50,7 +50,9 @@ fn interrupted_correct_run_has_unknown_verdict() {
         for suite in ALL_SUITES {
             scope.spawn(|| {
                 let runs = suite.runs_of_correct_version().take(RUNS_PER_WORKLOAD);
-                runs.for_each(|run| assert_prefix_verdicts_are_unknown(suite, &run));
+                for run in runs {
+                    assert_prefix_verdicts_are_unknown(suite, &run);
+                }
             });
         }
     });

@@ -152,7 +152,8 @@ impl ElectionNode {
         if term > state.term {
             state.leader = None;
         }
-        (state.term, state.voted_for) = (term, candidate.to_owned());
+        state.term = term;
+        state.voted_for = candidate.to_owned();
         let persisted_vote = (term, candidate.to_owned());
         self.disks
             .borrow_mut()

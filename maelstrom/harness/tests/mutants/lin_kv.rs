@@ -212,7 +212,9 @@ impl Store {
         }
         let registers = self.registers.borrow().clone().into_iter().collect();
         let copy = Request::Copy { registers };
-        cx.peers().iter().for_each(|peer| cx.send(peer, &copy));
+        for peer in cx.peers() {
+            cx.send(peer, &copy);
+        }
         Ok(reply)
     }
 

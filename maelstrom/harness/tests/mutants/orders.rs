@@ -221,7 +221,9 @@ impl ShopNode {
         let mut shop = self.shop.borrow_mut();
         shop.orders.entry(id).or_default().accepted = Some(accepted);
         if accepted {
-            lines.iter().for_each(|line| shop.deduct_stock(line));
+            for line in &lines {
+                shop.deduct_stock(line);
+            }
             Shop::add_to_statistics(&mut shop.statistics, &lines);
         } else if self.flaw == Flaw::DeductsForRejectedOrder && shop.has_stock(&lines[0]) {
             shop.deduct_stock(&lines[0]);

@@ -141,7 +141,8 @@ impl Node for PnCounter {
             Request::Add { delta } => {
                 let mut totals = self.totals.borrow_mut();
                 let (sequence, total) = totals.entry(self.incarnation_name.clone()).or_default();
-                (*sequence, *total) = (*sequence + 1, *total + delta);
+                *sequence += 1;
+                *total += delta;
                 drop(totals);
                 self.send_totals(cx);
                 Ok(Some(json!({ "type": "add_ok" })))

@@ -145,8 +145,9 @@ impl Database {
             Bug::WriteSkew | Bug::LostUpdate => {
                 let original_lists = self.lists.borrow().clone();
                 let mut snapshot = original_lists.clone();
-                txn.iter_mut()
-                    .for_each(|op| apply_micro_op(op, &mut snapshot));
+                for op in &mut txn {
+                    apply_micro_op(op, &mut snapshot);
+                }
                 sleep(ms(20)).await;
                 let written_keys = written_keys(&txn);
                 let mut lists = self.lists.borrow_mut();
@@ -167,8 +168,9 @@ impl Database {
                 }
             }
             _ => {
-                txn.iter_mut()
-                    .for_each(|op| apply_micro_op(op, &mut self.lists.borrow_mut()));
+                for op in &mut txn {
+                    apply_micro_op(op, &mut self.lists.borrow_mut());
+                }
                 if self.bug == Bug::DirtyRead && cx.rng().random_bool(0.2) {
                     sleep(ms(20)).await;
                     self.roll_back(&txn);
@@ -179,7 +181,9 @@ impl Database {
         let copy = Request::Copy {
             lists: self.lists_to_replicate(&txn),
         };
-        cx.peers().iter().for_each(|peer| cx.send(peer, &copy));
+        for peer in cx.peers() {
+            cx.send(peer, &copy);
+        }
         Ok(Reply::TxnOk { txn })
     }
 

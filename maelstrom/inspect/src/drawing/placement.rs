@@ -115,7 +115,9 @@ impl<'a> Placement<'a> {
                 self.column_times.push(time);
                 occupied_lanes.clear();
             }
-            occupied_lanes.extend(is_operation.then_some(mark.lanes[0]));
+            if is_operation {
+                occupied_lanes.push(mark.lanes[0]);
+            }
             let column = self.column_times.len() - 1;
             if is_end {
                 self.marks[index].end_column = Some(column);

@@ -176,7 +176,9 @@ fn simulate_batches(first_value: impl Fn(i64) -> i64, is_acknowledged: bool) -> 
     let mut log = LogBuilder::default();
     for batch in 0..VALUE_COUNT / 10 {
         let end = 10 * batch + 10;
-        (end - 10..end).for_each(|value| log.broadcast(20 * value, "n1", value));
+        for value in end - 10..end {
+            log.broadcast(20 * value, "n1", value);
+        }
         let body =
             json!({ "type": "batch", "values": (first_value(batch)..end).collect::<Vec<_>>() });
         for (at_ms, endpoints) in [(20 * end, ["n1", "n0"]), (20 * end + 250, ["n0", "n2"])] {
@@ -239,7 +241,9 @@ fn simulate_rounds(batches_of: impl Fn(i64, i64) -> Vec<(i64, Vec<i64>)>) -> Tra
             }
         }
     }
-    (0..5).for_each(|node| log.read_ok(9000, &name(node), 0..VALUE_COUNT));
+    for node in 0..5 {
+        log.read_ok(9000, &name(node), 0..VALUE_COUNT);
+    }
     log.traffic("broadcast")
 }
 

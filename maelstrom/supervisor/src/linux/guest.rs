@@ -194,7 +194,8 @@ impl Guest {
         let result = self.run_until_idle().and_then(|()| self.check_budget());
         if let Err(Error::Spin { .. } | Error::Busy { .. }) = result {
             // The guest stays stopped, so that a signal can still ask it for its stacks.
-            (self.pending_wake, self.next_timeout) = (None, None);
+            self.pending_wake = None;
+            self.next_timeout = None;
             self.streams.drain();
             return result;
         }
@@ -263,7 +264,8 @@ impl Guest {
                 let _ = thread.tracee.detach_stopped();
             }
         }
-        (self.pending_wake, self.next_timeout) = (None, None);
+        self.pending_wake = None;
+        self.next_timeout = None;
     }
 
     pub fn stops(&self) -> u64 {

@@ -147,7 +147,8 @@ impl Mounts {
     /// Records that the contents of a file have changed.
     pub fn record_write(&mut self, file: Inode, now: Duration) {
         if let Some(times) = self.times(file) {
-            (times.modified, times.changed) = (now, now);
+            times.modified = now;
+            times.changed = now;
         }
     }
 
@@ -166,8 +167,9 @@ impl Mounts {
         let is_mounted = self.record_entry_change(path, now);
         if let Ok(file) = path.symlink_metadata() {
             self.files.remove(&Inode::from(&file));
-            self.files
-                .extend(is_mounted.then(|| (Inode::from(&file), Timestamps::all(now))));
+            if is_mounted {
+                self.files.insert(Inode::from(&file), Timestamps::all(now));
+            }
         }
         is_mounted
     }

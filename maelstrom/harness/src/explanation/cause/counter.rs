@@ -320,7 +320,8 @@ impl<'a> WrongRead<'a> {
                 ("add", Kind::Fail) => (low, high) = (low - decrease, high - increase),
                 ("read", Kind::Ok) if records.node(entry) == self.node => {
                     if (low..=high).contains(&amount(entry)) {
-                        (last_match, next_read) = (Some(entry), None);
+                        last_match = Some(entry);
+                        next_read = None;
                         adds.clear();
                     } else {
                         next_read.get_or_insert(entry);
@@ -359,12 +360,16 @@ impl<'a> WrongRead<'a> {
     fn deltas_by_field(&self) -> BTreeMap<(usize, String), Vec<Delta>> {
         fn sum_by_path(value: &Json, path: String, sums: &mut BTreeMap<String, i128>) {
             match value {
-                Json::Object(fields) => fields
-                    .iter()
-                    .for_each(|(name, field)| sum_by_path(field, format!("{path}.{name}"), sums)),
-                Json::Array(items) => items
-                    .iter()
-                    .for_each(|item| sum_by_path(item, path.clone(), sums)),
+                Json::Object(fields) => {
+                    for (name, field) in fields {
+                        sum_by_path(field, format!("{path}.{name}"), sums);
+                    }
+                }
+                Json::Array(items) => {
+                    for item in items {
+                        sum_by_path(item, path.clone(), sums);
+                    }
+                }
                 other => *sums.entry(path).or_default() += other.as_i64().map_or(0, i128::from),
             }
         }

@@ -54,7 +54,9 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
 /// Infers the likely cause of a crash from a node's stderr, and returns it as a sentence.
 pub(crate) fn crash_cause_from_log(log: &str) -> Option<String> {
     let mut traces = TraceDetector::default();
-    log.lines().for_each(|line| traces.scan_line(line));
+    for line in log.lines() {
+        traces.scan_line(line);
+    }
     likely_cause(&traces)
 }
 

@@ -308,7 +308,9 @@ mod tests {
 
     fn detect_traces(log: &str) -> Option<(u64, String)> {
         let mut detector = TraceDetector::default();
-        log.lines().for_each(|line| detector.scan_line(line));
+        for line in log.lines() {
+            detector.scan_line(line);
+        }
         detector.count_and_first_summary
     }
 
@@ -317,7 +319,9 @@ mod tests {
         let log = "Traceback (most recent call last):\n  File \"n.py\", line 3, in f\nKeyError: 1\n\
                    Traceback (most recent call last):\n  File \"n.py\", line 7, in g\nOSError: 2\n";
         let mut detector = TraceDetector::default();
-        log.lines().for_each(|line| detector.scan_line(line));
+        for line in log.lines() {
+            detector.scan_line(line);
+        }
         let (_, first) = detector.totals().unwrap();
         assert!(first.ends_with("KeyError: 1, at n.py:3"), "{first}");
         let latest = detector.latest_exception().unwrap();
@@ -434,7 +438,9 @@ mod tests {
     fn go_crash_by_signal_is_summarized_by_the_signal() {
         let log = "SIGABRT: abort\nPC=0x462a21 m=0 sigcode=0\n\ngoroutine 0 [idle]:\nruntime.futex()\nfs     0x0\ngs     0x0";
         let mut detector = TraceDetector::default();
-        log.lines().for_each(|line| detector.scan_line(line));
+        for line in log.lines() {
+            detector.scan_line(line);
+        }
         assert_eq!(detector.latest_summary(), Some("SIGABRT: abort"));
     }
 
@@ -477,7 +483,9 @@ mod tests {
         ] {
             let mut detector = TraceDetector::default();
             let log = format!("{before}{error}\n{after}");
-            log.lines().for_each(|line| detector.scan_line(line));
+            for line in log.lines() {
+                detector.scan_line(line);
+            }
             assert_eq!(detector.last_unindented(), Some(error));
         }
     }
@@ -491,7 +499,9 @@ mod tests {
         ] {
             let mut detector = TraceDetector::default();
             detector.scan_line("Error: no log");
-            filler.lines().for_each(|line| detector.scan_line(line));
+            for line in filler.lines() {
+                detector.scan_line(line);
+            }
             assert_eq!(
                 detector.last_unindented(),
                 Some("Error: no log"),

@@ -83,7 +83,8 @@ impl<F: Future> Future for GatedFuture<F> {
         }
         let instant = self.spin_detector.current_instant.get();
         if self.instant != instant {
-            (self.instant, self.poll_count) = (instant, 0);
+            self.instant = instant;
+            self.poll_count = 0;
         }
         self.poll_count += 1;
         if self.poll_count > MAX_POLLS_PER_INSTANT {

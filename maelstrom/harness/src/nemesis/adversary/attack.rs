@@ -195,7 +195,8 @@ impl Attack {
         self.awaits_end_condition = true;
         self.candidate = None;
         self.new_leader = None;
-        (self.held_since, self.trickle) = (None, None);
+        self.held_since = None;
+        self.trickle = None;
         self.is_leader_muted = false;
         if self.start_absence_round(cx) {
             return;

@@ -293,7 +293,8 @@ impl Search<'_> {
                 [&summary.fault_kinds, &self.original_fault_kinds],
             );
         if is_accepted {
-            (self.best_reduction, self.best_summary) = (candidate, summary);
+            self.best_reduction = candidate;
+            self.best_summary = summary;
         }
         is_accepted
     }

@@ -85,9 +85,9 @@ fn pn_counter_has_expected_deltas_and_read_ratio() {
     let adds = deltas.values().sum();
     assert_fraction(reads, reads + adds, 0.5);
     assert!(deltas.keys().copied().eq(-5..5));
-    deltas
-        .values()
-        .for_each(|&count| assert_fraction(count, adds, 0.1));
+    for &count in deltas.values() {
+        assert_fraction(count, adds, 0.1);
+    }
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn g_counter_has_expected_deltas_and_read_ratio() {
     // which are half of all adds. That leaves two reads per add.
     assert_fraction(reads, reads + adds, 2.0 / 3.0);
     assert!(deltas.keys().copied().eq(0..5));
-    deltas
-        .values()
-        .for_each(|&count| assert_fraction(count, adds, 0.2));
+    for &count in deltas.values() {
+        assert_fraction(count, adds, 0.2);
+    }
 }

@@ -302,8 +302,10 @@ impl State {
             if self.role == Role::Leader {
                 self.reset_election_timer(cx);
             }
-            (self.term, self.role) = (term, Role::Follower);
-            (self.voted_for, self.leader) = (None, None);
+            self.term = term;
+            self.role = Role::Follower;
+            self.voted_for = None;
+            self.leader = None;
         }
         let is_current_term = term == self.term;
         match message {
@@ -354,7 +356,8 @@ impl State {
         if 2 * self.votes.len() <= cx.nodes().len() {
             return;
         }
-        (self.role, self.leader) = (Role::Leader, None);
+        self.role = Role::Leader;
+        self.leader = None;
         let peers = || cx.peers().iter().map(ToString::to_string);
         self.next_index = peers().map(|peer| (peer, self.log.len())).collect();
         self.match_index = peers().map(|peer| (peer, 0)).collect();
@@ -365,7 +368,8 @@ impl State {
 
     fn handle_append(&mut self, is_current_term: bool, append: Append, cx: &Context) {
         if is_current_term {
-            (self.role, self.leader) = (Role::Follower, Some(cx.sender().to_owned()));
+            self.role = Role::Follower;
+            self.leader = Some(cx.sender().to_owned());
             self.reset_election_timer(cx);
         }
         let (previous_term, mut index) = append.previous;

@@ -298,7 +298,8 @@ impl Registers {
     /// values.
     pub fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         let r = &mut self.general;
-        (r.rax, r.orig_rax) = (call.id() as u64, call.id() as u64);
+        r.rax = call.id() as u64;
+        r.orig_rax = call.id() as u64;
         [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9] =
             std::array::from_fn(|index| arguments.get(index).copied().unwrap_or(0));
         self
@@ -334,7 +335,8 @@ impl Registers {
             [0x0f, 0x01, 0xf9, _] => (r.rip, r.rcx) = (r.rip + 3, 0),
             _ => return None,
         }
-        (r.rax, r.rdx) = (counter & 0xffff_ffff, counter >> 32);
+        r.rax = counter & 0xffff_ffff;
+        r.rdx = counter >> 32;
         Some(self)
     }
 }

@@ -89,13 +89,17 @@ pub(in crate::explanation) fn sent_keys<'a>(records: &Records<'a>) -> BTreeSet<&
 pub(super) fn are_last_messages_unpolled(records: &Records<'_>) -> bool {
     let keys = sent_keys(records);
     let is_unpolled = |key: &&Value| {
-        // Index 0 holds the highest polled offset, and index 1 holds the highest offset of a sent message.
-        let mut max_offsets = [None; 2];
-        for view in LogView::all_for_key(records, key) {
-            let max_offset = &mut max_offsets[usize::from(view.is_send)];
-            *max_offset = (*max_offset).max(Some(view.offset_range().1));
-        }
-        max_offsets[0] < max_offsets[1]
+        let views = LogView::all_for_key(records, key);
+        let (sends, polls): (Vec<_>, Vec<_>) = views.into_iter().partition(|view| view.is_send);
+        highest_offset(&polls) < highest_offset(&sends)
     };
     keys.len() > 1 && keys.iter().all(is_unpolled)
+}
+
+fn highest_offset(views: &[LogView<'_>]) -> Option<i64> {
+    views
+        .iter()
+        .flat_map(|view| &view.messages)
+        .map(|(offset, _)| *offset)
+        .max()
 }

@@ -163,8 +163,10 @@ impl Attack {
             .map(|node| (*node, others.iter().copied().collect()))
             .collect();
         self.set_partition(&blocked, cx);
-        (self.round_start, self.awaits_end_condition) = (self.now, true);
-        (self.candidate, self.new_leader) = (None, None);
+        self.round_start = self.now;
+        self.awaits_end_condition = true;
+        self.candidate = None;
+        self.new_leader = None;
         self.schedule_step(self.failover_multiple(state.plan.deafness), Step::Isolate);
         self.schedule_step(
             self.failover_multiple(state.plan.interval),

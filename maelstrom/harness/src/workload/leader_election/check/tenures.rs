@@ -47,10 +47,12 @@ pub(super) fn from_replies(replies: &[Reply<'_>]) -> Vec<Tenure> {
                 last_claim: completion.index,
             });
         if completion.index < tenure.first_claim {
-            (tenure.from, tenure.first_claim) = (completion.time, completion.index);
+            tenure.from = completion.time;
+            tenure.first_claim = completion.index;
         }
         if invocation.time > tenure.to {
-            (tenure.to, tenure.last_claim) = (invocation.time, completion.index);
+            tenure.to = invocation.time;
+            tenure.last_claim = completion.index;
         }
     }
     let mut tenures: Vec<Tenure> = tenures.into_values().collect();
