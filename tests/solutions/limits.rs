@@ -113,7 +113,8 @@ impl Limits {
                     if nodes.len() - side.len() > self.max_cut_off {
                         side.clear();
                     }
-                    (serving_nodes, due_at) = (side, operation.time + RECOVERY_TIME);
+                    serving_nodes = side;
+                    due_at = operation.time + RECOVERY_TIME;
                 }
                 Process::Client(process) if operation.kind != Kind::Invoke => {
                     let node = &nodes[process as usize % nodes.len()];

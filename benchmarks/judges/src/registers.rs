@@ -128,7 +128,8 @@ impl HistoryParams {
                     (1, Some(_)) => Op::Cas(sample_value(), sample_value()),
                     _ => Op::Write(sample_value()),
                 };
-                (client.call_index, client.has_taken_effect) = (Some(calls.len()), false);
+                client.call_index = Some(calls.len());
+                client.has_taken_effect = false;
                 failed.push(false);
                 calls.push(Call {
                     key,
@@ -155,7 +156,8 @@ impl HistoryParams {
                     if unanswered_count % 2 == 0 && can_take_effect {
                         *current = call.op.written_value();
                     }
-                    (client.call_index, client.process) = (None, next_process);
+                    client.call_index = None;
+                    client.process = next_process;
                     next_process += 1;
                     continue;
                 }

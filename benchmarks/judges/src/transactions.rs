@@ -51,7 +51,8 @@ pub fn for_each_entry(txn_count: usize, seed: u64, mut on_entry: impl FnMut(Entr
                     return MicroOp::Read(*key, list.clone());
                 }
                 if list.len() as u32 == APPENDS_PER_KEY {
-                    (*key, next_key) = (next_key, next_key + 1);
+                    *key = next_key;
+                    next_key += 1;
                     list.clear();
                 }
                 list.push(list.len() as u32 + 1);
@@ -64,7 +65,8 @@ pub fn for_each_entry(txn_count: usize, seed: u64, mut on_entry: impl FnMut(Entr
                 micro_ops: micro_ops.clone(),
             });
             pending_txn_by_client[process] = Some(micro_ops);
-            (started_count, pending_count) = (started_count + 1, pending_count + 1);
+            started_count += 1;
+            pending_count += 1;
         }
     }
 }

@@ -64,7 +64,8 @@ impl KeyPool {
         let last_slot = self.slots.len() - 1;
         let (key, write_count) = &mut self.slots[rng.sample_geometric(last_slot)];
         if *write_count == self.max_writes_per_key {
-            (*key, *write_count) = (self.next_key, 0);
+            *key = self.next_key;
+            *write_count = 0;
             self.next_key += 1;
         }
         *write_count += 1;

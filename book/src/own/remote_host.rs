@@ -145,7 +145,8 @@ impl RemoteHost {
 
     fn advance_time(&mut self, until: Duration) {
         if until > self.now {
-            (self.now, self.round_trips) = (until, 0);
+            self.now = until;
+            self.round_trips = 0;
         }
     }
 }

@@ -98,11 +98,10 @@ fn fatal_problem(directory: &RunDirectory) -> Option<String> {
     }
     // In a Maelstrom run, a warning is fatal too, because Maelstrom stops reading a node's output after a malformed
     // line. Eddy keeps reading, so its warnings are not fatal.
-    let first_warning = directory
-        .is_maelstrom_run()
-        .then(|| directory.warnings())?
-        .into_iter()
-        .next()?;
+    if !directory.is_maelstrom_run() {
+        return None;
+    }
+    let first_warning = directory.warnings().into_iter().next()?;
     // The field `first` describes the warning's first occurrence.
     Some(format!("Fix this first. {}", first_warning.first))
 }

@@ -69,7 +69,9 @@ mod tests {
              nemesis info start-partition [:isolated {\"n0\" #{\"n1\"}, \"n2\" #{}}]
              nemesis info start {\"n1\" :started}",
         );
-        entries.iter().for_each(|entry| faults.observe(entry));
+        for entry in entries.iter() {
+            faults.observe(entry);
+        }
         let statuses = ["n0", "n1", "n2"].map(|node| node_status(&faults, node));
         assert_eq!(statuses, ["running", "running", "paused"]);
         let faults_json = to_json(&faults);

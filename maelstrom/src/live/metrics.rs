@@ -127,7 +127,9 @@ mod tests {
         for i in 0..300 {
             let at = ms(100 * i);
             metrics.record_invocation(at);
-            (0..3).for_each(|_| metrics.record_message(at));
+            for _ in 0..3 {
+                metrics.record_message(at);
+            }
             // Operations in the first half of the run are slow.
             let latency = if i < 150 { ms(500) } else { ms(7) };
             let kind = if i % 10 == 0 { Kind::Info } else { Kind::Ok };

@@ -35,9 +35,11 @@ pub(super) fn check_periodically(
     let mut next_check_at = now() + CHECK_INTERVAL;
     loop {
         match operations.recv_timeout(next_check_at.saturating_duration_since(now())) {
-            Ok(batch) => batch.into_iter().for_each(|operation| {
-                history.push(operation);
-            }),
+            Ok(batch) => {
+                for operation in batch {
+                    history.push(operation);
+                }
+            }
             Err(RecvTimeoutError::Timeout) => {
                 let start_time: Instant = now();
                 let mut results = check(&history, &**workload, settings, None);

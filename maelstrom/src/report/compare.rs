@@ -237,7 +237,9 @@ impl Comparison {
                 .collect(),
         ];
         for (index, section) in other_sections.iter().enumerate() {
-            table_lines.extend((index > 0).then(Vec::new));
+            if index > 0 {
+                table_lines.push(Vec::new());
+            }
             table_lines.push(vec![section.heading().to_owned()]);
             if section.rows.is_empty() {
                 table_lines.push(vec!["  none".to_owned()]);

@@ -37,7 +37,8 @@ pub fn explain_simulation_only_failure(
     let mut short_test = shortened_test(spec)?;
     if has_stalled(result) {
         // A stall that needs a fault is the node's doing.
-        (short_test.config.nemesis, short_test.commands) = (None, None);
+        short_test.config.nemesis = None;
+        short_test.commands = None;
     }
     let next_seed = Seed(seed.0.wrapping_add(1));
     let passed_test = match compare_clocks(&short_test, &[seed, next_seed]) {

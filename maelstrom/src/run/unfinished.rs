@@ -30,32 +30,33 @@ impl Unfinished {
     /// Stores and prints the verdict, as the end of a run of `eddy test -w` would.
     pub fn conclude(&self, output: Output) {
         let json = self.store();
+        let directory = RunDirectory::open(&self.directory);
         // Ignore any warnings, because the process is about to exit.
-        RunDirectory::open(&self.directory).link_latest();
+        directory.link_latest();
         if output == Output::Json {
             return print(&format!("{json:#}"));
         }
         let verdict = [Verdict::Valid, Verdict::Invalid]
             .into_iter()
-            .find(|verdict| json["verdict"] == verdict.name());
-        let reason = match verdict {
-            Some(_) => json["explanation"]["text"].as_str().map(str::to_owned),
-            None => Some(self.reason()),
-        };
-        let verdict = verdict.unwrap_or(Verdict::Unknown);
-        print(&format!(
-            "{}\n{}",
-            self.record.description,
-            verdict.name().to_uppercase()
-        ));
-        reason.iter().for_each(|reason| print(reason));
-        let warnings = RunDirectory::open(&self.directory).warnings();
+            .find(|verdict| json["verdict"] == verdict.name())
+            .unwrap_or(Verdict::Unknown);
+        print(&self.record.description);
+        print(&verdict.name().to_uppercase());
+        if verdict == Verdict::Unknown {
+            print(&self.reason());
+        } else if let Some(explanation) = json["explanation"]["text"].as_str() {
+            print(explanation);
+        }
+
+        let warnings = directory.warnings();
         let bug = match verdict {
             Verdict::Valid => proofs(&warnings).next(),
             _ => None,
         };
         let (notice, last_line) = verdict_lines(verdict, bug, LastLine::Maelstrom);
-        notice.iter().for_each(|notice| print(notice));
+        if let Some(notice) = notice {
+            print(&notice);
+        }
         print(&last_line);
     }
 

@@ -114,7 +114,8 @@ impl Job {
         if let Purpose::Assess(_) = purpose {
             // Eddy itself starts one run per seed. Clear the repetition options, so that Maelstrom does not also repeat
             // the test.
-            (spec.config.seeds, spec.config.test_count) = (None, None);
+            spec.config.seeds = None;
+            spec.config.test_count = None;
         }
         let mut suite = suite.clone();
         if bench != Bench::Simulated && suite.goal_policy == GoalPolicy::EnforcedInSimulation {

@@ -118,7 +118,8 @@ impl Session {
             }
             None => command.into(),
         };
-        (build.tool, build.stamp) = (files.tool, files.stamp.clone());
+        build.tool = files.tool;
+        build.stamp = files.stamp.clone();
         let program = Arc::new(Program {
             build,
             files,

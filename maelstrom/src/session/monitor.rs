@@ -85,7 +85,8 @@ impl Monitor {
     /// Records a result of the run that may still lack its explanation.
     pub fn publish(&self, result: RunResult) {
         let mut status = self.status();
-        (status.checked, status.has_news) = (Some(result), true);
+        status.checked = Some(result);
+        status.has_news = true;
     }
 }
 

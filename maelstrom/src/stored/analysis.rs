@@ -113,9 +113,11 @@ impl RunResult {
                 remarks.extend(result.problem());
             }
             // Without such a proof, Maelstrom's verdict decides.
-            (result.anomalies, result.is_valid_in_eddy) = (self.anomalies, false);
+            result.anomalies = self.anomalies;
+            result.is_valid_in_eddy = false;
             if verdict == Verdict::Valid || results.verdict() == Verdict::Valid {
-                (result.explanation, result.main_reason) = (self.explanation, self.main_reason);
+                result.explanation = self.explanation;
+                result.main_reason = self.main_reason;
                 result.summary = None;
             }
         }

@@ -33,7 +33,9 @@ pub(super) fn format_metrics(
 
     let mut header = vec!["worst run", "yours"];
     header.extend(builds.map(|_| "previous build"));
-    header.extend(has_limits.then_some("Fly.io's limit"));
+    if has_limits {
+        header.push("Fly.io's limit");
+    }
     header.extend(solutions.iter().map(|(title, _)| *title));
     let mut table = Table::new(header);
     let previous = builds.map(BuildComparison::baseline);
@@ -56,7 +58,9 @@ pub(super) fn format_metrics(
             Some(_) => "–".to_owned(),
             None => format_value(build.worst(metric, &seeds)),
         }));
-        cells.extend(has_limits.then_some(limit));
+        if has_limits {
+            cells.push(limit);
+        }
         cells.extend(
             solutions
                 .iter()

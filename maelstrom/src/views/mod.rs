@@ -71,8 +71,9 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
         .into_iter()
         .flat_map(detail_lines)
     {
-        line.lines()
-            .for_each(|line| table.push_unwrapped_note(line));
+        for note in line.lines() {
+            table.push_unwrapped_note(note);
+        }
     }
     if let Some(aside) = result.aside() {
         table.push_note(aside);

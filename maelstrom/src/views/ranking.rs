@@ -283,12 +283,16 @@ impl Ranking {
             entry.metric_range(&Metric::MsgsPerOp).is_some()
                 && entry.metric_range(&bytes_per_op()).is_none()
         });
-        notes.extend(lacks_bytes.then(|| MISSING_BYTES_NOTE.to_owned()));
+        if lacks_bytes {
+            notes.push(MISSING_BYTES_NOTE.to_owned());
+        }
         // Without faults and latency, even a step with stale reads passes.
-        notes.extend(self.suites[0].challenge.is_none().then(|| {
+        if self.suites[0].challenge.is_none() {
             let lesson = self.suites[0].lesson();
-            format!("✓ covers only this test. {lesson} explains the limits of each step.")
-        }));
+            notes.push(format!(
+                "✓ covers only this test. {lesson} explains the limits of each step."
+            ));
+        }
         notes
     }
 

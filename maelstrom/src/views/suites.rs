@@ -231,20 +231,23 @@ impl Columns {
 
     fn header(&self) -> Vec<&str> {
         let mut header = vec!["suite"];
-        header.extend(self.has_bench_column.then_some("bench"));
+        if self.has_bench_column {
+            header.push("bench");
+        }
         header.push("verdict");
         header.extend(self.metrics.iter().map(Metric::name));
         header.push("");
-        header.extend(self.has_flags_column.then_some("flags"));
+        if self.has_flags_column {
+            header.push("flags");
+        }
         header
     }
 
     fn cells(&self, result: &SuiteResult) -> Vec<String> {
         let mut cells = vec![result.suite.name.clone()];
-        cells.extend(
-            self.has_bench_column
-                .then(|| result.bench.name().to_owned()),
-        );
+        if self.has_bench_column {
+            cells.push(result.bench.name().to_owned());
+        }
         cells.push(verdict_cell(result));
         cells.extend(
             self.metrics
@@ -347,7 +350,9 @@ fn add_notes(table: &mut Table, result: &SuiteResult) {
         }
     }
     if let Some(error) = result.runs.iter().find_map(build_error) {
-        error.lines().for_each(|line| table.push_note(line));
+        for line in error.lines() {
+            table.push_note(line);
+        }
     }
     for warning in warning_lines(result) {
         table.push_note(&warning.text);

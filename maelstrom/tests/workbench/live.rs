@@ -157,7 +157,9 @@ fn page_works_with_eight_other_browser_tabs_open() {
     };
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 2 --rate 5");
     let address = format!("{}/", cluster.base_url);
-    (0..8).for_each(|_| page.open_tab(&address));
+    for _ in 0..8 {
+        page.open_tab(&address);
+    }
     page.navigate(&address);
     page.wait_until(
         "the page receives events",

@@ -207,9 +207,9 @@ fn every_command_gives_the_same_cause() {
             "list".to_owned(),
             "compare store recorded".to_owned(),
         ];
-        commands.extend(
-            (workload != "echo").then(|| format!("rank {test} --bench maelstrom --bin ./node")),
-        );
+        if workload != "echo" {
+            commands.push(format!("rank {test} --bench maelstrom --bin ./node"));
+        }
         for command in commands {
             let (_, text) = dir.eddy(&command);
             assert!(text.contains(cause), "{run}: {command}: {text}");

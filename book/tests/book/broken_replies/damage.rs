@@ -57,7 +57,9 @@ impl Damage {
                 Value::Object(_) => vec![json!([]), json!(null), json!({ "7": "1" })],
                 _ => vec![json!(1), json!({})],
             };
-            wrong_values.extend(ENUMERATIONS.contains(&&**field).then(|| json!("n99")));
+            if ENUMERATIONS.contains(&&**field) {
+                wrong_values.push(json!("n99"));
+            }
             let set = |value| Damage::Set(field.clone(), value);
             damages.extend(wrong_values.into_iter().map(set));
         }

@@ -147,7 +147,9 @@ fn integer_out_of_range_fails_the_run() {
                 let is_right = run.ending().conclusion() == Conclusion::Failed
                     && results.stall_diagnosis().is_none()
                     && reason.contains("-1000000");
-                flaws.extend((!is_right).then(|| format!("{} {field}: {reason}", run.workload())));
+                if !is_right {
+                    flaws.push(format!("{} {field}: {reason}", run.workload()));
+                }
             }
         }
         flaws

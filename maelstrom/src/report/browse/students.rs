@@ -98,7 +98,8 @@ impl<'a> Attempt<'a> {
         if let Some(reason) = assessment.reason()
             && representative.stored.status() == "valid"
         {
-            (attempt.status, attempt.cause) = (assessment.name(), Some(reason.to_owned()));
+            attempt.status = assessment.name();
+            attempt.cause = Some(reason.to_owned());
         }
         attempt
     }

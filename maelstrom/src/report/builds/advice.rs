@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::slice;
 
 use super::contrast::{Change, Contrast, Doubt, Trend};
 use super::sides::similar_runs;
@@ -111,7 +112,11 @@ impl BuildComparison {
         let count = baseline.counted_runs().count();
         let has_enough = count >= needed_runs && baseline.overload().is_none();
         let is_ahead = count > build.counted_runs().count() && baseline.is_replaced();
-        &self.builds[usize::from(has_enough || is_ahead)..]
+        if has_enough || is_ahead {
+            slice::from_ref(build)
+        } else {
+            &self.builds
+        }
     }
 
     fn homes(&self) -> Vec<Option<&Path>> {

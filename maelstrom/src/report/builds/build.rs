@@ -56,7 +56,11 @@ impl Build {
                 .iter_mut()
                 .rfind(|build| build.looks_like(&new) && !build.contradicts(&new))
             {
-                Some(build) => series.iter().for_each(|run| build.add(run.clone())),
+                Some(build) => {
+                    for run in series {
+                        build.add(run.clone());
+                    }
+                }
                 None => builds.push(new),
             }
         }
@@ -72,7 +76,9 @@ impl Build {
             options: options_of(&runs[0].record),
             directories: Vec::new(),
         };
-        runs.iter().for_each(|run| build.add(run.clone()));
+        for run in runs {
+            build.add(run.clone());
+        }
         build
     }
 

@@ -39,7 +39,9 @@ impl Cluster {
             let line_sender = line_sender.clone();
             thread::spawn(move || {
                 let output_lines = BufReader::new(output).lines().map_while(Result::ok);
-                output_lines.for_each(|text| drop(line_sender.send(text)));
+                for text in output_lines {
+                    let _ = line_sender.send(text);
+                }
             });
         }
         let mut cluster = Cluster {
