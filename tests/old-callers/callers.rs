@@ -15,3 +15,4 @@ mod v0_2_4;
 mod v0_2_5;
 mod v0_2_6;
 mod v0_2_7;
+mod v0_2_8;
