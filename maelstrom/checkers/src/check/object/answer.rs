@@ -12,6 +12,9 @@ const MAX_CALLS_TO_MINIMIZE: usize = 300;
 /// counterexample.
 const MINIMIZATION_BUDGET: usize = 200_000;
 
+/// The part of `MINIMIZATION_BUDGET` that the check of one subset of the calls may use.
+const SUBSET_BUDGET: usize = MINIMIZATION_BUDGET / 40;
+
 /// The result of a linearizability check. Calls are linearizable if some sequential order explains
 /// all of their results, with each call taking effect between its invocation and its return.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,37 +112,14 @@ fn minimized_counterexample<M: Model>(
         .copied()
         .filter(has_returned_by_cutoff)
         .collect();
-    let mut total_visits = 0;
-    // Returns `(is_counterexample, has_budget)` for `subset`. The check treats all calls outside
-    // `subset` as unanswered, which means that they may or may not have taken effect.
-    let mut check_subset = |subset: &[usize]| {
-        let mut is_in_subset = vec![false; calls.len()];
-        for &call in subset {
-            is_in_subset[call] = true;
-        }
-        let relaxed_calls: Vec<_> = relevant_calls
-            .iter()
-            .map(|&call| Call {
-                returned: if is_in_subset[call] {
-                    calls[call].returned
-                } else {
-                    None
-                },
-                ..calls[call].clone()
-            })
-            .collect();
-        let mut subset_visits = 0;
-        let result = search(model, &relaxed_calls, are_equal, &mut |visits| {
-            subset_visits = visits;
-            // Checking one subset may use at most 1/40 of the budget.
-            visits < MINIMIZATION_BUDGET / 40
-        });
-        total_visits += subset_visits;
-        (
-            matches!(result, SearchResult::Stuck { .. }),
-            total_visits < MINIMIZATION_BUDGET,
-        )
+    let mut checker = SubsetChecker {
+        model,
+        calls,
+        relevant_calls: &relevant_calls,
+        are_equal,
+        total_visits: 0,
     };
+
     // Most counterexamples involve only calls that returned shortly before the stuck call. So sort
     // the calls by return time, and try the last call, then the last 2, the last 4, and so on.
     sort_by_time(&mut counterexample, &|call| calls[call].returned);
@@ -148,14 +128,15 @@ fn minimized_counterexample<M: Model>(
         .take_while(|&length| length <= MAX_CALLS_TO_MINIMIZE);
     for length in window_lengths {
         let window = &counterexample[counterexample.len().saturating_sub(length)..];
-        let (is_counterexample, has_budget) = check_subset(window);
-        if is_counterexample {
+        if checker.is_counterexample(window) {
             counterexample = window.to_vec();
+            break;
         }
-        if is_counterexample || !has_budget {
+        if !checker.has_budget() {
             break;
         }
     }
+
     sort_by_time(&mut counterexample, &|call| Some(calls[call].invoked));
     if counterexample.len() > MAX_CALLS_TO_MINIMIZE {
         return counterexample;
@@ -163,10 +144,57 @@ fn minimized_counterexample<M: Model>(
     let mut is_out_of_budget = false;
     let is_needed = |&call: &usize| call == stuck;
     minimize(counterexample, is_needed, |subset| {
-        let (is_counterexample, has_budget) = (!is_out_of_budget).then(|| check_subset(&subset))?;
-        is_out_of_budget = !is_counterexample && !has_budget;
-        is_counterexample.then_some(subset)
+        if is_out_of_budget {
+            return None;
+        }
+        if checker.is_counterexample(&subset) {
+            return Some(subset);
+        }
+        is_out_of_budget = !checker.has_budget();
+        None
     })
+}
+
+/// Checks subsets of the calls during minimization, and tracks the total cost of these checks.
+struct SubsetChecker<'a, M: Model> {
+    model: &'a M,
+    calls: &'a [Call<&'a M::Op>],
+    /// The calls that were invoked before the stuck call returned.
+    relevant_calls: &'a [usize],
+    are_equal: OpEquality<'a, M::Op>,
+    /// The number of configurations that all checks together have visited.
+    total_visits: usize,
+}
+
+impl<M: Model> SubsetChecker<'_, M> {
+    /// Returns whether the search proves that `subset` is not linearizable. All other calls count
+    /// as unanswered, which means that they may or may not have taken effect.
+    fn is_counterexample(&mut self, subset: &[usize]) -> bool {
+        let mut is_in_subset = vec![false; self.calls.len()];
+        for &call in subset {
+            is_in_subset[call] = true;
+        }
+        let mut relaxed_calls = Vec::with_capacity(self.relevant_calls.len());
+        for &call in self.relevant_calls {
+            let mut relaxed = self.calls[call].clone();
+            if !is_in_subset[call] {
+                relaxed.returned = None;
+            }
+            relaxed_calls.push(relaxed);
+        }
+
+        let mut subset_visits = 0;
+        let result = search(self.model, &relaxed_calls, self.are_equal, &mut |visits| {
+            subset_visits = visits;
+            visits < SUBSET_BUDGET
+        });
+        self.total_visits += subset_visits;
+        matches!(result, SearchResult::Stuck { .. })
+    }
+
+    fn has_budget(&self) -> bool {
+        self.total_visits < MINIMIZATION_BUDGET
+    }
 }
 
 /// Minimizes `items` by trying to remove chunks of the list. The chunk size starts at half the
@@ -192,10 +220,12 @@ pub fn minimize<T: Clone>(
                 .cloned()
                 .collect();
             let candidate = [&items[..start], &needed_items, &items[end..]].concat();
-            let is_shorter = candidate.len() < items.len();
-            match is_shorter.then(|| try_subset(candidate)).flatten() {
-                Some(subset) => items = subset,
-                None => start = end,
+            if candidate.len() < items.len()
+                && let Some(subset) = try_subset(candidate)
+            {
+                items = subset;
+            } else {
+                start = end;
             }
         }
         chunk_size /= 2;

@@ -6,6 +6,9 @@
 //! The answered calls are sorted by return time and numbered from 0. The search is in *layer k* if
 //! call *k* is the first answered call that is not linearized yet. The comments below refer to call
 //! *k* as the *layer's call*.
+//!
+//! There are two kinds of index for an answered call. A variable named `call` is an index among all
+//! calls on the object. A *position* or a *layer* is an index into `CallIndex::answered`.
 
 use super::{Call, Model};
 
@@ -54,35 +57,11 @@ impl CallIndex {
             .filter(|&call| calls[call].returned.is_some())
             .collect();
         sort_by_time(&mut answered, &|call| calls[call].returned);
-        let (unanswered, groups) = group_equal_calls(
-            &relevant_unanswered(model, calls, &answered),
-            calls,
-            are_equal,
-        );
-        let available_count = answered.iter().map(|&call| {
-            let is_invoked_before_return =
-                |next: &UnansweredCall| Some(calls[next.call].invoked) < calls[call].returned;
-            unanswered.partition_point(is_invoked_before_return) as u32
-        });
-        let mut by_invocation: Vec<usize> = (0..answered.len()).collect();
-        let invocation_time = |call: usize| Some(calls[answered[call]].invoked);
-        sort_by_time(&mut by_invocation, &invocation_time);
-        let mut by_invocation = by_invocation.into_iter().peekable();
-        let mut in_progress: Vec<u32> = Vec::new();
-        let pending = answered.iter().zip(0..).map(|(&call, layer)| {
-            let is_invoked_before_return =
-                |&next: &usize| invocation_time(next) < calls[call].returned;
-            while let Some(next) = by_invocation.next_if(is_invoked_before_return) {
-                let next = next as u32;
-                in_progress.insert(in_progress.partition_point(|&other| other < next), next);
-            }
-            let pending = in_progress.clone();
-            in_progress.retain(|&call| call != layer);
-            pending
-        });
+        let relevant = relevant_unanswered(model, calls, &answered);
+        let (unanswered, groups) = group_equal_calls(&relevant, calls, are_equal);
         CallIndex {
-            pending: pending.collect(),
-            available_count: available_count.collect(),
+            pending: pending_by_layer(calls, &answered),
+            available_count: available_count_by_layer(calls, &answered, &unanswered),
             answered,
             unanswered,
             groups,
@@ -113,37 +92,85 @@ pub(super) fn sort_by_time(calls: &mut [usize], time_of: &dyn Fn(usize) -> Optio
     calls.sort_by_key(|&call| time_of(call));
 }
 
+/// Returns whether `call` was invoked before `other` returned. That is always the case if `other`
+/// never returned.
+fn is_invoked_before_return<Op>(call: &Call<Op>, other: &Call<Op>) -> bool {
+    other
+        .returned
+        .is_none_or(|returned| call.invoked < returned)
+}
+
+/// Computes `CallIndex::pending` in one pass over the invocations and returns, in order of time.
+fn pending_by_layer<Op>(calls: &[Call<Op>], answered: &[usize]) -> Vec<Vec<u32>> {
+    let call_at = |position: usize| &calls[answered[position]];
+    let mut by_invocation: Vec<usize> = (0..answered.len()).collect();
+    sort_by_time(&mut by_invocation, &|position| {
+        Some(call_at(position).invoked)
+    });
+
+    let mut upcoming = by_invocation.into_iter().peekable();
+    // The positions of the calls that have been invoked but have not returned, in ascending order.
+    let mut in_progress: Vec<u32> = Vec::new();
+    let mut pending = Vec::with_capacity(answered.len());
+    for layer in 0..answered.len() {
+        while let Some(&position) = upcoming.peek()
+            && is_invoked_before_return(call_at(position), call_at(layer))
+        {
+            upcoming.next();
+            let slot = in_progress.partition_point(|&other| other < position as u32);
+            in_progress.insert(slot, position as u32);
+        }
+        pending.push(in_progress.clone());
+        in_progress.retain(|&position| position != layer as u32);
+    }
+    pending
+}
+
+/// Computes `CallIndex::available_count`. `unanswered` must be in invocation order.
+fn available_count_by_layer<Op>(
+    calls: &[Call<Op>],
+    answered: &[usize],
+    unanswered: &[UnansweredCall],
+) -> Vec<u32> {
+    let mut counts = Vec::with_capacity(answered.len());
+    for &layer_call in answered {
+        let count = unanswered.partition_point(|candidate| {
+            is_invoked_before_return(&calls[candidate.call], &calls[layer_call])
+        });
+        counts.push(count as u32);
+    }
+    counts
+}
+
 /// Returns the unanswered calls that could have influenced the result of an answered call, directly
-/// or through another unanswered call.
+/// or through another unanswered call. The result is in invocation order.
 fn relevant_unanswered<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
     answered: &[usize],
 ) -> Vec<usize> {
-    let op = |call: usize| calls[call].op;
+    let may_influence = |call: usize, other: usize| {
+        is_invoked_before_return(&calls[call], &calls[other])
+            && model.may_explain(calls[call].op, calls[other].op)
+    };
     let mut remaining: Vec<usize> = (0..calls.len())
-        .filter(|&call| calls[call].returned.is_none() && !model.is_read(op(call)))
+        .filter(|&call| calls[call].returned.is_none() && !model.is_read(calls[call].op))
         .collect();
     let mut relevant: Vec<usize> = Vec::new();
-    let mut newly_relevant = answered.to_vec();
-    while !newly_relevant.is_empty() {
-        let is_relevant = |call: &usize| {
-            let returns_after_invocation = |other: &&usize| {
-                calls[**other]
-                    .returned
-                    .is_none_or(|time| calls[*call].invoked < time)
-            };
-            let mut others = newly_relevant.iter().rev().filter(returns_after_invocation);
-            others.any(|&other| model.may_explain(op(*call), op(other)))
-        };
-        let (found, rest) = remaining
-            .iter()
-            .copied()
-            .partition(|call| is_relevant(call));
-        newly_relevant = found;
+    // Each round finds the calls that may influence a call from the previous round.
+    let mut previous_round = answered.to_vec();
+    while !previous_round.is_empty() {
+        let (found, rest) = remaining.iter().copied().partition(|&call| {
+            previous_round
+                .iter()
+                .rev()
+                .any(|&other| may_influence(call, other))
+        });
+        previous_round = found;
         remaining = rest;
-        relevant.extend(&newly_relevant);
+        relevant.extend(&previous_round);
     }
+    // The sort by time is stable, so sorting by index first breaks its ties by index.
     relevant.sort_unstable();
     sort_by_time(&mut relevant, &|call| Some(calls[call].invoked));
     relevant
@@ -156,13 +183,15 @@ fn group_equal_calls<Op>(
     calls: &[Call<&Op>],
     are_equal: OpEquality<'_, Op>,
 ) -> (Vec<UnansweredCall>, Vec<Vec<u32>>) {
-    let mut unanswered = Vec::with_capacity(call_indices.len());
+    let mut unanswered: Vec<UnansweredCall> = Vec::with_capacity(call_indices.len());
     let mut groups: Vec<Vec<u32>> = Vec::new();
     for (index, &call) in (0..).zip(call_indices) {
-        let is_equal =
-            |group: &Vec<u32>| are_equal(calls[call_indices[group[0] as usize]].op, calls[call].op);
-        let group = groups.iter().position(is_equal).unwrap_or(groups.len());
-        if group == groups.len() {
+        let existing_group = groups.iter().position(|members| {
+            let first_member = &unanswered[members[0] as usize];
+            are_equal(calls[first_member.call].op, calls[call].op)
+        });
+        let group = existing_group.unwrap_or(groups.len());
+        if existing_group.is_none() {
             groups.push(Vec::new());
         }
         unanswered.push(UnansweredCall {

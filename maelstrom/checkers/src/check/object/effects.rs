@@ -24,6 +24,10 @@ use std::rc::Rc;
 /// depends on the previous state.
 const MAX_PROBED_STATES: usize = 16;
 
+/// The cache gives up on a state if the number of unusual results exceeds half of all results by
+/// more than this margin.
+const UNUSUAL_RESULTS_MARGIN: usize = 8;
+
 /// The usual effect of each unanswered call, and the states in which the call has a different
 /// result. A call is identified by its index.
 #[derive(Debug)]
@@ -31,19 +35,26 @@ pub(super) struct UsualEffects<S> {
     /// The usual effect of each call, or `None` if the call has not been tried yet. The cache
     /// treats a call's first observed result as its usual effect.
     usual_effects: Vec<Option<Vec<S>>>,
-    /// Maps each state to a pair `(tried_count, unusual_calls)`. `tried_count` is the number of
-    /// calls that have been tried in the state. `unusual_calls` lists the calls that had an unusual
-    /// result, and becomes `None` if it grows too long.
-    exceptions: BTreeMap<Rc<S>, (u32, Option<Vec<u32>>)>,
+    /// The states in which calls have been tried.
+    probes: BTreeMap<Rc<S>, Probe>,
     /// Whether there has been a state in which most calls had their usual effect.
     has_been_useful: bool,
+}
+
+/// The outcome of trying calls in one state.
+#[derive(Debug)]
+struct Probe {
+    /// The number of calls that have been tried. The calls are tried in order of their indices.
+    tried_count: u32,
+    /// The calls that had an unusual result, or `None` if there were too many.
+    unusual_calls: Option<Vec<u32>>,
 }
 
 impl<S: Clone + Ord> UsualEffects<S> {
     pub(super) fn new(call_count: usize) -> UsualEffects<S> {
         UsualEffects {
             usual_effects: vec![None; call_count],
-            exceptions: BTreeMap::new(),
+            probes: BTreeMap::new(),
             has_been_useful: false,
         }
     }
@@ -60,29 +71,32 @@ impl<S: Clone + Ord> UsualEffects<S> {
         count: u32,
         step: impl Fn(u32) -> Vec<S>,
     ) -> Option<&[u32]> {
-        if !self.has_been_useful && self.exceptions.len() > MAX_PROBED_STATES {
+        if !self.has_been_useful && self.probes.len() > MAX_PROBED_STATES {
             return None;
         }
-        let entry = self.exceptions.entry(state.clone());
-        let (tried_count, exceptions) = entry.or_insert_with(|| (0, Some(Vec::new())));
-        while *tried_count < count
-            && let Some(unusual_calls) = exceptions
+        let probe = self.probes.entry(state.clone()).or_insert_with(|| Probe {
+            tried_count: 0,
+            unusual_calls: Some(Vec::new()),
+        });
+        while probe.tried_count < count
+            && let Some(unusual_calls) = &mut probe.unusual_calls
         {
-            let result = step(*tried_count);
-            if *self.usual_effects[*tried_count as usize].get_or_insert_with(|| result.clone())
-                != result
-            {
-                unusual_calls.push(*tried_count);
+            let call = probe.tried_count;
+            let result = step(call);
+            let usual_effect =
+                self.usual_effects[call as usize].get_or_insert_with(|| result.clone());
+            if *usual_effect != result {
+                unusual_calls.push(call);
             }
-            *tried_count += 1;
-            // Give up on this state if well over half of the results are unusual.
-            if unusual_calls.len() > 8 + *tried_count as usize / 2 {
-                *exceptions = None;
+            probe.tried_count += 1;
+            if unusual_calls.len() > UNUSUAL_RESULTS_MARGIN + probe.tried_count as usize / 2 {
+                probe.unusual_calls = None;
             }
         }
-        self.has_been_useful |= exceptions
-            .as_ref()
-            .is_some_and(|unusual_calls| unusual_calls.len() < *tried_count as usize / 2);
-        exceptions.as_deref()
+        let unusual_calls = probe.unusual_calls.as_deref()?;
+        if unusual_calls.len() < probe.tried_count as usize / 2 {
+            self.has_been_useful = true;
+        }
+        Some(unusual_calls)
     }
 }

@@ -21,9 +21,9 @@ const MAX_STATES_SHOWN: usize = 3;
 /// Records a history of calls as they happen. Each call has an input `I` and an output `O`.
 ///
 /// A *process* is a client, and makes one call at a time. Every method takes `&self`, so threads,
-/// tasks or simulated clients can share one recorder. The recorder assumes that events happen in the
-/// order in which you report them. You should therefore call [`invoke`](Recorder::invoke) before you
-/// send a request, and [`complete`](Recorder::complete) after you receive the reply.
+/// tasks or simulated clients can share one recorder. The recorder assumes that events happen in
+/// the order in which you report them. You should therefore call [`invoke`](Recorder::invoke)
+/// before you send a request, and [`complete`](Recorder::complete) after you receive the reply.
 #[derive(Debug)]
 pub struct Recorder<I, O> {
     state: Mutex<RecorderState<I, O>>,
@@ -95,7 +95,8 @@ impl<I, O> Recorder<I, O> {
             .finish_call(process)
             .as_mut()
             .expect("an open call can still take effect");
-        call.op.1 = Some(output);
+        let (_, recorded_output) = &mut call.op;
+        *recorded_output = Some(output);
         call.returned = Some(returned);
     }
 
@@ -189,10 +190,8 @@ where
         let mut call_ids_by_key: BTreeMap<K, Vec<usize>> = BTreeMap::new();
         for (call_id, recorded) in calls.iter().enumerate() {
             if let Some(call) = &recorded.call {
-                call_ids_by_key
-                    .entry(key(&call.op.0))
-                    .or_default()
-                    .push(call_id);
+                let (input, _) = &call.op;
+                call_ids_by_key.entry(key(input)).or_default().push(call_id);
             }
         }
         let mut judgement = Judgement::default();
@@ -206,20 +205,17 @@ where
                 visited < MAX_SEARCH_STATES
             });
             let call_id_at = |position: &usize| call_ids[*position];
-            let name = match format!("{key:?}").as_str() {
-                "()" => "the history".to_owned(),
-                key => format!("key {key}"),
-            };
+            let name = describe_object(&key);
             match answer {
                 Answer::Order(order) => {
                     // Give each call a linearization point, so that the orders of all keys can be
                     // merged by time. Use the earliest possible point: it cannot precede the call's
                     // invocation, or the point of the previous call in `order`.
                     let mut time = 0;
-                    linearization_points.extend(order.iter().map(|position| {
-                        time = time.max(key_calls[*position].invoked);
-                        (time, call_id_at(position))
-                    }));
+                    for position in order {
+                        time = time.max(key_calls[position].invoked);
+                        linearization_points.push((time, call_ids[position]));
+                    }
                 }
                 Answer::Contradiction {
                     calls: counterexample,
@@ -263,9 +259,18 @@ where
     }
 }
 
-/// Explains why a history is not linearizable. `name` is how the text refers to the history, such as
-/// `key 3`. `stuck` is the index of the first call that cannot be linearized, and `states` holds the
-/// object's possible states just before that call.
+/// Returns how an explanation refers to the object with this key. `Recorder::check` gives its only
+/// object the key `()`.
+fn describe_object(key: &impl Debug) -> String {
+    match format!("{key:?}").as_str() {
+        "()" => "the history".to_owned(),
+        key => format!("key {key}"),
+    }
+}
+
+/// Explains why a history is not linearizable. `name` is how the text refers to the history, such
+/// as `key 3`. `stuck` is the index of the first call that cannot be linearized, and `states` holds
+/// the object's possible states just before that call.
 fn describe_counterexample<I: Debug, O: Debug>(
     name: &str,
     calls: &[RecordedCall<I, O>],

@@ -66,13 +66,11 @@ pub(super) fn search<M: Model>(
     let mut visited = 0;
     let mut max_layer = 0;
     for (attempt, max_length) in LENGTH_LIMITS.into_iter().enumerate() {
-        // The caller limits how many configurations the search may visit. Cap the early attempts,
-        // so that most of that budget remains for the later attempts.
         let is_last = attempt + 1 == LENGTH_LIMITS.len();
         let attempt_budget = if is_last {
             usize::MAX
         } else {
-            4 * visited.max(50 * calls.len() + 20_000)
+            early_attempt_budget(calls.len(), visited)
         };
         let mut search = Search {
             model,
@@ -84,7 +82,7 @@ pub(super) fn search<M: Model>(
             is_stopped: false,
             stack: Vec::new(),
             dead_ends: BTreeMap::new(),
-            frontier: (0, BTreeSet::new()),
+            frontier: Frontier::at_layer(0),
             visited,
             unanswered_steps: 0,
             effects: UsualEffects::new(call_index.unanswered.len()),
@@ -92,17 +90,17 @@ pub(super) fn search<M: Model>(
         let linearization =
             search.run(&mut |visited| visited < attempt_budget && should_continue(visited));
         visited = search.visited;
-        max_layer = max_layer.max(search.frontier.0);
-        match linearization {
-            Some(order) => return SearchResult::Order(order),
-            None if search.is_stopped || search.hit_length_limit => {}
-            None => {
-                let (layer, states) = search.frontier;
-                return SearchResult::Stuck {
-                    call: call_index.answered[layer as usize],
-                    states: states.iter().map(|state| (**state).clone()).collect(),
-                };
-            }
+        max_layer = max_layer.max(search.frontier.layer);
+        if let Some(order) = linearization {
+            return SearchResult::Order(order);
+        }
+        let was_exhaustive = !search.is_stopped && !search.hit_length_limit;
+        if was_exhaustive {
+            let Frontier { layer, states } = search.frontier;
+            return SearchResult::Stuck {
+                call: call_index.answered[layer as usize],
+                states: states.iter().map(|state| (**state).clone()).collect(),
+            };
         }
         if !should_continue(visited) {
             break;
@@ -110,6 +108,42 @@ pub(super) fn search<M: Model>(
     }
     SearchResult::Stopped {
         layer: max_layer as usize,
+    }
+}
+
+/// Returns the total number of visited configurations at which an early attempt gives up. `visited`
+/// is the total before the attempt. The caller of the search limits that total too, and this cap
+/// leaves most of the caller's budget to the later attempts.
+fn early_attempt_budget(call_count: usize, visited: usize) -> usize {
+    const BASE_VISITS: usize = 20_000;
+    const VISITS_PER_CALL: usize = 50;
+    const GROWTH_FACTOR: usize = 4;
+    GROWTH_FACTOR * visited.max(VISITS_PER_CALL * call_count + BASE_VISITS)
+}
+
+/// The furthest point that an attempt has reached.
+struct Frontier<S> {
+    /// The highest layer reached.
+    layer: u32,
+    /// The object's states that were seen in that layer.
+    states: BTreeSet<Rc<S>>,
+}
+
+impl<S: Ord> Frontier<S> {
+    fn at_layer(layer: u32) -> Frontier<S> {
+        Frontier {
+            layer,
+            states: BTreeSet::new(),
+        }
+    }
+
+    fn record_visit(&mut self, config: &Configuration<S>) {
+        if config.layer > self.layer {
+            *self = Frontier::at_layer(config.layer);
+        }
+        if config.layer == self.layer {
+            self.states.insert(config.state.clone());
+        }
     }
 }
 
@@ -160,8 +194,7 @@ struct Search<'a, M: Model> {
     is_stopped: bool,
     stack: Vec<Frame<M::State>>,
     dead_ends: DeadEnds<M::State>,
-    /// The highest layer reached, and the object's states that were seen in that layer.
-    frontier: (u32, BTreeSet<Rc<M::State>>),
+    frontier: Frontier<M::State>,
     /// The number of configurations visited, including those of earlier attempts.
     visited: usize,
     /// The number of successor states that `Model::step` has returned for unanswered calls.
@@ -185,17 +218,7 @@ impl<M: Model> Search<'_, M> {
         while let Some(next_config) = next {
             self.visited += 1;
             if next_config.layer == self.call_index.layer_count() {
-                let configs = self
-                    .stack
-                    .iter()
-                    .map(|frame| &frame.config)
-                    .chain([&next_config]);
-                return Some(
-                    configs
-                        .flat_map(|config| &config.new_calls)
-                        .copied()
-                        .collect(),
-                );
+                return Some(self.linearization_ending_at(&next_config));
             }
             if !should_continue(self.visited) {
                 self.is_stopped = true;
@@ -209,6 +232,16 @@ impl<M: Model> Search<'_, M> {
         None
     }
 
+    /// Returns the calls that were placed on the way from the root to `last`, in order.
+    fn linearization_ending_at(&self, last: &Configuration<M::State>) -> Vec<usize> {
+        let mut order = Vec::new();
+        for frame in &self.stack {
+            order.extend(&frame.config.new_calls);
+        }
+        order.extend(&last.new_calls);
+        order
+    }
+
     /// Returns the operation of an answered call. `answered_index` is an index into
     /// `CallIndex::answered`.
     fn op(&self, answered_index: u32) -> &M::Op {
@@ -216,12 +249,7 @@ impl<M: Model> Search<'_, M> {
     }
 
     fn push_frame(&mut self, config: Configuration<M::State>) {
-        if config.layer > self.frontier.0 {
-            self.frontier = (config.layer, BTreeSet::new());
-        }
-        if config.layer == self.frontier.0 {
-            self.frontier.1.insert(config.state.clone());
-        }
+        self.frontier.record_visit(&config);
         let moves = self.moves(&config);
         self.stack.push(Frame {
             config,
@@ -229,8 +257,9 @@ impl<M: Model> Search<'_, M> {
             dropped_move_count: 0,
             paths: None,
         });
-        let old_frame = self.stack.iter_mut().nth_back(RECENT_FRAMES);
-        if let Some(old_frame) = old_frame.filter(|old_frame| old_frame.paths.is_none()) {
+        if let Some(old_frame) = self.stack.iter_mut().nth_back(RECENT_FRAMES)
+            && old_frame.paths.is_none()
+        {
             old_frame.dropped_move_count += std::mem::take(&mut old_frame.moves).len();
         }
     }

@@ -18,9 +18,9 @@ use super::{Configuration, Frame, Search, UsedCalls};
 use crate::check::object::Model;
 use crate::check::object::call_index::UnansweredCall;
 
-/// The search budget counts configurations, and this many steps count as one configuration. A *step*
-/// applies one unanswered call to a state. Most steps produce no new configuration, so they would
-/// otherwise cost nothing.
+/// The search budget counts configurations, and this many steps count as one configuration. A
+/// *step* applies one unanswered call to a state. Most steps produce no new configuration, so they
+/// would otherwise cost nothing.
 const STEPS_PER_CONFIGURATION: usize = 16;
 
 /// A breadth-first exploration of the paths that start at one configuration.

@@ -35,12 +35,14 @@ impl UsedCalls {
     /// Returns this set with `call` added. Returns `None` if `call` is not the first unused call of
     /// its group.
     pub fn with_call(&self, call: &UnansweredCall) -> Option<UsedCalls> {
-        (self.count(call.group) == call.rank).then(|| {
-            let before = self.0.iter().filter(|(group, _)| *group < call.group);
-            let after = self.0.iter().filter(|(group, _)| *group > call.group);
-            let added = (call.group, call.rank + 1);
-            UsedCalls(before.chain([&added]).chain(after).copied().collect())
-        })
+        if self.count(call.group) != call.rank {
+            return None;
+        }
+        let before = self.0.iter().filter(|(group, _)| *group < call.group);
+        let after = self.0.iter().filter(|(group, _)| *group > call.group);
+        let added = (call.group, call.rank + 1);
+        let pairs = before.chain([&added]).chain(after);
+        Some(UsedCalls(pairs.copied().collect()))
     }
 
     /// Returns the calls that the search may use next, as indices into `CallIndex::unanswered`, in
