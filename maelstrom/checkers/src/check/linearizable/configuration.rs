@@ -95,17 +95,23 @@ struct UnansweredPath {
     steps: Vec<Step>,
 }
 
+/// A class of unanswered calls, and the number of its calls that the search may spend.
+#[derive(Clone, Copy)]
+struct Quota {
+    class: u32,
+    available: u32,
+}
+
 impl Problem {
     /// Returns the first move of the search. The register starts in `state`, and the move places
     /// only the reads that match this state.
     pub fn initial_move(&self, state: Symbol) -> Move {
-        let (writes, reads, spent) = Default::default();
         let root = Configuration {
             layer: 0,
             state,
-            writes,
-            reads,
-            spent,
+            writes: Vec::new(),
+            reads: Vec::new(),
+            spent: ClassCounts::default(),
         };
         self.place_reads(root, Vec::new())
     }
@@ -113,8 +119,7 @@ impl Problem {
     /// Places all pending reads that match the state, and advances the layer as far as possible.
     fn place_reads(&self, mut config: Configuration, mut steps: Vec<Step>) -> Move {
         while config.layer < self.layer_count() {
-            // Passing `false` selects the reads. `true` would select writes and compare-and-sets.
-            for read in self.pending(config.layer, false) {
+            for read in self.pending_reads(config.layer) {
                 if self.op(read).expected_value() == Some(config.state)
                     && config.reads.binary_search(&read).is_err()
                 {
@@ -122,9 +127,9 @@ impl Problem {
                     steps.push(Step::Required(read));
                 }
             }
-            if !remove_sorted(&mut config.reads, config.layer)
-                && !remove_sorted(&mut config.writes, config.layer)
-            {
+            let is_layer_call_placed = remove_sorted(&mut config.reads, config.layer)
+                || remove_sorted(&mut config.writes, config.layer);
+            if !is_layer_call_placed {
                 // If no remaining call can observe the value that a class writes, the class no
                 // longer matters. Forget its spent count.
                 config
@@ -155,7 +160,7 @@ impl Problem {
     /// calls are equal, the result includes only the call with the earliest return time.
     fn candidates(&self, config: &Configuration) -> Vec<u32> {
         let mut candidates: Vec<u32> = Vec::new();
-        for call in self.pending(config.layer, true) {
+        for call in self.pending_writes(config.layer) {
             let is_duplicate = |earlier: &u32| self.op(*earlier) == self.op(call);
             if config.writes.binary_search(&call).is_err() && !candidates.iter().any(is_duplicate) {
                 candidates.push(call);
@@ -189,7 +194,7 @@ impl Problem {
     ) -> Option<PathSearchResult> {
         let candidates = self.candidates(config);
         let reads: Vec<u32> = self
-            .pending(config.layer, false)
+            .pending_reads(config.layer)
             .filter(|read| config.reads.binary_search(read).is_err())
             .collect();
         let state_needed_by = |&call: &u32| self.op(call).expected_value();
@@ -208,21 +213,18 @@ impl Problem {
             &mut result,
         )?;
         let moves = &mut result.moves;
-        for path in found_paths
-            .into_iter()
-            .skip(1)
-            .filter(|path| needed_states.contains(&path.state))
-        {
-            for call in candidates
-                .iter()
-                .filter(|&call| state_needed_by(call) == Some(path.state))
-            {
-                moves.push(self.place_call(config, *call, path.clone()));
+        // Skip the empty path, which comes first.
+        for path in found_paths.into_iter().skip(1) {
+            if !needed_states.contains(&path.state) {
+                continue;
             }
-            if reads
-                .iter()
-                .any(|read| state_needed_by(read) == Some(path.state))
-            {
+            let needs_path = |call: &u32| state_needed_by(call) == Some(path.state);
+            for &call in &candidates {
+                if needs_path(&call) {
+                    moves.push(self.place_call(config, call, path.clone()));
+                }
+            }
+            if reads.iter().any(needs_path) {
                 let to = Configuration {
                     state: path.state,
                     ..with_path_spent(config, &path)
@@ -236,22 +238,17 @@ impl Problem {
 
     /// Returns the possible paths from `config`, starting with the empty path. Returns `None` if
     /// the cost exceeds `max_effort`. Also fills in the `effort` and `blocking_limits` fields of
-    /// the last argument.
+    /// `result`.
     ///
-    /// `classes` lists the classes that a path may use, as `(class, number of available calls)`. A
-    /// new path is redundant, and is skipped, if a subset of its calls is already known to reach
-    /// the same state.
+    /// `classes` lists the classes that a path may use. A new path is redundant, and is skipped, if
+    /// a subset of its calls is already known to reach the same state.
     fn explore_paths(
         &self,
         config: &Configuration,
-        classes: &[(u32, u32)],
+        classes: &[Quota],
         reuse_limit: ReuseLimit,
         max_effort: usize,
-        PathSearchResult {
-            blocking_limits,
-            effort,
-            ..
-        }: &mut PathSearchResult,
+        result: &mut PathSearchResult,
     ) -> Option<Vec<UnansweredPath>> {
         let start = UnansweredPath {
             state: config.state,
@@ -264,7 +261,8 @@ impl Problem {
             if comparisons / COMPARISONS_PER_CONFIGURATION > max_effort {
                 return None;
             }
-            for &(class, available) in classes {
+            for &quota in classes {
+                let class = quota.class;
                 let path = &found_paths[path_index];
                 let op = self.optional[class as usize].op;
                 // A write is legal in any state, so any calls before it would be wasted. Use a
@@ -276,22 +274,22 @@ impl Problem {
                     continue;
                 };
                 let mut used = path.used.clone();
-                let counter =
-                    self.usage_counter(class, available, state, config.layer, reuse_limit);
-                if let Some((counter, _)) = counter {
-                    used.add(counter, 1);
+                let charged = self.charged_quota(quota, state, config.layer, reuse_limit);
+                if let Some(charged) = charged {
+                    used.add(charged.class, 1);
                 }
                 comparisons += found_paths.len();
-                if found_paths
+                let is_redundant = found_paths
                     .iter()
-                    .any(|other| other.state == state && other.used.is_subset_of(&used))
-                {
+                    .any(|other| other.state == state && other.used.is_subset_of(&used));
+                if is_redundant {
                     continue;
                 }
-                if let Some((counter, available)) = counter
-                    && config.spent.get(counter) + used.get(counter) > available
+                if let Some(charged) = charged
+                    && config.spent.get(charged.class) + used.get(charged.class) > charged.available
                 {
-                    blocking_limits.raise(counter, available - path.used.get(counter));
+                    let threshold = charged.available - path.used.get(charged.class);
+                    result.blocking_limits.raise(charged.class, threshold);
                     continue;
                 }
                 let mut steps = path.steps.clone();
@@ -300,51 +298,49 @@ impl Problem {
             }
             path_index += 1;
         }
-        *effort = comparisons / COMPARISONS_PER_CONFIGURATION;
+        result.effort = comparisons / COMPARISONS_PER_CONFIGURATION;
         Some(found_paths)
     }
 
-    /// Applies `reuse_limit` to a call that belongs to `class` and writes `state`.
+    /// Applies `reuse_limit` to a call that writes `state`. `own` is the quota of the call's class.
     ///
     /// Each class has a counter of spent calls, but a call may be charged to another class's
-    /// counter. Returns `(class to charge, maximum count)`, or `None` if the call may be reused
-    /// without limit.
-    fn usage_counter(
+    /// counter. Returns the quota to charge, or `None` if the call may be reused without limit.
+    fn charged_quota(
         &self,
-        class: u32,
-        available: u32,
+        own: Quota,
         state: Symbol,
         layer: u32,
         reuse_limit: ReuseLimit,
-    ) -> Option<(u32, u32)> {
+    ) -> Option<Quota> {
         match reuse_limit {
-            ReuseLimit::Once => Some((class, available)),
+            ReuseLimit::Once => Some(own),
             ReuseLimit::SharedFor(limited_state) if limited_state == state => {
                 let classes = self.classes_that_write(state);
                 // All classes that write the state share one counter. Use the counter of the class
                 // with the earliest invocation, because that class becomes available first.
                 let first_invocation = |class: &u32| self.optional[*class as usize].members[0];
-                let counts = classes
-                    .iter()
-                    .map(|&class| self.available_count(class, layer));
-                Some((
-                    classes.iter().copied().min_by_key(first_invocation)?,
-                    counts.sum(),
-                ))
+                Some(Quota {
+                    class: classes.iter().copied().min_by_key(first_invocation)?,
+                    available: classes
+                        .iter()
+                        .map(|&class| self.available_count(class, layer))
+                        .sum(),
+                })
             }
             ReuseLimit::SharedFor(_) | ReuseLimit::Unlimited => None,
         }
     }
 
-    /// Returns the classes that can help to reach one of `target_states`, as
-    /// `(class, number of available calls)`. Omits a class if its calls are equal to an answered
-    /// call in `candidates`, because the answered call must be placed first.
+    /// Returns the classes that can help to reach one of `target_states`. Omits a class if its
+    /// calls are equal to an answered call in `candidates`, because the answered call must be
+    /// placed first.
     fn useful_classes(
         &self,
         config: &Configuration,
         candidates: &[u32],
         mut target_states: BTreeSet<Symbol>,
-    ) -> Vec<(u32, u32)> {
+    ) -> Vec<Quota> {
         let op = |class: u32| self.optional[class as usize].op;
         let is_useful = |class: &u32| {
             self.available_count(*class, config.layer) > 0
@@ -359,12 +355,14 @@ impl Problem {
             let mut classes: Vec<u32> = writing_classes.copied().filter(is_useful).collect();
             classes.sort_unstable();
             for class in classes {
-                useful_classes.push((class, self.available_count(class, config.layer)));
-                unvisited.extend(
-                    op(class)
-                        .expected_value()
-                        .filter(|state| target_states.insert(*state)),
-                );
+                let available = self.available_count(class, config.layer);
+                useful_classes.push(Quota { class, available });
+                // The state that a compare-and-set expects becomes a target too.
+                if let Some(state) = op(class).expected_value()
+                    && target_states.insert(state)
+                {
+                    unvisited.push(state);
+                }
             }
         }
         useful_classes

@@ -68,8 +68,9 @@ impl DominanceCache {
         let entries = self.stored.entry(key(config)).or_default();
         self.comparisons += entries.len();
         entries.retain(|stored| {
-            !is_superset(&config.reads, &stored.reads)
-                || covering_subset(problem, &spent, &stored.spent).is_none()
+            let is_dominated = is_superset(&config.reads, &stored.reads)
+                && covering_subset(problem, &spent, &stored.spent).is_some();
+            !is_dominated
         });
         let reads = config.reads.as_slice().into();
         entries.push(StoredConfiguration { reads, spent });
@@ -111,10 +112,11 @@ fn covering_subset(
     // writes.
     for (class, count) in needed.iter() {
         let shortfall = count.saturating_sub(spent.get(class));
-        if shortfall > 0
-            && spent.get(problem.optional[class as usize].substitute_write?) < shortfall
-        {
-            return None;
+        if shortfall > 0 {
+            let substitute = problem.optional[class as usize].substitute_write?;
+            if spent.get(substitute) < shortfall {
+                return None;
+            }
         }
     }
     let mut subset = ClassCounts::default();
@@ -122,10 +124,8 @@ fn covering_subset(
         let shared = count.min(spent.get(class));
         subset.add(class, shared);
         if shared < count {
-            subset.add(
-                problem.optional[class as usize].substitute_write?,
-                count - shared,
-            );
+            let substitute = problem.optional[class as usize].substitute_write?;
+            subset.add(substitute, count - shared);
         }
     }
     subset.is_subset_of(spent).then_some(subset)

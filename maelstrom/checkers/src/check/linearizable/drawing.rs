@@ -10,7 +10,8 @@ use super::window::Window;
 /// history. `impossible_call` is the index of the call that cannot be linearized, and that call's
 /// bar gets a marker.
 ///
-/// Only the order of events matters, so the bars are not to scale. The actual times appear next to the bars.
+/// Only the order of events matters, so the bars are not to scale. The actual times appear next to
+/// the bars.
 pub(super) fn draw_timeline(
     history: &KeyHistory<'_>,
     window: &Window,

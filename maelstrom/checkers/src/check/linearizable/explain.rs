@@ -155,10 +155,14 @@ fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
         // One slot is reserved for the stuck call.
         let mut free_slots = MAX_DRAWN - essential_calls.len() - 1;
         calls.retain(|call| {
-            let is_essential = essential_calls.contains(call) || *call == violation.call;
-            let is_drawn = is_essential || free_slots > 0;
-            free_slots -= usize::from(is_drawn && !is_essential);
-            is_drawn
+            if essential_calls.contains(call) || *call == violation.call {
+                return true;
+            }
+            if free_slots == 0 {
+                return false;
+            }
+            free_slots -= 1;
+            true
         });
     }
     let omitted = total - calls.len();
@@ -263,20 +267,20 @@ pub(super) fn explain_stuck(
 /// nothing useful to say.
 fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
-    let value = call.op.expected_value()?;
+    let symbol = call.op.expected_value()?;
     let failed_setter = window.and_then(|window| {
-        let mut failed = key.failed_calls().rev();
-        failed.find(|call| {
-            call.op.written_value() == Some(value) && window.is_linearizable_with(&key.calls, *call)
+        key.failed_calls().rev().find(|failed| {
+            failed.op.written_value() == Some(symbol)
+                && window.is_linearizable_with(&key.calls, *failed)
         })
     });
-    if let Some(call) = failed_setter {
+    if let Some(failed) = failed_setter {
         return Some(format!(
             "It would fit if a failed operation had taken effect: {}.",
-            key.describe_call(&call)
+            key.describe_call(&failed)
         ));
     }
-    let setters = (0..key.calls.len()).filter(|&n| key.calls[n].op.written_value() == Some(value));
+    let setters = (0..key.calls.len()).filter(|&n| key.calls[n].op.written_value() == Some(symbol));
     let value = required_value(key, stuck);
     let Some(first) = setters.clone().next().map(|first| &key.calls[first]) else {
         return Some(format!("No operation sets it to {value}."));
@@ -309,14 +313,18 @@ fn fallback_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let mut indeterminate = Vec::new();
     for (call, other) in key.calls.iter().enumerate() {
         let changes_state = other.op.written_value().is_some();
-        match other.returned {
-            Some(time) if Some(time) < returned && (time > invoked || changes_state) => {
+        if let Some(time) = other.returned
+            && Some(time) < returned
+        {
+            let overlaps_stuck = time > invoked;
+            if overlaps_stuck || changes_state {
                 preceding.push((time, call));
             }
-            time if time != returned && changes_state && Some(other.invoked) < returned => {
-                indeterminate.push(call)
-            }
-            _ => {}
+            continue;
+        }
+        let is_in_progress = other.returned != returned && Some(other.invoked) < returned;
+        if is_in_progress && changes_state {
+            indeterminate.push(call);
         }
     }
     preceding.sort_unstable();

@@ -56,6 +56,9 @@ pub use self::register::INITIAL_SYMBOL;
 /// search takes several seconds and about 100 MB of memory.
 const BUDGET: usize = 10_000_000;
 
+/// The first search for a key gets the budget divided by this number.
+const INITIAL_BUDGET_DIVISOR: usize = 50;
+
 /// The search budget for a key whose written values are all distinct. The budget is enough for a
 /// few hundred operations. If the search runs out of budget, `UniqueWrites` computes the verdict
 /// instead.
@@ -120,17 +123,16 @@ pub fn check_keyed_history(history: &History, options: &Options<'_>) -> LinKvAna
 
 /// Like `check_keyed_history`, but uses `budget` instead of `BUDGET`.
 fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
-    let keys = register::by_key(history, options)
-        .into_iter()
-        .map(|key_history| {
-            let analysis = check_key(&key_history, budget);
-            if let Some(on_key) = options.on_key {
-                on_key(key_history.key, analysis.verdict);
-            }
-            (key_history.key.clone(), analysis)
-        });
+    let mut keys = BTreeMap::new();
+    for key_history in register::by_key(history, options) {
+        let analysis = check_key(&key_history, budget);
+        if let Some(on_key) = options.on_key {
+            on_key(key_history.key, analysis.verdict);
+        }
+        keys.insert(key_history.key.clone(), analysis);
+    }
     LinKvAnalysis {
-        keys: keys.collect(),
+        keys,
         missing_key_error: register::operations_without_key(history)
             .map(describe_missing_key)
             .next(),
@@ -146,7 +148,7 @@ pub fn is_provably_linearizable(calls: &[Call], value_count: usize) -> bool {
         None => {
             let problem = Problem::new(calls);
             matches!(
-                search(&problem, [INITIAL_SYMBOL], BUDGET / 50),
+                search(&problem, [INITIAL_SYMBOL], BUDGET / INITIAL_BUDGET_DIVISOR),
                 SearchVerdict::Linearizable(_)
             )
         }
@@ -170,7 +172,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
             return decide_without_search(unique_writes);
         }
         Some(_) => UNIQUE_WRITES_BUDGET.min(budget),
-        None => budget / 50,
+        None => budget / INITIAL_BUDGET_DIVISOR,
     };
     let problem = Problem::new(&key.calls);
     let mut search_verdict = search(&problem, [INITIAL_SYMBOL], initial_budget);
@@ -216,15 +218,13 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 fn decide_with_full_budget(problem: &Problem, budget: usize) -> SearchVerdict {
     let written_values = problem.values_of_unanswered_writes();
     let per_value_budget = budget / 4 / written_values.len().max(1);
-    let reuse_limits = [
+    let mut sweeps = vec![
         (ReuseLimit::Unlimited, budget / 2),
         (ReuseLimit::Once, budget / 10),
     ];
-    let reuse_limits = reuse_limits.into_iter();
-    for (reuse_limit, budget) in reuse_limits
-        .chain(written_values.map(|value| (ReuseLimit::SharedFor(value), per_value_budget)))
-    {
-        match sweep(problem, reuse_limit, budget) {
+    sweeps.extend(written_values.map(|value| (ReuseLimit::SharedFor(value), per_value_budget)));
+    for (reuse_limit, sweep_budget) in sweeps {
+        match sweep(problem, reuse_limit, sweep_budget) {
             SearchVerdict::Undecided => {}
             // This result is inconclusive, because the sweep may have let a call take effect more
             // than once.
@@ -254,9 +254,17 @@ impl LinKvAnalysis {
 
 impl Analysis for LinKvAnalysis {
     fn verdict(&self) -> Verdict {
-        let keys = self.keys.values().map(|key| key.verdict);
-        let missing_key_error = self.missing_key_error.iter().map(|_| Verdict::Unknown);
-        keys.chain(missing_key_error).max().unwrap_or_default()
+        let worst = self
+            .keys
+            .values()
+            .map(|key| key.verdict)
+            .max()
+            .unwrap_or_default();
+        if self.missing_key_error.is_some() {
+            worst.max(Verdict::Unknown)
+        } else {
+            worst
+        }
     }
 
     fn proves_anomaly(&self) -> bool {

@@ -3,8 +3,8 @@
 /// A register value, interned as a small integer.
 pub type Symbol = u32;
 
-/// An operation on a register together with its result. The linearizability search treats equal operations as
-/// interchangeable.
+/// An operation on a register together with its result. The linearizability search treats equal
+/// operations as interchangeable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RegisterOp {
     /// A read that returned this value.
@@ -16,10 +16,11 @@ pub enum RegisterOp {
 }
 
 impl RegisterOp {
-    /// Returns the value that the register must hold before the operation, or `None` if any value is acceptable.
+    /// Returns the value that the register must hold before the operation, or `None` if any value
+    /// is acceptable.
     ///
-    /// If the register holds a different value, the search looks for a possible writer of the required value among the
-    /// operations whose outcome is unknown.
+    /// If the register holds a different value, the search looks for a possible writer of the
+    /// required value among the operations whose outcome is unknown.
     pub fn expected_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
@@ -31,14 +32,15 @@ impl RegisterOp {
     pub fn written_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(_) => None,
-            // If `from` equals `to`, the operation changes nothing, so the search treats it like a read.
+            // If `from` equals `to`, the operation changes nothing, so the search treats it like a
+            // read.
             RegisterOp::Cas(from, to) => (from != to).then_some(to),
             RegisterOp::Write(value) => Some(value),
         }
     }
 
-    /// Applies the operation to a register that holds `value`. Returns the register's new value, or `None` if the
-    /// operation is illegal in that state.
+    /// Applies the operation to a register that holds `value`. Returns the register's new value, or
+    /// `None` if the operation is illegal in that state.
     pub fn step(self, value: Symbol) -> Option<Symbol> {
         match self.expected_value() {
             Some(needed) if needed != value => None,

@@ -1,10 +1,10 @@
-//! A fast check for stale reads. A *call* is one operation on a register. A call is a stale read if the value that it
-//! observed had already been overwritten.
+//! A fast check for stale reads. A *call* is one operation on a register. A call is a stale read if
+//! the value that it observed had already been overwritten.
 //!
-//! A *setter* is a call that stores a value: a write or a successful compare-and-set. Suppose that call R observed
-//! value *v*, and that S is a setter of *v*. S is ruled out as the source of that value if S began after R returned, or
-//! if a setter of another value ran entirely between S and R. If every setter of *v* is ruled out, R is a stale read
-//! and the history is not linearizable.
+//! A *setter* is a call that stores a value: a write or a successful compare-and-set. Suppose that
+//! call R observed value *v*, and that S is a setter of *v*. S is ruled out as the source of that
+//! value if S began after R returned, or if a setter of another value ran entirely between S and R.
+//! If every setter of *v* is ruled out, R is a stale read and the history is not linearizable.
 //!
 //! The check takes O(*n* log *n*) time, no matter how many calls are concurrent.
 
@@ -19,10 +19,12 @@ use super::register::INITIAL_SYMBOL;
 pub(super) struct StaleReadProof {
     /// The call that observed the overwritten value.
     pub call: usize,
-    /// The setter of the observed value. If there are several, this is the one that returned last. `None` means that
-    /// the observed value was the register's initial value, and no call had stored it.
+    /// The setter of the observed value. If there are several, this is the one that returned last.
+    /// `None` means that the observed value was the register's initial value, and no call had
+    /// stored it.
     pub setter: Option<usize>,
-    /// A setter of another value. It began after `setter` returned, and returned before `call` began.
+    /// A setter of another value. It began after `setter` returned, and returned before `call`
+    /// began.
     pub overwriter: usize,
 }
 
@@ -30,50 +32,61 @@ pub(super) struct StaleReadProof {
 pub(super) fn find(calls: &[Call]) -> Option<StaleReadProof> {
     let setters = Setters::new(calls);
     let mut readers: Vec<(usize, Symbol)> = Vec::new();
-    // Each entry holds a setter's return time, its call index and the value that it stored.
-    let mut writes: Vec<(usize, usize, Symbol)> = Vec::new();
+    let mut writes: Vec<CompletedWrite> = Vec::new();
     for (index, call) in calls.iter().enumerate() {
-        if let (Some(value), Some(_)) = (call.op.expected_value(), call.returned) {
+        let Some(returned) = call.returned else {
+            continue;
+        };
+        if let Some(value) = call.op.expected_value() {
             readers.push((index, value));
         }
-        if let (Some(value), Some(returned)) = (call.op.written_value(), call.returned) {
-            writes.push((returned, index, value));
+        if let Some(value) = call.op.written_value() {
+            writes.push(CompletedWrite {
+                call: index,
+                invoked: call.invoked,
+                returned,
+                value,
+            });
         }
     }
     readers.sort_unstable_by_key(|(index, _)| calls[*index].invoked);
-    writes.sort_unstable();
+    writes.sort_unstable_by_key(|write| (write.returned, write.call));
+
     let mut writes = writes.into_iter().peekable();
-    let mut latest = LatestSetters::default();
-    for (index, value) in readers {
-        let invoked = calls[index].invoked;
-        while let Some((_, setter, value)) = writes.next_if(|(returned, ..)| *returned < invoked) {
-            latest.add(calls[setter].invoked, setter, value);
+    let mut latest = LatestWrites::default();
+    for (reader, value) in readers {
+        let invoked = calls[reader].invoked;
+        while let Some(write) = writes.next_if(|write| write.returned < invoked) {
+            latest.add(write);
         }
-        let Some((overwriter_invoked_at, overwriter)) = latest.latest_other_than(value) else {
+        let Some(overwriter) = latest.latest_other_than(value) else {
             continue;
         };
-        let Some(last_to_return) = setters.last_to_return(value, calls[index].returned) else {
+        let Some(setter) = setters.last_to_return(value, calls[reader].returned) else {
             continue;
         };
-        if Some(overwriter_invoked_at) > last_to_return.returned {
-            let setter = last_to_return.call;
-            let call = index;
+        if setter
+            .returned
+            .is_none_or(|returned| returned < overwriter.invoked)
+        {
             return Some(StaleReadProof {
-                call,
-                setter,
-                overwriter,
+                call: reader,
+                setter: setter.call,
+                overwriter: overwriter.call,
             });
         }
     }
     None
 }
 
-/// Maps each value to a list with one entry per setter of that value, in invocation order. An entry is a pair
-/// `(invoked, last_to_return)`. `invoked` is the setter's invocation time. `last_to_return` is a running maximum: of
-/// all the setters invoked up to that time, it is the one that returned last.
+/// Maps each value to a list with one entry per setter of that value, in invocation order. An entry
+/// is a pair `(invoked, last_to_return)`. `invoked` is the setter's invocation time.
+/// `last_to_return` is a running maximum: of all the setters invoked up to that time, it is the one
+/// that returned last.
 struct Setters(BTreeMap<Symbol, Vec<(usize, Setter)>>);
 
-/// A call that stored a value. The register's initial value is treated as a setter that returned before all calls.
+/// A call that stored a value. The register's initial value is treated as a setter that returned
+/// before all calls.
 #[derive(Clone, Copy)]
 struct Setter {
     /// The return time. It is `None` for the initial value, and `usize::MAX` for a call that never
@@ -102,46 +115,78 @@ impl Setters {
                 returned: Some(call.returned.unwrap_or(usize::MAX)),
                 call: Some(index),
             };
-            let previous = entries.last().map(|(_, previous)| *previous);
-            let last = previous.filter(|previous| previous.returned > setter.returned);
-            entries.push((call.invoked, last.unwrap_or(setter)));
+            let last_to_return = match entries.last() {
+                Some(&(_, previous)) if previous.returned > setter.returned => previous,
+                _ => setter,
+            };
+            entries.push((call.invoked, last_to_return));
         }
         Setters(setters)
     }
 
-    /// Among the setters of `value` that were invoked before `cutoff`, finds the one that returned last. Returns
-    /// `None` if there is no such setter.
+    /// Among the setters of `value` that were invoked before `cutoff`, finds the one that returned
+    /// last. Returns `None` if there is no such setter.
     fn last_to_return(&self, value: Symbol, cutoff: Option<usize>) -> Option<Setter> {
         let entries = self.0.get(&value)?;
         let count = entries.partition_point(|(invoked, _)| Some(*invoked) < cutoff);
-        Some(entries[count.checked_sub(1)?].1)
+        let &(_, setter) = entries[..count].last()?;
+        Some(setter)
     }
 }
 
-/// Tracks two setters: the most recently invoked setter so far, and the most recently invoked setter of any other
-/// value. Each is stored as `(invocation time, call index, value)`.
-#[derive(Default)]
-struct LatestSetters([Option<(usize, usize, Symbol)>; 2]);
+/// A setter that has returned.
+#[derive(Clone, Copy)]
+struct CompletedWrite {
+    /// The index of the call.
+    call: usize,
+    invoked: usize,
+    returned: usize,
+    value: Symbol,
+}
 
-impl LatestSetters {
-    fn add(&mut self, invoked: usize, call: usize, value: Symbol) {
-        let new = Some((invoked, call, value));
-        let [first, second] = self.0;
-        let has_same_value = first.is_some_and(|(.., other)| other == value);
-        self.0 = match (new > first, has_same_value) {
-            (true, true) => [new, second],
-            (true, false) => [new, first],
-            (false, true) => [first, second],
-            (false, false) => [first, second.max(new)],
+impl CompletedWrite {
+    /// Compares the invocation times. The call index breaks ties.
+    fn is_invoked_after(self, other: CompletedWrite) -> bool {
+        (self.invoked, self.call) > (other.invoked, other.call)
+    }
+}
+
+/// The two writes that are enough to find the latest write of any value but a given one.
+#[derive(Default)]
+struct LatestWrites {
+    /// The most recently invoked write so far.
+    latest: Option<CompletedWrite>,
+    /// The most recently invoked write whose value differs from that of `latest`.
+    runner_up: Option<CompletedWrite>,
+}
+
+impl LatestWrites {
+    fn add(&mut self, write: CompletedWrite) {
+        let Some(latest) = self.latest else {
+            self.latest = Some(write);
+            return;
         };
+        let has_other_value = write.value != latest.value;
+        if write.is_invoked_after(latest) {
+            self.latest = Some(write);
+            if has_other_value {
+                self.runner_up = Some(latest);
+            }
+        } else if has_other_value
+            && self
+                .runner_up
+                .is_none_or(|other| write.is_invoked_after(other))
+        {
+            self.runner_up = Some(write);
+        }
     }
 
-    /// Finds the most recently invoked setter whose value differs from `value`. Returns its invocation time and its
-    /// call index.
-    fn latest_other_than(&self, value: Symbol) -> Option<(usize, usize)> {
-        let mut others = self.0.into_iter().flatten();
-        let (invoked, call, _) = others.find(|(.., other)| *other != value)?;
-        Some((invoked, call))
+    /// Returns the most recently invoked write whose value differs from `value`.
+    fn latest_other_than(&self, value: Symbol) -> Option<CompletedWrite> {
+        [self.latest, self.runner_up]
+            .into_iter()
+            .flatten()
+            .find(|write| write.value != value)
     }
 }
 
@@ -192,8 +237,9 @@ mod tests {
                     2 => RegisterOp::Write(value + 1),
                     _ => RegisterOp::Cas(value + 1, (value + 1) % 3 + 1),
                 };
-                // Give every event a distinct time by splitting each time unit into 20 slots. Invocations use slot
-                // `index`, which is below 10, and returns use slot `10 + index`.
+                // Give every event a distinct time by splitting each time unit into 20 slots.
+                // Invocations use slot `index`, which is below 10, and returns use slot
+                // `10 + index`.
                 let returned = does_return.then_some(20 * (start + length) + 10 + index);
                 Call { op, invoked: 20 * start + index, returned }
             }).collect();

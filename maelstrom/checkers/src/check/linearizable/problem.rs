@@ -36,6 +36,14 @@ pub(super) struct RequiredCall {
     pub input_index: usize,
 }
 
+/// An unanswered call, before it is assigned to a class.
+struct UnansweredCall {
+    op: RegisterOp,
+    invoked: usize,
+    /// The call's index in the slice that was passed to `Problem::new`.
+    input_index: usize,
+}
+
 /// A class of unanswered calls that have the same operation and arguments.
 #[derive(Debug)]
 pub(super) struct OptionalClass {
@@ -90,11 +98,15 @@ impl Problem {
                     returned,
                     input_index: index,
                 }),
-                None => unanswered.push((call.op, call.invoked, index)),
+                None => unanswered.push(UnansweredCall {
+                    op: call.op,
+                    invoked: call.invoked,
+                    input_index: index,
+                }),
             }
         }
         required.sort_by_key(|call| call.returned);
-        let optional = observable_classes(&required, unanswered);
+        let optional = observable_classes(&required, &unanswered);
         let mut classes_by_state: BTreeMap<Symbol, Vec<u32>> = BTreeMap::new();
         for (index, class) in (0..).zip(&optional) {
             if let Some(state) = class.op.written_value() {
@@ -135,16 +147,27 @@ impl Problem {
         self.required.len() as u32
     }
 
-    /// Returns some of the pending calls of `layer`, in ascending order. If `changes_state` is
-    /// true, these are the calls that write a value. Otherwise, they are the calls that only read.
-    pub fn pending(&self, layer: u32, changes_state: bool) -> impl Iterator<Item = u32> {
+    /// Returns the pending calls of `layer` that only read, in ascending order.
+    pub fn pending_reads(&self, layer: u32) -> impl Iterator<Item = u32> {
+        self.pending(layer)
+            .filter(|&call| self.op(call).written_value().is_none())
+    }
+
+    /// Returns the pending calls of `layer` that write a value, in ascending order.
+    pub fn pending_writes(&self, layer: u32) -> impl Iterator<Item = u32> {
+        self.pending(layer)
+            .filter(|&call| self.op(call).written_value().is_some())
+    }
+
+    fn pending(&self, layer: u32) -> impl Iterator<Item = u32> {
         let layer = layer as usize;
-        let start = layer
-            .checked_sub(1)
-            .map_or(0, |previous_layer| self.layer_ends[previous_layer]);
-        let calls = &self.pending[start as usize..self.layer_ends[layer] as usize];
-        let calls = calls.iter().copied();
-        calls.filter(move |&call| self.op(call).written_value().is_some() == changes_state)
+        let start = if layer == 0 {
+            0
+        } else {
+            self.layer_ends[layer - 1]
+        };
+        let end = self.layer_ends[layer];
+        self.pending[start as usize..end as usize].iter().copied()
     }
 
     /// Returns the indices of the classes whose calls write `state`, in ascending order.
@@ -181,85 +204,100 @@ impl Problem {
     /// Converts each step to the index of its call in the slice that was passed to `Problem::new`.
     pub fn call_indices(&self, steps: &[Step]) -> Vec<usize> {
         let mut used = vec![0; self.optional.len()];
-        let call = |step: &Step| match *step {
-            Step::Required(call) => self.required[call as usize].input_index,
-            Step::Optional(class) => {
-                // The calls of a class are used in invocation order.
-                let used_count = &mut used[class as usize];
-                *used_count += 1;
-                self.optional[class as usize].members[*used_count - 1].1
+        let mut indices = Vec::with_capacity(steps.len());
+        for step in steps {
+            match *step {
+                Step::Required(call) => indices.push(self.required[call as usize].input_index),
+                Step::Optional(class) => {
+                    // The calls of a class are used in invocation order.
+                    let class = class as usize;
+                    let (_, input_index) = self.optional[class].members[used[class]];
+                    used[class] += 1;
+                    indices.push(input_index);
+                }
             }
-        };
-        steps.iter().map(call).collect()
+        }
+        indices
     }
 }
 
-/// Groups the observable unanswered calls into classes. Each element of `unanswered` is
-/// `(operation, invocation time, call index)`.
+/// Groups the observable unanswered calls into classes.
 ///
 /// A read *expects* the state that it returns, and a compare-and-set expects its old value. Call A
 /// is *observable* if another call B expects the state that A writes, and B could take effect after
 /// A. If B is unanswered, B must itself be observable.
 fn observable_classes(
     required: &[RequiredCall],
-    unanswered: Vec<(RegisterOp, usize, usize)>,
+    unanswered: &[UnansweredCall],
 ) -> Vec<OptionalClass> {
-    let mut last_expected_at = BTreeMap::new();
-    for call in required {
-        // Map each state to the latest return time among the calls that expect it. The calls are
-        // sorted by return time, so later times overwrite earlier ones.
-        if let Some(state) = call.op.expected_value() {
-            last_expected_at.insert(state, call.returned);
-        }
-    }
-    // Returns the last time at which another call can observe the unanswered call `op`, or `None`
-    // if no call can observe it.
-    let last_observation =
-        |last_expected_at: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
-            let deadline = last_expected_at.get(&op.written_value()?).copied();
-            deadline.filter(|&deadline| invoked < deadline)
-        };
-    // An observable compare-and-set expects a state too, which can make further calls observable.
-    // Repeat until nothing changes.
-    loop {
-        let mut is_fixed_point = true;
-        for &(op, invoked, _) in &unanswered {
-            if let Some(deadline) = last_observation(&last_expected_at, op, invoked)
-                && let Some(expected_state) = op.expected_value()
-                && last_expected_at
-                    .get(&expected_state)
-                    .is_none_or(|&last| last < deadline)
-            {
-                last_expected_at.insert(expected_state, deadline);
-                is_fixed_point = false;
-            }
-        }
-        if is_fixed_point {
-            break;
-        }
-    }
+    let last_expected_at = last_expectation_times(required, unanswered);
     let mut classes: BTreeMap<RegisterOp, OptionalClass> = BTreeMap::new();
-    for (op, invoked, call) in unanswered {
-        if let Some(observable_until) = last_observation(&last_expected_at, op, invoked) {
-            let class = classes.entry(op).or_insert_with(|| OptionalClass {
-                op,
+    for call in unanswered {
+        if let Some(observable_until) = last_observation_time(&last_expected_at, call) {
+            let class = classes.entry(call.op).or_insert_with(|| OptionalClass {
+                op: call.op,
                 members: Vec::new(),
                 substitute_write: None,
                 observable_until,
             });
-            class.members.push((invoked, call));
+            class.members.push((call.invoked, call.input_index));
         }
     }
     let ops: Vec<RegisterOp> = classes.keys().copied().collect();
     let mut classes: Vec<OptionalClass> = classes.into_values().collect();
     for class in &mut classes {
         class.members.sort_unstable();
-        if let (Some(_), Some(written)) = (class.op.expected_value(), class.op.written_value()) {
+        if class.op.expected_value().is_some()
+            && let Some(written) = class.op.written_value()
+        {
             let write = ops.binary_search(&RegisterOp::Write(written));
             class.substitute_write = write.ok().map(|class| class as u32);
         }
     }
     classes
+}
+
+/// Maps each state to the last time at which an answered or observable call can expect that state.
+fn last_expectation_times(
+    required: &[RequiredCall],
+    unanswered: &[UnansweredCall],
+) -> BTreeMap<Symbol, usize> {
+    let mut last_expected_at = BTreeMap::new();
+    // The calls are sorted by return time, so later times overwrite earlier ones.
+    for call in required {
+        if let Some(state) = call.op.expected_value() {
+            last_expected_at.insert(state, call.returned);
+        }
+    }
+    // An observable compare-and-set expects a state too, which can make further calls observable.
+    // Repeat until nothing changes.
+    loop {
+        let mut is_fixed_point = true;
+        for call in unanswered {
+            if let Some(deadline) = last_observation_time(&last_expected_at, call)
+                && let Some(state) = call.op.expected_value()
+                && last_expected_at
+                    .get(&state)
+                    .is_none_or(|&last| last < deadline)
+            {
+                last_expected_at.insert(state, deadline);
+                is_fixed_point = false;
+            }
+        }
+        if is_fixed_point {
+            return last_expected_at;
+        }
+    }
+}
+
+/// Returns the last time at which another call can observe `call`, or `None` if no call can.
+fn last_observation_time(
+    last_expected_at: &BTreeMap<Symbol, usize>,
+    call: &UnansweredCall,
+) -> Option<usize> {
+    let written = call.op.written_value()?;
+    let deadline = *last_expected_at.get(&written)?;
+    (call.invoked < deadline).then_some(deadline)
 }
 
 /// Inserts an item into a sorted set.

@@ -111,7 +111,9 @@ impl<'a> KeyHistory<'a> {
                 invoked: invocation.index,
                 returned: response.map(|op| op.index),
             }),
-            None => _ = self.unsupported.get_or_insert(invocation),
+            None => {
+                self.unsupported.get_or_insert(invocation);
+            }
         }
     }
 
@@ -174,15 +176,7 @@ impl<'a> KeyHistory<'a> {
         let process = invocation.process;
         let invoked_at = invocation.time;
         match call.returned.and_then(operation) {
-            // If the whole history lasts less than 10 µs, its timestamps are missing or are logical
-            // counters. Print the operation's index instead.
-            Some(completion)
-                if self
-                    .history
-                    .iter()
-                    .next_back()
-                    .is_some_and(|last| last.time.as_micros() < 10) =>
-            {
+            Some(completion) if self.lacks_real_timestamps() => {
                 format!("process {process}, operation {}", completion.index)
             }
             Some(completion) => format!(
@@ -195,6 +189,13 @@ impl<'a> KeyHistory<'a> {
                 format_millis(invoked_at)
             ),
         }
+    }
+
+    /// Returns whether the whole history lasts less than 10 µs. Its timestamps are then missing, or
+    /// are logical counters.
+    fn lacks_real_timestamps(&self) -> bool {
+        let last_operation = self.history.iter().next_back();
+        last_operation.is_some_and(|last| last.time.as_micros() < 10)
     }
 
     /// Formats a call's operation, followed by its process and time interval.

@@ -7,6 +7,8 @@
 //! A *call* is one operation on the register. Its fields `invoked` and `returned` are indices into
 //! the history.
 
+use std::collections::BTreeSet;
+
 use super::KeyAnalysis;
 use super::explain::Explanation;
 use super::model::Symbol;
@@ -42,17 +44,23 @@ fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
         let next = key.calls[call].op.step(state);
         next.expect("the search found a legal order")
     });
-    let mut return_indices = order.iter().rev().map(|&call| key.calls[call].returned);
     let mut is_linearized = vec![false; key.calls.len()];
     for &call in order {
         is_linearized[call] = true;
     }
-    let calls = key.calls.iter().zip(is_linearized);
-    let pending_calls =
-        calls.filter(|(call, is_linearized)| call.returned.is_none() && !is_linearized);
-    let pending = pending_calls.filter_map(|(call, _)| operation_edn(key, call.invoked));
-    let last = return_indices.find_map(|returned| operation_edn(key, returned?));
-    configuration_edn(key, state, last, pending.collect())
+    let pending = key
+        .calls
+        .iter()
+        .zip(is_linearized)
+        .filter(|(call, is_linearized)| call.returned.is_none() && !is_linearized)
+        .filter_map(|(call, _)| operation_edn(key, call.invoked))
+        .collect();
+    let last = order
+        .iter()
+        .rev()
+        .filter_map(|&call| key.calls[call].returned)
+        .find_map(|returned| operation_edn(key, returned));
+    configuration_edn(key, state, last, pending)
 }
 
 /// Returns a configuration in Knossos's format.
@@ -71,14 +79,27 @@ fn configuration_edn(
 
 /// Returns the report for a key whose history is not linearizable.
 pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAnalysis {
-    // `stuck` is the call that cannot be linearized. `calls` are the calls that prove the
-    // violation, and `states` are the values that the register could have held before `stuck`.
-    let Explanation {
-        text,
-        calls,
-        stuck,
-        states,
-    } = explanation;
+    let report = violation_edn(key, explanation.stuck, &explanation.states);
+    // The stuck call goes last, because it is the one that contradicts the others.
+    let evidence: Vec<usize> = explanation
+        .calls
+        .into_iter()
+        .filter(|&call| call != explanation.stuck)
+        .chain([explanation.stuck])
+        .map(|call| key.calls[call])
+        .map(|call| call.returned.unwrap_or(call.invoked))
+        .collect();
+    let failure = Contradiction::new("not-linearizable", explanation.text, evidence);
+    KeyAnalysis {
+        verdict: Verdict::Invalid,
+        linearizable: report,
+        failure: Some(failure.about(Flaw::Stale, Some(key.key.clone()), Vec::new())),
+    }
+}
+
+/// Returns a violation in Knossos's format. `stuck` is the call that cannot be linearized, and
+/// `states` are the values that the register could have held before that call.
+fn violation_edn(key: &KeyHistory<'_>, stuck: usize, states: &BTreeSet<Symbol>) -> Value {
     let call = key.calls[stuck];
     let returned = call
         .returned
@@ -108,26 +129,14 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
         let illegal_step = step(completion.clone().into(), inconsistent_model);
         Value::vector(previous_step.into_iter().chain([illegal_step]))
     });
-    let report = Value::map([
+    Value::map([
         ("valid?", Value::Bool(false)),
         ("op", completion.clone().into()),
         ("previous-ok", previous_ok.clone().into()),
         ("last-op", previous_ok.clone().into()),
         ("configs", Value::list(configs)),
         ("final-paths", Value::list(paths)),
-    ]);
-    let other_calls = calls.into_iter().filter(|call| *call != stuck);
-    let evidence: Vec<usize> = other_calls
-        .chain([stuck])
-        .map(|call| key.calls[call])
-        .map(|call| call.returned.unwrap_or(call.invoked))
-        .collect();
-    let failure = Contradiction::new("not-linearizable", text, evidence);
-    KeyAnalysis {
-        verdict: Verdict::Invalid,
-        linearizable: report,
-        failure: Some(failure.about(Flaw::Stale, Some(key.key.clone()), Vec::new())),
-    }
+    ])
 }
 
 /// Returns the report for a key that has no verdict, because the search stopped at its limit of

@@ -48,6 +48,15 @@ pub(super) struct Window {
 /// The result omits reads that the proof does not need. It also omits indeterminate calls whose
 /// effect no other call could observe.
 pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
+    let window = shortest_violating_suffix(calls, stuck)?;
+    let mut window = without_needless_reads(window, calls, stuck);
+    window.indeterminate = observable_indeterminate_calls(&window, calls);
+    Some(window)
+}
+
+/// Tries longer and longer windows that end when `stuck` returns, and returns the first one that
+/// proves the violation.
+fn shortest_violating_suffix(calls: &[Call], stuck: usize) -> Option<Window> {
     let end = calls[stuck]
         .returned
         .expect("only a call that returned can be stuck");
@@ -60,7 +69,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
         .filter(|&time| time <= end)
         .collect();
     return_times.sort();
-    let mut window = (1..=return_times.len().min(MAX_LENGTH)).find_map(|length| {
+    (1..=return_times.len().min(MAX_LENGTH)).find_map(|length| {
         // The window covers the last `length` return times. It starts just after the previous
         // return time, if there is one.
         let start = return_times
@@ -69,7 +78,11 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
             .map(|last| return_times[last] + 1);
         let window = Window::between(start, end, calls, &invoked_calls);
         window.is_violation(calls, None).then_some(window)
-    })?;
+    })
+}
+
+/// Removes each read without which the window still proves the violation.
+fn without_needless_reads(mut window: Window, calls: &[Call], stuck: usize) -> Window {
     for call in window.calls.clone() {
         if call != stuck && calls[call].op.written_value().is_none() {
             let mut smaller = window.clone();
@@ -79,16 +92,22 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
             }
         }
     }
-    // Keep an indeterminate call only if another call could observe its effect. `problem.optional`
-    // holds exactly those calls, grouped into classes of equal calls.
+    window
+}
+
+/// Returns the indeterminate calls whose effect another call could observe, in invocation order.
+fn observable_indeterminate_calls(window: &Window, calls: &[Call]) -> Vec<usize> {
+    // `problem.optional` holds exactly those calls, grouped into classes of equal calls.
     let problem = window.to_problem(calls, None);
     let call_indices = [window.calls.as_slice(), &window.indeterminate].concat();
-    let members = problem.optional.iter().flat_map(|class| &class.members);
-    window.indeterminate = members.map(|&(_, call)| call_indices[call]).collect();
-    window
-        .indeterminate
-        .sort_by_key(|&call| calls[call].invoked);
-    Some(window)
+    let mut observable: Vec<usize> = problem
+        .optional
+        .iter()
+        .flat_map(|class| &class.members)
+        .map(|&(_, input_index)| call_indices[input_index])
+        .collect();
+    observable.sort_by_key(|&call| calls[call].invoked);
+    observable
 }
 
 impl Window {

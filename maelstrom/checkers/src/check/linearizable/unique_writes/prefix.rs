@@ -12,7 +12,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Block, Conflict, Precedes, Reason, UniqueWrites};
+use super::{Block, Conflict, Event, Precedes, Reason, UniqueWrites};
 use crate::check::linearizable::model::{RegisterOp, Symbol};
 use crate::check::linearizable::register::INITIAL_SYMBOL;
 
@@ -52,35 +52,48 @@ impl<'a> Prefix<'a> {
             values: vec![ValueUses::default(); writes.setters.len()],
             definitely_set_count: 0,
         };
-        for call in 0..writes.calls.len() {
-            if prefix.return_time(call).is_some()
-                && let Some(value) = prefix.op(call).expected_value()
+        prefix.record_needed_values()?;
+        prefix.record_replacements()?;
+        Ok(prefix)
+    }
+
+    /// Records the reads, and the values that the answered calls need.
+    fn record_needed_values(&mut self) -> Result<(), Conflict> {
+        for call in 0..self.writes.calls.len() {
+            if self.return_time(call).is_some()
+                && let Some(value) = self.op(call).expected_value()
             {
-                if prefix.op(call).written_value().is_none() {
-                    prefix.add_read(value, call);
+                if self.op(call).written_value().is_none() {
+                    self.add_read(value, call);
                 }
-                prefix.mark_needed(value, call)?;
+                self.mark_needed(value, call)?;
             }
         }
-        for value in 0..prefix.values.len() as Symbol {
-            let Some(setter) = prefix.definite_setter(value) else {
+        Ok(())
+    }
+
+    /// Counts the setters that definitely took effect, and records the values that they replaced.
+    fn record_replacements(&mut self) -> Result<(), Conflict> {
+        for value in 0..self.values.len() as Symbol {
+            let Some(setter) = self.definite_setter(value) else {
                 continue;
             };
-            prefix.definitely_set_count += 1;
-            if let Some(replaced) = prefix.op(setter).expected_value() {
-                let slot = &mut prefix.values[replaced as usize].replaced_by;
-                if let Some(other) = slot.replace(setter as u32) {
-                    let both = [other as usize, setter];
-                    let calls: Vec<usize> = prefix
-                        .definite_setter(replaced)
-                        .into_iter()
-                        .chain(both)
-                        .collect();
-                    return Err(prefix.conflict(Reason::ReplacedTwice(both), &calls));
-                }
+            self.definitely_set_count += 1;
+            let Some(replaced) = self.op(setter).expected_value() else {
+                continue;
+            };
+            let slot = &mut self.values[replaced as usize].replaced_by;
+            if let Some(other) = slot.replace(setter as u32) {
+                let both = [other as usize, setter];
+                let calls: Vec<usize> = self
+                    .definite_setter(replaced)
+                    .into_iter()
+                    .chain(both)
+                    .collect();
+                return Err(self.conflict(Reason::ReplacedTwice(both), &calls));
             }
         }
-        Ok(prefix)
+        Ok(())
     }
 
     fn op(&self, call: usize) -> RegisterOp {
@@ -120,9 +133,11 @@ impl<'a> Prefix<'a> {
     /// Records that a call needs a value. If the value's setter is an unanswered compare-and-set,
     /// the setter must have taken effect, so the value that it replaced is needed too.
     fn mark_needed(&mut self, mut value: Symbol, mut call: usize) -> Result<(), Conflict> {
-        while !std::mem::replace(&mut self.values[value as usize].is_needed, true)
-            && value != INITIAL_SYMBOL
-        {
+        while !self.values[value as usize].is_needed {
+            self.values[value as usize].is_needed = true;
+            if value == INITIAL_SYMBOL {
+                break;
+            }
             let setter = self.writes.setters[value as usize];
             let Some(setter) = setter.filter(|&setter| self.invocation_time(setter) < self.end)
             else {
@@ -187,16 +202,14 @@ impl<'a> Prefix<'a> {
     /// number of values in the block. Returns a conflict if the order of calls within the block
     /// contradicts real time.
     fn build_block(&self, first: Symbol, values_in_blocks: &mut usize) -> Result<Block, Conflict> {
-        // A block records its earliest return and its latest invocation, each as a time and a call.
-        // These times are shifted by +1, which reserves time 0 for the initial value.
         let mut block = Block {
             first_value: first,
             last_value: first,
-            earliest_return: (usize::MAX, None),
-            latest_invocation: (0, None),
+            earliest_return: Event::NEVER,
+            latest_invocation: Event::START,
         };
         if first == INITIAL_SYMBOL {
-            block.earliest_return.0 = 0;
+            block.earliest_return = Event::START;
         }
         for value in self.values_from(first) {
             let uses = self.values[value as usize];
@@ -221,29 +234,29 @@ impl<'a> Prefix<'a> {
         first_returned: usize,
         last_invoked: usize,
     ) -> Result<(), Conflict> {
-        if let Some(returned) = self.return_time(first_returned) {
+        if let Some(return_time) = self.return_time(first_returned) {
+            let returned = Event::new(return_time, first_returned);
             // `earlier_call` precedes the new calls in the block, so it must have been invoked
             // before they returned.
-            if let (invoked, Some(earlier_call)) = block.latest_invocation
-                && returned + 1 < invoked
+            if let Some(earlier_call) = block.latest_invocation.call
+                && returned.time < block.latest_invocation.time
             {
-                let calls = [first_returned, earlier_call];
-                let setters =
-                    self.setters_between(block.first_value, calls.map(|call| self.value(call)));
-                let calls: Vec<usize> = setters.chain(calls).collect();
-                return Err(self.conflict(
-                    Reason::OrderInverted(Precedes(first_returned, earlier_call)),
-                    &calls,
-                ));
+                return Err(self.inversion_conflict(block, first_returned, earlier_call));
             }
-            block.earliest_return = block
-                .earliest_return
-                .min((returned + 1, Some(first_returned)));
+            block.earliest_return = block.earliest_return.min(returned);
         }
-        block.latest_invocation = block
-            .latest_invocation
-            .max((self.invocation_time(last_invoked) + 1, Some(last_invoked)));
+        let invoked = Event::new(self.invocation_time(last_invoked), last_invoked);
+        block.latest_invocation = block.latest_invocation.max(invoked);
         Ok(())
+    }
+
+    /// Returns the conflict for two calls whose order in `block` contradicts real time. `first`
+    /// returned before `second` was invoked.
+    fn inversion_conflict(&self, block: &Block, first: usize, second: usize) -> Conflict {
+        let values = [self.value(first), self.value(second)];
+        let mut calls = self.setters_between(block.first_value, values);
+        calls.extend([first, second]);
+        self.conflict(Reason::OrderInverted(Precedes(first, second)), &calls)
     }
 
     /// Returns the conflict for two blocks, each of which must come before the other.
@@ -251,17 +264,19 @@ impl<'a> Prefix<'a> {
         // Finds a call in `a` that returned before a call in `b` was invoked, which forces `a`
         // before `b`. Returns `None` if `a` starts with the initial value, because that block comes
         // first regardless of return times.
-        let precedes =
-            |a: &Block, b: &Block| Some(Precedes(a.earliest_return.1?, b.latest_invocation.1?));
+        let precedes = |a: &Block, b: &Block| {
+            Some(Precedes(a.earliest_return.call?, b.latest_invocation.call?))
+        };
         // Returns a block's earliest-returning and latest-invoked calls, and the setters that
         // connect those two calls.
         let linking_calls = |block: &Block| -> Vec<usize> {
-            let calls = [block.earliest_return.1, block.latest_invocation.1];
+            let calls = [block.earliest_return.call, block.latest_invocation.call];
             // In the block that starts with the initial value, one of the two calls may be `None`.
             // The chain of setters then begins at the initial value.
             let values = calls.map(|call| call.map_or(INITIAL_SYMBOL, |call| self.value(call)));
-            let setters = self.setters_between(block.first_value, values);
-            setters.chain(calls.into_iter().flatten()).collect()
+            let mut linking = self.setters_between(block.first_value, values);
+            linking.extend(calls.into_iter().flatten());
+            linking
         };
         let reason = match (precedes(&a, &b), precedes(&b, &a)) {
             (Some(one), Some(other)) => Reason::Interleaved([one, other]),
@@ -280,22 +295,25 @@ impl<'a> Prefix<'a> {
 
     /// Returns the setters of all values between `one` and `other`, inclusive. Both values belong
     /// to the block that starts with `first`, and may appear there in either order.
-    fn setters_between(
-        &self,
-        first: Symbol,
-        [one, other]: [Symbol; 2],
-    ) -> impl Iterator<Item = usize> + '_ {
-        let is_endpoint = move |value: &Symbol| *value == one || *value == other;
+    fn setters_between(&self, first: Symbol, [one, other]: [Symbol; 2]) -> Vec<usize> {
+        let is_endpoint = |value: Symbol| value == one || value == other;
         let mut endpoints_left = if one == other { 1 } else { 2 };
-        let from_first_endpoint = self
+        let mut setters = Vec::new();
+        for value in self
             .values_from(first)
-            .skip_while(move |value| !is_endpoint(value));
-        let between = from_first_endpoint.take_while(move |value| {
-            let is_between = endpoints_left > 0;
-            endpoints_left -= usize::from(is_between && is_endpoint(value));
-            is_between
-        });
-        between.filter_map(|value| self.definite_setter(value))
+            .skip_while(|&value| !is_endpoint(value))
+        {
+            if let Some(setter) = self.definite_setter(value) {
+                setters.push(setter);
+            }
+            if is_endpoint(value) {
+                endpoints_left -= 1;
+            }
+            if endpoints_left == 0 {
+                break;
+            }
+        }
+        setters
     }
 
     /// Returns the conflict for a cycle of compare-and-sets, in which each call needs the value
@@ -313,7 +331,8 @@ impl<'a> Prefix<'a> {
         let mut value = start.expect("some value is in no block");
         let mut cycle = Vec::new();
         // Follow each value to the value that it replaced, until a value repeats.
-        while !std::mem::replace(&mut is_visited[value as usize], true) {
+        while !is_visited[value as usize] {
+            is_visited[value as usize] = true;
             cycle.push(value);
             let replaced = self
                 .definite_setter(value)
@@ -336,9 +355,10 @@ impl<'a> Prefix<'a> {
         let mut involved_calls = BTreeSet::new();
         for &call in calls {
             let mut next = Some(call);
-            while let Some(call) = next.filter(|&call| involved_calls.insert(call)) {
+            while let Some(call) = next {
+                let is_new = involved_calls.insert(call);
                 let is_answered = self.return_time(call).is_some();
-                if is_answered {
+                if !is_new || is_answered {
                     break;
                 }
                 next = self
@@ -378,7 +398,9 @@ impl<'a> Prefix<'a> {
     /// Returns a linearization. Blocks are sorted by the midpoint between their earliest return and
     /// their latest invocation. This preserves the real-time order between any two blocks.
     pub fn linearization(&self, mut blocks: Vec<Block>) -> Vec<usize> {
-        blocks.sort_unstable_by_key(|block| block.earliest_return.0 + block.latest_invocation.0);
+        blocks.sort_unstable_by_key(|block| {
+            block.earliest_return.time + block.latest_invocation.time
+        });
         let mut positions = vec![0_u32; self.values.len()];
         let values = blocks
             .iter()
@@ -386,22 +408,34 @@ impl<'a> Prefix<'a> {
         for (value, position) in values.zip(0..) {
             positions[value as usize] = position;
         }
-        // The sort key of a call is `(position of its value, is_read, call)`. Each value's setter
-        // therefore comes before the reads of that value.
-        let sort_keys = (0..self.writes.calls.len()).filter_map(|call| {
-            let op = self.op(call);
-            match op.written_value() {
-                Some(value) if self.definite_setter(value).is_some() => {
-                    Some((positions[value as usize], false, call))
-                }
-                None if self.return_time(call).is_some() => {
-                    Some((positions[op.expected_value()? as usize], true, call))
-                }
-                _ => None,
-            }
-        });
-        let mut linearization: Vec<(u32, bool, usize)> = sort_keys.collect();
-        linearization.sort_unstable();
-        linearization.into_iter().map(|(_, _, call)| call).collect()
+        let mut sort_keys: Vec<SortKey> = (0..self.writes.calls.len())
+            .filter_map(|call| self.sort_key(call, &positions))
+            .collect();
+        sort_keys.sort_unstable();
+        sort_keys.into_iter().map(|key| key.call).collect()
     }
+
+    /// Returns the place of `call` in the linearization, or `None` if the linearization omits the
+    /// call. `positions` holds the position of each value.
+    fn sort_key(&self, call: usize, positions: &[u32]) -> Option<SortKey> {
+        let written_value = self.op(call).written_value();
+        let took_effect = match written_value {
+            Some(value) => self.definite_setter(value).is_some(),
+            None => self.return_time(call).is_some(),
+        };
+        took_effect.then(|| SortKey {
+            value_position: positions[self.value(call) as usize],
+            is_read: written_value.is_none(),
+            call,
+        })
+    }
+}
+
+/// The place of a call in a linearization. The order of the fields puts each value's setter before
+/// the reads of that value.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SortKey {
+    value_position: u32,
+    is_read: bool,
+    call: usize,
 }
