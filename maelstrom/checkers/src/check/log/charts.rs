@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::lag;
-use super::parsed::ParsedHistory;
+use super::parsed::{OpId, ParsedHistory};
 use crate::chart::{Chart, Series};
 
 /// Returns two line charts. The first shows the *lag* of each poll, which is the age of the oldest
@@ -46,24 +46,27 @@ pub(super) fn build_charts(parsed: &ParsedHistory) -> Vec<Chart> {
 fn unseen_counts(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
     for message in parsed.keys.iter().flat_map(|key| &key.messages) {
-        let times = [message.first_ack, message.first_read];
-        let times = times.map(|op| Some(parsed.ops[op?].completion.time));
+        let completion_time = |op: OpId| parsed.ops[op].completion.time;
+        let Some(acked_at) = message.first_ack.map(completion_time) else {
+            continue;
+        };
+        let polled_at = message.first_read.map(completion_time);
         // A message that was polled before its send was acknowledged never counts as unseen.
-        if let [Some(acked_at), poll_time] = times
-            && poll_time.is_none_or(|polled_at| polled_at > acked_at)
-        {
-            *changes.entry(acked_at).or_default() += 1.0;
-            if let Some(polled_at) = poll_time {
-                *changes.entry(polled_at).or_default() -= 1.0;
-            }
+        if polled_at.is_some_and(|polled_at| polled_at <= acked_at) {
+            continue;
+        }
+        *changes.entry(acked_at).or_default() += 1.0;
+        if let Some(polled_at) = polled_at {
+            *changes.entry(polled_at).or_default() -= 1.0;
         }
     }
     let mut count = 0.0;
-    let points = changes.into_iter().map(|(time, change)| {
+    let mut points = Vec::with_capacity(changes.len());
+    for (time, change) in changes {
         count += change;
-        (time, count)
-    });
-    points.collect()
+        points.push((time, count));
+    }
+    points
 }
 
 #[cfg(test)]

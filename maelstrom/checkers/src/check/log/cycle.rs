@@ -54,63 +54,82 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         anomalies.add(ErrorType::EmptyTransactionGraph, Anomaly::NoDependencies);
     }
     for scc in cyclic_components(&graph, &real_time) {
-        let write_reads = scc.iter().enumerate().flat_map(|(reader, &op)| {
-            graph
-                .links_to(op)
-                .iter()
-                .filter_map(|link| scc.binary_search(&link.source()).ok())
-                .map(move |writer| (writer, reader))
-        });
-        let mut write_read_edges: Vec<(usize, usize)> = write_reads.collect();
-        let mut search_edges = write_read_edges.clone();
-        // First look for a pure write-read cycle. Every operation in such a cycle is a transaction
-        // that both sends and polls.
-        let components =
-            Components::from_edges(scc.len(), write_read_edges.iter().copied()).members;
-        let cyclic_sccs = components
-            .into_iter()
-            .filter(|component| component.len() > 1);
-        // The error types are named as in Jepsen. `Pl2` refers to PL-2, Adya's name for Read
-        // Committed.
-        let (cycle_error, component_error, members) = match cyclic_sccs.min_by_key(Vec::len) {
-            Some(component) => {
-                let is_member = |position: &usize| component.binary_search(position).is_ok();
-                write_read_edges.retain(|(writer, reader)| is_member(writer) && is_member(reader));
-                (ErrorType::G1c, ErrorType::Pl2CycleExists, component)
-            }
-            None => {
-                real_time.for_each_edge(&scc, |first, second| search_edges.push((first, second)));
-                // In a faulty history, a poll can return a message before that message is sent. In
-                // that case, add a real-time edge directly from the poll to the send. Together with
-                // the write-read edge, it forms the shortest possible cycle.
-                let op = |position: usize| &ops[scc[position]];
-                let reversed_edges = write_read_edges
-                    .iter()
-                    .map(|&(writer, reader)| (reader, writer));
-                search_edges.extend(reversed_edges.filter(|&(a, b)| op(a).precedes(op(b))));
-                let all_positions = (0..scc.len()).collect();
-                (
-                    ErrorType::G1cRealtime,
-                    ErrorType::StrongPl2CycleExists,
-                    all_positions,
-                )
-            }
-        };
-        let members = members.into_iter().map(|position| scc[position]).collect();
+        report_component(parsed, &graph, &real_time, &scc, anomalies);
+    }
+}
+
+/// Reports a strongly connected component, and one short cycle in it. The search identifies each
+/// operation by its position in `scc`.
+fn report_component(
+    parsed: &ParsedHistory,
+    graph: &Graph,
+    real_time: &RealTime,
+    scc: &[OpId],
+    anomalies: &mut Anomalies,
+) {
+    let mut write_read_edges = edges_within(graph, scc);
+    let mut search_edges = write_read_edges.clone();
+    // The error types are named as in Jepsen. `Pl2` refers to PL-2, Adya's name for Read Committed.
+    let cycle_error;
+    // First look for a pure write-read cycle. Every operation in such a cycle is a transaction that
+    // both sends and polls.
+    if let Some(component) = smallest_cyclic_component(scc.len(), &write_read_edges) {
+        let is_member = |position: &usize| component.binary_search(position).is_ok();
+        write_read_edges.retain(|(writer, reader)| is_member(writer) && is_member(reader));
+        let members = component.iter().map(|&position| scc[position]).collect();
         anomalies.add(
-            component_error,
+            ErrorType::Pl2CycleExists,
             Anomaly::StronglyConnectedComponent(members),
         );
-        let mut path_finder = PathFinder::new(scc.len(), search_edges.into_iter());
-        let shortest_cycle = path_finder
-            .shortest_cycle(write_read_edges.into_iter(), |_| true)
-            .expect("real time is acyclic, so every cycle has a write-read edge");
-        let walk: Vec<OpId> = shortest_cycle
-            .into_iter()
-            .map(|position| scc[position])
-            .collect();
-        anomalies.add(cycle_error, Anomaly::Cycle(cycle_edges(parsed, &walk)));
+        cycle_error = ErrorType::G1c;
+    } else {
+        real_time.for_each_edge(scc, |first, second| search_edges.push((first, second)));
+        // In a faulty history, a poll can return a message before that message is sent. In that
+        // case, add a real-time edge directly from the poll to the send. Together with the
+        // write-read edge, it forms the shortest possible cycle.
+        for &(writer, reader) in &write_read_edges {
+            if parsed.ops[scc[reader]].precedes(&parsed.ops[scc[writer]]) {
+                search_edges.push((reader, writer));
+            }
+        }
+        anomalies.add(
+            ErrorType::StrongPl2CycleExists,
+            Anomaly::StronglyConnectedComponent(scc.to_vec()),
+        );
+        cycle_error = ErrorType::G1cRealtime;
     }
+
+    let walk: Vec<OpId> = PathFinder::new(scc.len(), search_edges.into_iter())
+        .shortest_cycle(write_read_edges.into_iter(), |_| true)
+        .expect("real time is acyclic, so every cycle has a write-read edge")
+        .into_iter()
+        .map(|position| scc[position])
+        .collect();
+    anomalies.add(cycle_error, Anomaly::Cycle(cycle_edges(parsed, &walk)));
+}
+
+/// Returns the write-read edges between the operations of `scc`. Each edge is a pair
+/// `(writer, reader)` of positions in `scc`.
+fn edges_within(graph: &Graph, scc: &[OpId]) -> Vec<(usize, usize)> {
+    let mut edges = Vec::new();
+    for (reader, &op) in scc.iter().enumerate() {
+        for link in graph.links_to(op) {
+            if let Ok(writer) = scc.binary_search(&link.source()) {
+                edges.push((writer, reader));
+            }
+        }
+    }
+    edges
+}
+
+/// Returns the nodes of the smallest strongly connected component that has a cycle, in ascending
+/// order.
+fn smallest_cyclic_component(node_count: usize, edges: &[(usize, usize)]) -> Option<Vec<usize>> {
+    Components::from_edges(node_count, edges.iter().copied())
+        .members
+        .into_iter()
+        .filter(|component| component.len() > 1)
+        .min_by_key(Vec::len)
 }
 
 /// Returns the messages that `reader` polled, each paired with the operation that sent it. Omits

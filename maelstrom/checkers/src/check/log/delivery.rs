@@ -4,9 +4,10 @@
 //!
 //! - A *phantom* is a polled message that nobody sent.
 //! - A *dirty read* is a poll that returned an uncommitted message, such as one whose send failed.
-//! - A *lost write* is a message that the polls skipped: none returned it, but some poll returned a later message with
-//!   the same key.
-//! - An *unseen* message is an acknowledged message that no poll had returned by the end of the run.
+//! - A *lost write* is a message that the polls skipped: none returned it, but some poll returned a
+//!   later message with the same key.
+//! - An *unseen* message is an acknowledged message that no poll had returned by the end of the
+//!   run.
 //!
 //! A message counts as *read* if a successful poll returned it.
 
@@ -26,8 +27,8 @@ pub(super) struct Phantom<'h> {
     key: &'h Value,
     message: &'h Value,
     offset: Option<i64>,
-    /// Whether the node returns `[message, offset]` instead of `[offset, message]`. If so, the message is not a real
-    /// phantom.
+    /// Whether the node returns `[message, offset]` instead of `[offset, message]`. If so, the
+    /// message is not a real phantom.
     is_reversed: bool,
 }
 
@@ -65,57 +66,61 @@ impl Phantom<'_> {
 
 /// Finds the first polled message that nobody sent.
 pub(super) fn find_phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
-    parsed.ops.iter().find_map(|op| {
-        op.polls.iter().find_map(|&(key, ref records)| {
-            let messages = &parsed.keys[key].messages;
-            let mut records = records.iter();
-            let record = records.find(|record| messages[record.message].writer.is_none())?;
-            Some(Phantom {
-                poll: op.completion.index,
-                key: parsed.key(key),
-                message: parsed.message(key, record.message),
-                offset: record.offset,
-                is_reversed: are_pairs_reversed(parsed, key, record),
-            })
-        })
-    })
+    for op in &parsed.ops {
+        for (key, record) in each_record(&op.polls) {
+            if parsed.keys[key].messages[record.message].writer.is_none() {
+                return Some(Phantom {
+                    poll: op.completion.index,
+                    key: parsed.key(key),
+                    message: parsed.message(key, record.message),
+                    offset: record.offset,
+                    is_reversed: are_pairs_reversed(parsed, key, record),
+                });
+            }
+        }
+    }
+    None
+}
+
+/// Returns each record together with its key.
+fn each_record(logs: &RecordsByKey) -> impl Iterator<Item = (Key, &Record)> {
+    logs.iter()
+        .flat_map(|(key, records)| records.iter().map(|record| (*key, record)))
 }
 
 /// Returns whether polls return `[message, offset]` instead of `[offset, message]`.
 ///
-/// A polled pair *looks reversed* if swapping its two fields makes it match an acknowledged send. The function returns
-/// true if at least 90% of all polled pairs look reversed, and `phantom_record` is one of them. It does not require
-/// 100%, because some sends may have timed out without an acknowledgement, or the log may have other bugs.
+/// A polled pair *looks reversed* if swapping its two fields makes it match an acknowledged send.
+/// The function returns true if at least 90% of all polled pairs look reversed, and
+/// `phantom_record` is one of them. It does not require 100%, because some sends may have timed out
+/// without an acknowledgement, or the log may have other bugs.
 fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, phantom_record: &Record) -> bool {
-    let pairs = |select_records: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey| {
-        parsed
-            .ops
-            .iter()
-            .flat_map(select_records)
-            .flat_map(|(key, records)| records.iter().map(|record| (*key, record)))
-    };
     let integer_pair = |key: Key, record: &Record| {
         Some([
             record.offset?,
             parsed.message(key, record.message).as_int()?,
         ])
     };
-    let sent_pairs: BTreeSet<(Key, [i64; 2])> = pairs(|op| &op.sends)
+    let sent_pairs: BTreeSet<(Key, [i64; 2])> = parsed
+        .ops
+        .iter()
+        .flat_map(|op| each_record(&op.sends))
         .filter_map(|(key, record)| Some((key, integer_pair(key, record)?)))
         .collect();
     let looks_reversed = |key: Key, record: &Record| {
         integer_pair(key, record)
             .is_some_and(|[first, second]| sent_pairs.contains(&(key, [second, first])))
     };
-    let polled_pairs = || pairs(|op| &op.polls);
+    let polled_pairs = || parsed.ops.iter().flat_map(|op| each_record(&op.polls));
     let reversed_count = polled_pairs()
         .filter(|(key, record)| looks_reversed(*key, record))
         .count();
     looks_reversed(key, phantom_record) && 10 * reversed_count >= 9 * polled_pairs().count()
 }
 
-/// Finds a key that appears in poll results, but always with an empty list of messages. Jepsen's checker crashes on
-/// such a key, because it tries to look up the last message that was read and ends up with the array index -1.
+/// Finds a key that appears in poll results, but always with an empty list of messages. Jepsen's
+/// checker crashes on such a key, because it tries to look up the last message that was read and
+/// ends up with the array index -1.
 pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable> {
     parsed.keys.iter().enumerate().find_map(|(key, info)| {
         let poll = info.first_poll?;
@@ -133,20 +138,17 @@ pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable>
     })
 }
 
-/// Finds dirty reads. A poll is dirty if it returned a message whose send failed (G1a), or a message that the poll's
-/// own transaction sent (a precommitted read).
+/// Finds dirty reads. A poll is dirty if it returned a message whose send failed (G1a), or a
+/// message that the poll's own transaction sent (a precommitted read).
 pub(super) fn find_dirty_reads(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     for (reader, op) in parsed.ops.iter().enumerate() {
         let mut add = |error, key, message| {
             let ops = vec![parsed.writer(key, message), reader];
             anomalies.add_violation(error, key, vec![message], ops, ViolationKind::DirtyRead);
         };
-        for (key, records) in &op.polls {
-            let messages = &parsed.keys[*key].messages;
-            for record in records {
-                if op.kind == Kind::Ok && messages[record.message].has_failed_send {
-                    add(ErrorType::G1a, *key, record.message);
-                }
+        for (key, record) in each_record(&op.polls) {
+            if op.kind == Kind::Ok && parsed.keys[key].messages[record.message].has_failed_send {
+                add(ErrorType::G1a, key, record.message);
             }
         }
         if let Some((key, message)) = find_own_message(op) {
@@ -166,14 +168,16 @@ fn find_own_message(op: &LogOp) -> Option<(Key, Message)> {
     })
 }
 
-/// Finds lost writes: messages that were never read, although a later message with the same key was read.
+/// Finds lost writes: messages that were never read, although a later message with the same key was
+/// read.
 ///
-/// A message's *index* is the rank of its offset among all observed offsets of the key. `max_read_index` is the highest
-/// index of any message that was read. Every message up to that index should have been read too.
+/// A message's *index* is the rank of its offset among all observed offsets of the key.
+/// `max_read_index` is the highest index of any message that was read. Every message up to that
+/// index should have been read too.
 ///
-/// A duplicated message has several indexes, which could cause false alarms. If such a message was read, only its first
-/// index counts toward `max_read_index`. If it was never read, it counts as lost only if all of its indexes are at most
-/// `max_read_index`.
+/// A duplicated message has several indexes, which could cause false alarms. If such a message was
+/// read, only its first index counts toward `max_read_index`. If it was never read, it counts as
+/// lost only if all of its indexes are at most `max_read_index`.
 pub(super) fn find_lost_writes(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],

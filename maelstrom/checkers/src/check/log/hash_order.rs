@@ -16,6 +16,9 @@ use crate::edn::Value;
 /// order instead of hash order.
 pub(super) const ARRAY_MAP_MAX: usize = 8;
 
+/// The number of hash bits on which each level of the prefix tree branches.
+const BITS_PER_LEVEL: usize = 5;
+
 /// Returns a sort key that orders values as Clojure's hash maps and hash sets do.
 ///
 /// The order matches Clojure's for 64-bit integers and strings. The Kafka workload uses no other
@@ -28,9 +31,12 @@ pub(super) fn hash_order_key(value: &Value) -> u64 {
     };
     // Reverse the order of the five-bit groups, so that the lowest bits of the hash are compared
     // first.
-    (0..7).fold(0, |key, level| {
-        key << 5 | u64::from(hash >> (5 * level)) & 0b11111
-    })
+    let mut key = 0;
+    for shift in (0..u32::BITS).step_by(BITS_PER_LEVEL) {
+        let group = (hash >> shift) & ((1 << BITS_PER_LEVEL) - 1);
+        key = (key << BITS_PER_LEVEL) | u64::from(group);
+    }
+    key
 }
 
 /// Returns Clojure's hash of a 64-bit integer (a Java `long`).

@@ -13,6 +13,9 @@ use super::parsed::{Key, ParsedHistory, Record, RecordsByKey};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
 
+/// The position of a process that has seen no message in a log.
+const NO_POSITION: i64 = -1;
+
 /// The lag of one poll: how long the polling process had been behind the end of a key's log.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
@@ -25,6 +28,15 @@ pub struct RealtimeLag {
     pub key: Value,
     /// A lower bound on the age of the oldest message that the poll missed.
     pub lag: Duration,
+}
+
+/// Like `RealtimeLag`, but with an interned key, which is cheap to copy.
+#[derive(Clone, Copy)]
+struct KeyLag {
+    time: Duration,
+    process: Process,
+    key: Key,
+    lag: Duration,
 }
 
 /// The lags of a run.
@@ -43,7 +55,7 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
     let mut by_poll = Vec::new();
     let growth_by_key = log_growth(parsed);
     let mut positions_by_process: BTreeMap<Process, Positions> = BTreeMap::new();
-    let mut worst: Option<(Duration, Duration, Process, Key)> = None;
+    let mut worst: Option<KeyLag> = None;
     for op in parsed.ops.iter().filter(|op| op.kind == Kind::Ok) {
         let process = op.completion.process;
         let positions = positions_by_process.entry(process).or_default();
@@ -59,19 +71,24 @@ pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
                     None => Duration::ZERO,
                 };
                 max_poll_lag = max_poll_lag.max(lag);
-                if worst.is_none_or(|(max_lag, ..)| lag > max_lag) {
-                    worst = Some((lag, time, process, key));
+                if worst.is_none_or(|worst| lag > worst.lag) {
+                    worst = Some(KeyLag {
+                        time,
+                        process,
+                        key,
+                        lag,
+                    });
                 }
             }
             by_poll.push((time, max_poll_lag));
         }
     }
     by_poll.sort();
-    let worst = worst.map(|(lag, time, process, key)| RealtimeLag {
-        time,
-        process,
-        key: parsed.key(key).clone(),
-        lag,
+    let worst = worst.map(|worst| RealtimeLag {
+        time: worst.time,
+        process: worst.process,
+        key: parsed.key(worst.key).clone(),
+        lag: worst.lag,
     });
     Lags { worst, by_poll }
 }
@@ -132,7 +149,7 @@ fn max_offset(records: &[Record]) -> Option<i64> {
 }
 
 /// The positions of one process in the logs that it polls. A *position* is the highest offset that
-/// the process has seen in a log, or -1 if it has seen none.
+/// the process has seen in a log, or `NO_POSITION` if it has seen none.
 #[derive(Default)]
 struct Positions {
     /// The position for each key. If several keys tie for the worst lag, the first one is reported.
@@ -145,14 +162,14 @@ struct Positions {
 
 impl Positions {
     /// Applies an `assign` operation, which sets the keys that the process polls. Keys that remain
-    /// assigned keep their positions, new keys start at -1, and all other keys are removed.
+    /// assigned keep their positions, new keys have `NO_POSITION`, and all other keys are removed.
     fn assign(&mut self, keys: &[Key], parsed: &ParsedHistory) {
         let previous = std::mem::take(self);
         for &key in keys {
             let position = previous
                 .index_by_key
                 .get(&key)
-                .map_or(-1, |&index| previous.entries[index].1);
+                .map_or(NO_POSITION, |&index| previous.entries[index].1);
             self.raise_position(key, position);
         }
         self.sort_like_clojure_map(parsed);
@@ -162,7 +179,7 @@ impl Positions {
     fn advance(&mut self, polls: &RecordsByKey, parsed: &ParsedHistory) {
         let previous_len = self.entries.len();
         for (key, records) in polls {
-            self.raise_position(*key, max_offset(records).unwrap_or(-1));
+            self.raise_position(*key, max_offset(records).unwrap_or(NO_POSITION));
         }
         if self.entries.len() > previous_len {
             self.sort_like_clojure_map(parsed);

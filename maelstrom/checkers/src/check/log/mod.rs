@@ -41,6 +41,7 @@ use std::time::Duration;
 
 use self::anomaly::Anomalies;
 use self::delivery::Phantom;
+use self::order::VersionOrder;
 use self::parsed::ParsedHistory;
 use self::report::{ErrorSummary, Report};
 use super::{Analysis, Contradiction, Finding, VALID_IN_EDDY, Verdict};
@@ -233,29 +234,11 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> 
     }
     let orders = &order::version_orders(parsed)?;
 
-    let mut anomalies = Anomalies::default();
-    order::find_conflicts(parsed, orders, &mut anomalies);
-    delivery::find_dirty_reads(parsed, &mut anomalies);
-    delivery::find_lost_writes(parsed, orders, &mut anomalies);
-    progress::find_jumps(parsed, orders, &mut anomalies);
-    cycle::find_cycles(parsed, &mut anomalies);
-    delivery::find_unseen(parsed, &mut anomalies);
-    reach::find_unreached(parsed, orders, &mut anomalies);
-
+    let anomalies = find_anomalies(parsed, orders);
     let worst_lag = lag::measure(parsed).worst;
     let errors = anomalies.counts();
-    // Messages are identified only by their values, so a repeated send can look like an anomaly.
-    if let Some((key, message)) = parsed.first_repeated_send
-        && (errors.contains_key(&ErrorType::Duplicate) || errors.contains_key(&ErrorType::G1a))
-    {
-        let message = parsed.message(key, message);
-        let key = parsed.key(key);
-        let text = format!(
-            "{message} was sent to key {key} more than once: only logs of unique messages can be checked"
-        );
-        let error = text.as_str().into();
-        return Err(Uncheckable { error, text });
-    }
+    reject_repeated_send(parsed, &errors)?;
+
     let is_invalid = errors.keys().any(|error| error.invalidates());
     let jepsen_crash = if rules == Rules::Jepsen {
         delivery::find_never_read_key(parsed)
@@ -279,7 +262,10 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> 
     ];
     results.extend(report.entries(&anomalies));
     let summaries = report.summarize(&anomalies);
-    let mut lines = Vec::from_iter(is_invalid.then(|| report::format_summaries(&summaries)));
+    let mut lines = Vec::new();
+    if is_invalid {
+        lines.push(report::format_summaries(&summaries));
+    }
     if let Some(Uncheckable { error, text }) = jepsen_crash {
         results.extend([("error", error), (VALID_IN_EDDY, (!is_invalid).into())]);
         lines.push(text);
@@ -299,6 +285,39 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> 
         worst_lag,
         results: Value::map(results),
     })
+}
+
+fn find_anomalies(parsed: &ParsedHistory, orders: &[VersionOrder]) -> Anomalies {
+    let mut anomalies = Anomalies::default();
+    order::find_conflicts(parsed, orders, &mut anomalies);
+    delivery::find_dirty_reads(parsed, &mut anomalies);
+    delivery::find_lost_writes(parsed, orders, &mut anomalies);
+    progress::find_jumps(parsed, orders, &mut anomalies);
+    cycle::find_cycles(parsed, &mut anomalies);
+    delivery::find_unseen(parsed, &mut anomalies);
+    reach::find_unreached(parsed, orders, &mut anomalies);
+    anomalies
+}
+
+/// Returns an error if a message was sent twice, and that could explain one of the `errors`.
+/// Messages are identified only by their values, so a repeated send can look like an anomaly.
+fn reject_repeated_send(
+    parsed: &ParsedHistory,
+    errors: &BTreeMap<ErrorType, usize>,
+) -> Result<(), Uncheckable> {
+    let Some((key, message)) = parsed.first_repeated_send else {
+        return Ok(());
+    };
+    if !errors.contains_key(&ErrorType::Duplicate) && !errors.contains_key(&ErrorType::G1a) {
+        return Ok(());
+    }
+    let text = format!(
+        "{} was sent to key {} more than once: only logs of unique messages can be checked",
+        parsed.message(key, message),
+        parsed.key(key),
+    );
+    let error = text.as_str().into();
+    Err(Uncheckable { error, text })
 }
 
 fn error_names(

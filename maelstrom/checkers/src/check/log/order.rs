@@ -20,8 +20,8 @@ pub(super) struct VersionOrder {
     /// The *representative* of each index. If several messages were seen at an index, the checker
     /// picks one as the representative, and ignores the others when it compares positions.
     pub(super) representative: Vec<Message>,
-    /// The inverse of `representative`: for each message, the index that it represents, if any. If a
-    /// message represents several indices, the last index is stored.
+    /// The inverse of `representative`: for each message, the index that it represents, if any. If
+    /// a message represents several indices, the last index is stored.
     representative_index: Vec<Option<usize>>,
     /// For each message, the first index at which it was seen.
     pub(super) first_index: Vec<Option<usize>>,
@@ -38,8 +38,8 @@ impl VersionOrder {
         Some(to as i64 - from as i64)
     }
 
-    /// Returns the indices that lie after message `from` and before message `to`. The range is empty
-    /// if either message is not a representative.
+    /// Returns the indices that lie after message `from` and before message `to`. The range is
+    /// empty if either message is not a representative.
     pub(super) fn indices_between(&self, from: Message, to: Message) -> std::ops::Range<usize> {
         match (
             self.representative_index[from],
@@ -66,7 +66,8 @@ impl VersionOrder {
             last_index: vec![None; sort_keys.len()],
             ..VersionOrder::default()
         };
-        for same_offset in observations.chunk_by(|a, b| a.0 == b.0) {
+        for same_offset in observations.chunk_by(|(a, _), (b, _)| a == b) {
+            let (offset, _) = same_offset[0];
             let index = order.offsets.len();
             let messages: Vec<Message> = same_offset.iter().map(|(_, message)| *message).collect();
             for &message in &messages {
@@ -81,7 +82,7 @@ impl VersionOrder {
                 .min_by_key(|&m| sort_keys[m])
                 .expect("an offset is listed because a message was seen there");
             order.representative_index[representative] = Some(index);
-            order.offsets.push(same_offset[0].0);
+            order.offsets.push(offset);
             order.representative.push(representative);
             order.messages_at.push(messages);
         }
@@ -168,11 +169,13 @@ pub(super) fn find_conflicts(
         }
         // The sort is stable, so the offsets of each message stay in ascending order.
         occurrences.sort_by_key(|(message, _)| *message);
-        for occurrences in occurrences.chunk_by(|a, b| a.0 == b.0) {
-            let message = occurrences[0].0;
-            let first_reader = parsed.keys[key].messages[message].first_read;
-            let ops = [writer(&message)].into_iter().chain(first_reader).collect();
-            let offsets = occurrences.iter().map(|(_, offset)| *offset).collect();
+        for same_message in occurrences.chunk_by(|(a, _), (b, _)| a == b) {
+            let (message, _) = same_message[0];
+            let mut ops = vec![writer(&message)];
+            if let Some(first_reader) = parsed.keys[key].messages[message].first_read {
+                ops.push(first_reader);
+            }
+            let offsets = same_message.iter().map(|(_, offset)| *offset).collect();
             let kind = ViolationKind::Duplicate { offsets };
             anomalies.add_violation(ErrorType::Duplicate, key, vec![message], ops, kind);
         }

@@ -54,40 +54,33 @@ impl<'h> ParsedHistory<'h> {
         } else {
             &completion.value
         };
-        let fields = match &*completion.f {
-            "assign" => items(value).map(|keys| {
-                let keys = keys.iter().map(|key| self.intern_key(key)).collect();
-                (Some(keys), RecordsByKey::new(), RecordsByKey::new())
-            }),
+        let malformed = || malformed_operation(completion.index);
+        let mut op = LogOp {
+            invocation,
+            completion,
+            kind,
+            assigned_keys: None,
+            sends: RecordsByKey::new(),
+            polls: RecordsByKey::new(),
+        };
+        match &*completion.f {
+            "assign" => {
+                let keys = items(value).ok_or_else(malformed)?;
+                op.assigned_keys = Some(keys.iter().map(|key| self.intern_key(key)).collect());
+            }
             // After a `subscribe` or a `crash`, a consumer may resume at any offset. Treat both
             // like an `assign` with no keys, which makes the checker forget the consumer's
             // positions. Only `Rules::Definition`, the strict mode, does this. The other mode
             // imitates Jepsen's checker and ignores these operations.
-            "subscribe" | "crash" if self.rules == Rules::Definition => Some((
-                Some(Box::default()),
-                RecordsByKey::new(),
-                RecordsByKey::new(),
-            )),
-            f if is_transactional(f) => self
-                .parse_transaction(value)
-                .map(|(sends, polls)| (None, sends, polls)),
+            "subscribe" | "crash" if self.rules == Rules::Definition => {
+                op.assigned_keys = Some(Box::default());
+            }
+            f if is_transactional(f) => {
+                (op.sends, op.polls) = self.parse_transaction(value).ok_or_else(malformed)?;
+            }
             _ => return Ok(()),
-        };
-        let (assigned_keys, sends, polls) = fields.ok_or_else(|| {
-            let op = completion.index;
-            let text = format!(
-                "operation {op} has a value that is neither sends and polls nor a list of keys, so the history cannot be checked"
-            );
-            Uncheckable::new("malformed-operation", [("index", op.into())], text)
-        })?;
-        self.ops.push(LogOp {
-            invocation,
-            completion,
-            kind,
-            assigned_keys,
-            sends,
-            polls,
-        });
+        }
+        self.ops.push(op);
         Ok(())
     }
 
@@ -110,34 +103,40 @@ impl<'h> ParsedHistory<'h> {
                 }
                 [f] if f.as_keyword() == Some("poll") => {}
                 [f, logs] if f.as_keyword() == Some("poll") => {
-                    if logs.is_nil() {
-                        continue;
-                    }
-                    let is_first_poll = polls.is_empty();
-                    let logs = logs.as_map()?;
-                    if is_first_poll {
-                        polls.reserve_exact(logs.len());
-                    }
-                    for (key, pairs) in logs {
-                        let key = self.intern_key(key);
-                        let records = items(pairs)?
-                            .iter()
-                            .map(|pair| self.parse_record(key, pair.as_seq()?))
-                            .collect::<Option<Vec<Record>>>()?;
-                        // `records_mut` searches linearly for an existing entry, which is slow for
-                        // a poll with thousands of keys. The transaction's first poll can skip the
-                        // search, because `polls` starts out empty and a poll never repeats a key.
-                        if is_first_poll {
-                            polls.push((key, records));
-                        } else {
-                            records_mut(&mut polls, key).extend(records);
-                        }
-                    }
+                    self.parse_poll(logs, &mut polls)?;
                 }
                 _ => return None,
             }
         }
         Some((sends, polls))
+    }
+
+    /// Adds the records of one poll's reply to `polls`. Returns `None` if the reply is malformed.
+    fn parse_poll(&mut self, reply: &'h Value, polls: &mut RecordsByKey) -> Option<()> {
+        if reply.is_nil() {
+            return Some(());
+        }
+        let logs = reply.as_map()?;
+        let is_first_poll = polls.is_empty();
+        if is_first_poll {
+            polls.reserve_exact(logs.len());
+        }
+        for (key_value, pairs) in logs {
+            let key = self.intern_key(key_value);
+            let records = items(pairs)?
+                .iter()
+                .map(|pair| self.parse_record(key, pair.as_seq()?))
+                .collect::<Option<Vec<Record>>>()?;
+            // `records_mut` searches linearly for an existing entry, which is slow for a poll with
+            // thousands of keys. The transaction's first poll can skip the search, because `polls`
+            // starts out empty and a poll never repeats a key.
+            if is_first_poll {
+                polls.push((key, records));
+            } else {
+                records_mut(polls, key).extend(records);
+            }
+        }
+        Some(())
     }
 
     fn parse_record(&mut self, key: Key, pair: &'h [Value]) -> Option<Record> {
@@ -157,6 +156,14 @@ impl<'h> ParsedHistory<'h> {
         }
         index
     }
+}
+
+/// Returns the error for the operation at history index `op`, whose value cannot be parsed.
+fn malformed_operation(op: usize) -> Uncheckable {
+    let text = format!(
+        "operation {op} has a value that is neither sends and polls nor a list of keys, so the history cannot be checked"
+    );
+    Uncheckable::new("malformed-operation", [("index", op.into())], text)
 }
 
 /// Returns the items of `value`, or `None` if it is not a sequence. `nil` (JSON's `null`) counts as

@@ -35,6 +35,7 @@ struct ProgressRules {
 /// The error types to report when a process *jumps*, that is, moves to any message other than the
 /// next one. In the name of an `ErrorType`, the prefix `Int` (internal) means that the jump is
 /// within one operation.
+#[derive(Clone, Copy)]
 struct JumpErrors {
     /// The error type for a skip, or `None` if skipping is allowed.
     skip: Option<ErrorType>,
@@ -72,9 +73,14 @@ const SEND_RULES: ProgressRules = ProgressRules {
     },
 };
 
-/// A process's position in a log: the last operation that the process performed on the log, and the
-/// last message of that operation. The message is `None` if the operation was an empty poll.
-type Position = (OpId, Option<Message>);
+/// A process's position in a log.
+#[derive(Clone, Copy)]
+struct Position {
+    /// The operation that reached this position.
+    op: OpId,
+    /// The message at this position, or `None` if the operation was an empty poll.
+    message: Option<Message>,
+}
 
 /// Finds all jumps, both within and between operations. `orders` holds the order of the messages in
 /// each log.
@@ -83,81 +89,113 @@ pub(super) fn find_jumps(
     orders: &[VersionOrder],
     anomalies: &mut Anomalies,
 ) {
-    let is_jepsen = parsed.rules == Rules::Jepsen;
     for progress_rules in [POLL_RULES, SEND_RULES] {
+        let mut checker = JumpChecker {
+            parsed,
+            orders,
+            progress_rules,
+            anomalies,
+        };
         let mut positions_by_process: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
         for (id, op) in parsed.ops.iter().enumerate() {
             let positions = positions_by_process
                 .entry(op.completion.process)
                 .or_default();
-            // After an assignment, the process keeps its positions only for the assigned keys.
-            // Under `Rules::Definition`, an assignment clears all positions if it rewinds the
-            // process to the beginning of the logs. An assignment that definitely failed has no
-            // effect.
-            if let Some(keys) = &op.assigned_keys
-                && op.kind != Kind::Fail
-                && (progress_rules.is_reset_by_assignment || is_jepsen)
-            {
-                let keeps_positions = is_jepsen || !op.seeks_to_beginning();
-                if keeps_positions {
-                    let keys: BTreeSet<&Key> = keys.iter().collect();
-                    positions.retain(|key, _| keys.contains(key));
-                } else {
-                    positions.clear();
-                }
+            checker.apply_assignment(op, positions);
+            checker.check_operation(id, positions);
+        }
+    }
+}
+
+/// Finds the jumps of either polls or sends.
+struct JumpChecker<'a, 'h> {
+    parsed: &'a ParsedHistory<'h>,
+    orders: &'a [VersionOrder],
+    progress_rules: ProgressRules,
+    anomalies: &'a mut Anomalies,
+}
+
+impl JumpChecker<'_, '_> {
+    fn is_jepsen(&self) -> bool {
+        self.parsed.rules == Rules::Jepsen
+    }
+
+    /// Updates a process's positions if `op` is an assignment. The process keeps its positions only
+    /// for the assigned keys. Under `Rules::Definition`, an assignment clears all positions if it
+    /// rewinds the process to the beginning of the logs.
+    fn apply_assignment(&self, op: &LogOp<'_>, positions: &mut BTreeMap<Key, Position>) {
+        let Some(keys) = &op.assigned_keys else {
+            return;
+        };
+        let may_reset = self.progress_rules.is_reset_by_assignment || self.is_jepsen();
+        if op.kind == Kind::Fail || !may_reset {
+            return;
+        }
+        if !self.is_jepsen() && op.seeks_to_beginning() {
+            positions.clear();
+        } else {
+            let assigned: BTreeSet<&Key> = keys.iter().collect();
+            positions.retain(|key, _| assigned.contains(key));
+        }
+    }
+
+    /// Checks the steps within an operation, and the steps from the process's `positions` to that
+    /// operation. Then advances the positions.
+    fn check_operation(&mut self, id: OpId, positions: &mut BTreeMap<Key, Position>) {
+        let op = &self.parsed.ops[id];
+        let position_of = |record: Option<&Record>| Position {
+            op: id,
+            message: record.map(|record| record.message),
+        };
+        for (key, records) in (self.progress_rules.messages)(op) {
+            for pair in records.windows(2) {
+                let from = position_of(pair.first());
+                let to = position_of(pair.last());
+                self.check_step(*key, from, to, self.progress_rules.within_operation);
             }
-            for (key, records) in (progress_rules.messages)(op) {
-                let mut check_step = |from: Position, to: Position, errors: &JumpErrors| {
-                    let (Some(previous), Some(next)) = (from.1, to.1) else {
-                        return;
-                    };
-                    let delta = orders[*key].distance(previous, next);
-                    let error = match delta {
-                        None | Some(1) => None,
-                        Some(2..) => errors.skip,
-                        Some(_) => Some(errors.nonmonotonic),
-                    };
-                    if let (Some(error), Some(delta)) = (error, delta) {
-                        let messages = vec![previous, next];
-                        let ops = vec![from.0, to.0];
-                        anomalies.add_violation(
-                            error,
-                            *key,
-                            messages,
-                            ops,
-                            ViolationKind::Jump { delta },
-                        );
-                    }
-                };
-                let position_of = |record: &Record| (id, Some(record.message));
-                for pair in records.windows(2) {
-                    check_step(
-                        position_of(&pair[0]),
-                        position_of(&pair[1]),
-                        &progress_rules.within_operation,
-                    );
-                }
-                let first = records.first().map_or((id, None), position_of);
-                let last = records.last().map_or((id, None), position_of);
-                if !(progress_rules.may_advance_position)(op.kind) {
-                    continue;
-                }
-                if let Some(previous_position) = positions.get(key) {
-                    check_step(
-                        *previous_position,
-                        first,
-                        &progress_rules.between_operations,
-                    );
-                }
-                // Under `Rules::Definition`, an operation updates the position only if it succeeded
-                // and has messages. Jepsen also updates the position after an empty poll or a send
-                // with an unknown outcome. As a result, Jepsen can miss a jump across such an
-                // operation. Jepsen also reports a false anomaly if a send with an unknown outcome
-                // takes effect after the process's next send.
-                if is_jepsen || (op.kind == Kind::Ok && !records.is_empty()) {
-                    positions.insert(*key, last);
-                }
+            if !(self.progress_rules.may_advance_position)(op.kind) {
+                continue;
             }
+            if let Some(&previous) = positions.get(key) {
+                let first = position_of(records.first());
+                self.check_step(
+                    *key,
+                    previous,
+                    first,
+                    self.progress_rules.between_operations,
+                );
+            }
+            // Under `Rules::Definition`, an operation updates the position only if it succeeded and
+            // has messages. Jepsen also updates the position after an empty poll or a send with an
+            // unknown outcome. As a result, Jepsen can miss a jump across such an operation. Jepsen
+            // also reports a false anomaly if a send with an unknown outcome takes effect after the
+            // process's next send.
+            let has_definitely_moved = op.kind == Kind::Ok && !records.is_empty();
+            if self.is_jepsen() || has_definitely_moved {
+                positions.insert(*key, position_of(records.last()));
+            }
+        }
+    }
+
+    /// Reports the step between two positions in the log of `key` if that step is a jump.
+    fn check_step(&mut self, key: Key, from: Position, to: Position, errors: JumpErrors) {
+        let (Some(previous), Some(next)) = (from.message, to.message) else {
+            return;
+        };
+        let Some(delta) = self.orders[key].distance(previous, next) else {
+            return;
+        };
+        let error = match delta {
+            ..=0 => Some(errors.nonmonotonic),
+            1 => None,
+            2.. => errors.skip,
+        };
+        if let Some(error) = error {
+            let messages = vec![previous, next];
+            let ops = vec![from.op, to.op];
+            let kind = ViolationKind::Jump { delta };
+            self.anomalies
+                .add_violation(error, key, messages, ops, kind);
         }
     }
 }

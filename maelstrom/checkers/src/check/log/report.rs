@@ -108,22 +108,31 @@ impl Report<'_, '_> {
     /// Returns the entries of the EDN results map, one per error type. An entry contains the error
     /// count and the most informative examples.
     pub(super) fn entries(&self, by_type: &Anomalies) -> Vec<(&'static str, Value)> {
-        let entry = |(error, anomalies): (&ErrorType, &Vec<Anomaly>)| {
-            let edn = |anomaly: &Anomaly| self.describe(*error, anomaly).0;
-            let entry = match &anomalies[0] {
-                Anomaly::Unseen(_) => edn(&anomalies[0]),
-                _ if *error == ErrorType::Unreached => Value::list(anomalies.iter().map(edn)),
-                first => {
-                    let errs = match first {
-                        Anomaly::NoDependencies => edn(first),
-                        _ => Value::list(best_examples(anomalies).into_iter().map(edn)),
-                    };
-                    Value::map([("count", anomalies.len().into()), ("errs", errs)])
-                }
-            };
-            (error.name(), entry)
+        by_type
+            .0
+            .iter()
+            .map(|(&error, anomalies)| (error.name(), self.error_type_edn(error, anomalies)))
+            .collect()
+    }
+
+    /// Formats all anomalies of one type as EDN. `anomalies` must not be empty.
+    fn error_type_edn(&self, error: ErrorType, anomalies: &[Anomaly]) -> Value {
+        let to_edn = |anomaly: &Anomaly| {
+            let (edn, _) = self.describe(error, anomaly);
+            edn
         };
-        by_type.0.iter().map(entry).collect()
+        let first = &anomalies[0];
+        if matches!(first, Anomaly::Unseen(_)) {
+            return to_edn(first);
+        }
+        if error == ErrorType::Unreached {
+            return Value::list(anomalies.iter().map(to_edn));
+        }
+        let examples = match first {
+            Anomaly::NoDependencies => to_edn(first),
+            _ => Value::list(best_examples(anomalies).into_iter().map(to_edn)),
+        };
+        Value::map([("count", anomalies.len().into()), ("errs", examples)])
     }
 
     /// Returns a summary of each error type that makes the run invalid. Likely causes come before
@@ -131,41 +140,58 @@ impl Report<'_, '_> {
     pub(super) fn summarize(&self, by_type: &Anomalies) -> Vec<ErrorSummary> {
         let mut counts: Vec<(ErrorType, usize)> = by_type.counts().into_iter().collect();
         counts.retain(|(error, _)| error.invalidates());
+        // `false` sorts first, so consequences come after causes, and `Unreached` comes last.
         counts.sort_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
-        let summaries = counts.into_iter().filter_map(|(error, count)| {
-            let anomalies = &by_type.0[&error];
-            // Show the anomaly that can be proved from the shortest prefix of the history.
-            let first = anomalies
+        counts
+            .into_iter()
+            .filter_map(|(error, count)| self.summarize_type(error, count, &by_type.0[&error]))
+            .collect()
+    }
+
+    /// Summarizes the anomalies of one type. Returns `None` if there are none.
+    fn summarize_type(
+        &self,
+        error: ErrorType,
+        count: usize,
+        anomalies: &[Anomaly],
+    ) -> Option<ErrorSummary> {
+        // Show the anomaly that can be proved from the shortest prefix of the history.
+        let first = anomalies.iter().min_by_key(|anomaly| {
+            let (ops, _) = self.evidence(anomaly);
+            ops.into_iter().max()
+        })?;
+        let (ops, affected) = self.evidence(first);
+        let operations = self.distinct_completion_indices(&ops);
+        let counterexample = affected.map(|(key, messages)| Counterexample {
+            key: self.key_edn(key),
+            messages: messages
                 .iter()
-                .min_by_key(|anomaly| self.evidence(anomaly).0.into_iter().max())?;
-            let (ops, affected) = self.evidence(first);
-            let mut operations = Vec::new();
-            for op in ops {
-                let index = self.parsed.ops[op].completion.index;
-                if !operations.contains(&index) {
-                    operations.push(index);
-                }
-            }
-            let counterexample = affected.map(|(key, messages)| {
-                let messages = messages.iter().take(LISTED_ITEMS_MAX);
-                Counterexample {
-                    key: self.key_edn(key),
-                    messages: messages
-                        .map(|&message| self.message_edn(key, message))
-                        .collect(),
-                    operations: operations.clone(),
-                }
-            });
-            Some(ErrorSummary {
-                error,
-                count,
-                keys: anomalies.iter().flat_map(Anomaly::keys).collect(),
-                text: self.describe(error, first).1,
-                operations,
-                counterexample,
-            })
+                .take(LISTED_ITEMS_MAX)
+                .map(|&message| self.message_edn(key, message))
+                .collect(),
+            operations: operations.clone(),
         });
-        summaries.collect()
+        let (_, text) = self.describe(error, first);
+        Some(ErrorSummary {
+            error,
+            count,
+            keys: anomalies.iter().flat_map(Anomaly::keys).collect(),
+            text,
+            operations,
+            counterexample,
+        })
+    }
+
+    /// Returns the history index of each operation's completion, in order and without repetition.
+    fn distinct_completion_indices(&self, ops: &[OpId]) -> Vec<usize> {
+        let mut indices = Vec::new();
+        for &op in ops {
+            let index = self.parsed.ops[op].completion.index;
+            if !indices.contains(&index) {
+                indices.push(index);
+            }
+        }
+        indices
     }
 
     /// Returns the operations that prove an anomaly. If the anomaly concerns a single log, also
@@ -314,9 +340,10 @@ impl Report<'_, '_> {
             | ErrorType::IntSendSkip => "sent to",
             _ => "polled",
         };
-        let second_op = match second.index {
-            same if same == first.index => String::new(),
-            index => format!(" in operation {index}"),
+        let second_op = if second.index == first.index {
+            String::new()
+        } else {
+            format!(" in operation {}", second.index)
         };
         let mut text = format!(
             "process {} {verb} key {} at {} in operation {}, then at {}{second_op}",
@@ -403,37 +430,41 @@ impl Report<'_, '_> {
     fn describe_cycle(&self, error: ErrorType, edges: &[Edge]) -> (Value, String) {
         let completion_edn = |op: OpId| self.parsed.ops[op].completion.to_edn();
         let nodes = edges.iter().chain(&edges[..1]).map(|edge| edge.from);
-        let steps = edges.iter().map(|edge| {
-            let from = self.cite_op(edge.from);
-            let to = self.cite_op(edge.to);
-            let Some((key, message)) = edge.message else {
-                let invocation = self.parsed.ops[edge.to].invocation;
-                let edn = [
-                    ("type", Value::keyword("realtime")),
-                    ("a'", completion_edn(edge.from)),
-                    ("b", invocation.to_edn()),
-                ];
-                let invocation_index = invocation.index;
-                let text = format!("{from} ended before {to} began (operation {invocation_index})");
-                return (Value::map(edn), text);
-            };
-            let message = self.message_edn(key, message);
-            let key = self.key_edn(key);
-            let text = format!("{from} sent message {message} of key {key}, which {to} polled");
-            let edn = [
-                ("type", Value::keyword("wr")),
-                ("key", key),
-                ("value", message),
-            ];
-            (Value::map(edn), text)
-        });
-        let (steps, texts): (Vec<Value>, Vec<String>) = steps.unzip();
+        let (steps, texts): (Vec<Value>, Vec<String>) =
+            edges.iter().map(|edge| self.describe_edge(edge)).unzip();
         let edn = Value::map([
             ("cycle", Value::vector(nodes.map(completion_edn))),
             ("steps", Value::list(steps)),
             ("type", Value::keyword(error.name())),
         ]);
         (edn, texts.join("; "))
+    }
+
+    /// Formats one edge of a cycle as EDN and as text.
+    fn describe_edge(&self, edge: &Edge) -> (Value, String) {
+        let from = self.cite_op(edge.from);
+        let to = self.cite_op(edge.to);
+        let Some((key, message)) = edge.message else {
+            let invocation = self.parsed.ops[edge.to].invocation;
+            let edn = Value::map([
+                ("type", Value::keyword("realtime")),
+                ("a'", self.parsed.ops[edge.from].completion.to_edn()),
+                ("b", invocation.to_edn()),
+            ]);
+            let invocation_index = invocation.index;
+            let text = format!("{from} ended before {to} began (operation {invocation_index})");
+            return (edn, text);
+        };
+        let message_value = self.message_edn(key, message);
+        let key_value = self.key_edn(key);
+        let text =
+            format!("{from} sent message {message_value} of key {key_value}, which {to} polled");
+        let edn = Value::map([
+            ("type", Value::keyword("wr")),
+            ("key", key_value),
+            ("value", message_value),
+        ]);
+        (edn, text)
     }
 
     fn describe_component(&self, error: ErrorType, ops: &[OpId]) -> (Value, String) {
@@ -542,7 +573,9 @@ fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     match &anomalies[0] {
         Anomaly::Violation(violation) => match violation.kind {
             ViolationKind::Jump { delta: 2.. } => {
-                _ = examples.drain(..examples.len().saturating_sub(LONG_EXAMPLES_MAX))
+                // The largest skips are at the end.
+                let omitted = examples.len().saturating_sub(LONG_EXAMPLES_MAX);
+                examples.drain(..omitted);
             }
             ViolationKind::Jump { .. } => examples.truncate(LONG_EXAMPLES_MAX),
             _ => examples.truncate(SHORT_EXAMPLES_MAX),
