@@ -51,7 +51,8 @@ impl Anomalies {
             .iter()
             .filter(|(anomaly, _)| anomaly.makes_order_uncertain())
             .flat_map(|(_, occurrences)| &occurrences.examples)
-            .filter_map(|example| Some(example.subject.as_ref()?.0.clone()))
+            .filter_map(|example| example.subject.as_ref())
+            .map(|(key, _)| key.clone())
             .collect()
     }
 }
@@ -133,7 +134,8 @@ pub fn find_cycles<'h>(
         Order::Process => txns.session_predecessors(),
         _ => Vec::new(),
     };
-    // For each transaction `second`, add an edge from each transaction `first` that must precede it.
+    // For each transaction `second`, add an edge from each transaction `first` that must precede
+    // it.
     let graph = Graph::build(txns.all.len(), |second, add_edge| {
         dependencies.links_to(second, &mut |link| {
             add_edge(link.first.node(), link.relation)
@@ -347,6 +349,13 @@ impl TxnAnalysis {
     }
 }
 
+fn to_contradiction(anomaly: Anomaly, example: &Example) -> Contradiction {
+    let text = example.summary.as_deref().unwrap_or(&example.text);
+    let (key, versions) = example.subject.clone().unzip();
+    let contradiction = Contradiction::new(anomaly.name(), text, example.operations.as_slice());
+    contradiction.about(anomaly.flaw(), key, versions.unwrap_or_default())
+}
+
 fn sorted_names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'static str> {
     let mut names: Vec<_> = anomalies
         .into_iter()
@@ -365,11 +374,12 @@ impl Analysis for TxnAnalysis {
     }
 
     fn verdict(&self) -> Verdict {
-        let empty = BTreeSet::from([Anomaly::EmptyTransactionGraph]);
-        match &self.reported {
-            _ if self.checker_error.is_some() => Verdict::Unknown,
-            reported if *reported == empty => self.verdict_if_empty,
-            reported => Verdict::from_valid(reported.is_empty()),
+        if self.checker_error.is_some() {
+            Verdict::Unknown
+        } else if self.reported == BTreeSet::from([Anomaly::EmptyTransactionGraph]) {
+            self.verdict_if_empty
+        } else {
+            Verdict::from_valid(self.reported.is_empty())
         }
     }
 
@@ -421,23 +431,19 @@ impl Analysis for TxnAnalysis {
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let contradictions = self.conclusive_anomalies().into_iter().flat_map(|anomaly| {
+        let mut contradictions = Vec::new();
+        for anomaly in self.conclusive_anomalies() {
             let mut examples: Vec<&Example> = self.detected.0[&anomaly]
                 .examples
                 .iter()
                 .filter(|example| self.is_undisputed(example))
                 .collect();
             examples.sort_by_key(|example| example.text.len());
-            let examples = examples.into_iter().take(CONTRADICTIONS_MAX);
-            examples.map(move |example| {
-                let text = example.summary.as_ref().unwrap_or(&example.text);
-                let contradiction =
-                    Contradiction::new(anomaly.name(), &**text, &*example.operations);
-                let (key, versions) = example.subject.clone().unzip();
-                contradiction.about(anomaly.flaw(), key, versions.unwrap_or_default())
-            })
-        });
-        contradictions.collect()
+            for example in examples.into_iter().take(CONTRADICTIONS_MAX) {
+                contradictions.push(to_contradiction(anomaly, example));
+            }
+        }
+        contradictions
     }
 
     fn explanation(&self) -> Option<String> {

@@ -22,22 +22,21 @@ pub fn cyclic_components(graph: &Graph, real_time: &RealTime) -> Vec<Vec<Node>> 
     // There are three kinds of extra edge. Each committed transaction points to its moment. Each
     // moment points to the next moment. Each transaction has an incoming edge from the latest
     // moment that precedes its start.
-    let predecessor = |node: usize, edge_index: usize| match node.checked_sub(transaction_count) {
-        Some(moment) => match edge_index {
-            0 => Some(real_time.transaction_ending_at(moment)),
-            1 if moment > 0 => Some(node - 1),
-            _ => None,
-        },
-        None => {
-            let edges = graph.links_to(node);
-            match edges.get(edge_index) {
-                Some(edge) => Some(edge.source()),
-                None if edge_index == edges.len() => {
-                    Some(transaction_count + real_time.moment_before(node)?)
-                }
-                None => None,
-            }
+    let predecessor = |node: usize, edge_index: usize| {
+        if let Some(moment) = node.checked_sub(transaction_count) {
+            return match edge_index {
+                0 => Some(real_time.transaction_ending_at(moment)),
+                1 if moment > 0 => Some(node - 1),
+                _ => None,
+            };
         }
+        // A transaction's own edges come first, followed by the edge from a moment.
+        let edges = graph.links_to(node);
+        if edge_index == edges.len() {
+            let moment = real_time.moment_before(node)?;
+            return Some(transaction_count + moment);
+        }
+        edges.get(edge_index).map(|edge| edge.source())
     };
     let mut cyclic_components = Vec::new();
     for_each_component(
@@ -141,7 +140,8 @@ impl Components {
             sources[target].push(source);
         }
         let predecessor = |node: Node, edge_index: usize| sources[node].get(edge_index).copied();
-        let (mut component_of, mut members) = (vec![0; node_count], Vec::new());
+        let mut component_of = vec![0; node_count];
+        let mut members = Vec::new();
         for_each_component(node_count, predecessor, |component| {
             for &node in component {
                 component_of[node] = members.len();

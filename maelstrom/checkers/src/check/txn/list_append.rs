@@ -33,35 +33,34 @@ use versions::{Versions, as_list};
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     let requested = RequestedModels::from_names(models);
     let mut anomalies = Anomalies::default();
-    let parsed =
-        Transactions::parse(history, "append").and_then(|txns| Ok((Versions::infer(&txns)?, txns)));
-    let checker_error = match parsed {
-        Ok((versions, txns)) => {
-            reads::find(&txns, &versions, &mut anomalies);
-            lost_update::find(&txns, &mut anomalies);
-            let dependencies = ListDependencies {
-                txns: &txns,
-                versions: &versions,
-            };
-            find_cycles(
-                &txns,
-                &dependencies,
-                DataType::List,
-                &requested,
-                &mut anomalies,
-            );
-            let phantom_error = versions
-                .describe_phantom_element(&txns)
-                .map(CheckerError::fatal);
-            phantom_error.or_else(|| {
-                versions
-                    .describe_duplicate_append(&txns)
-                    .map(CheckerError::new)
-            })
-        }
-        Err(error) => Some(CheckerError::new(error)),
-    };
+    let checker_error = find_anomalies(history, &requested, &mut anomalies).err();
     TxnAnalysis::new(DataType::List, &requested, anomalies, checker_error)
+}
+
+/// Adds the anomalies of a history to `anomalies`. Returns an error if the history cannot get a
+/// verdict. Some anomalies may have been found even then.
+fn find_anomalies(
+    history: &History,
+    requested: &RequestedModels,
+    anomalies: &mut Anomalies,
+) -> Result<(), CheckerError> {
+    let txns = Transactions::parse(history, "append").map_err(CheckerError::new)?;
+    let versions = Versions::infer(&txns).map_err(CheckerError::new)?;
+    reads::find(&txns, &versions, anomalies);
+    lost_update::find(&txns, anomalies);
+    let dependencies = ListDependencies {
+        txns: &txns,
+        versions: &versions,
+    };
+    find_cycles(&txns, &dependencies, DataType::List, requested, anomalies);
+
+    if let Some(message) = versions.describe_phantom_element(&txns) {
+        return Err(CheckerError::fatal(message));
+    }
+    if let Some(message) = versions.describe_duplicate_append(&txns) {
+        return Err(CheckerError::new(message));
+    }
+    Ok(())
 }
 
 /// Infers the dependencies between transactions from the version orders of the lists.

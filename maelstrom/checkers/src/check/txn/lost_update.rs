@@ -23,35 +23,21 @@ struct Update<'h> {
     node: Node,
 }
 
+/// A transaction's first read of a key.
+#[derive(Clone, Copy)]
+struct FirstRead<'h> {
+    reader: Node,
+    /// The version that was read. It becomes `None` when `reader` writes the key, so that a second
+    /// write is not counted as another update.
+    version: Option<&'h Value>,
+}
+
 /// Finds the versions that more than one transaction read and then overwrote.
 ///
 /// If a transaction reads a key several times, only its first read is considered. That read counts
 /// only if the transaction later wrote the key.
 pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
-    let mut updates: Vec<Update<'_>> = Vec::new();
-    // For each key, `first_reads` holds `(reader, version)`. `reader` is the latest transaction
-    // that read the key, and `version` is what `reader` saw in its first read of the key. `version`
-    // becomes `None` when `reader` writes the key, so that a second write is not counted as another
-    // update.
-    let mut first_reads: Vec<Option<(Node, Option<&Value>)>> = vec![None; txns.keys.len()];
-    for (node, txn) in txns.committed() {
-        for micro_op in &txn.micro_ops {
-            let first_read = &mut first_reads[micro_op.key as usize];
-            let own_read = first_read.as_mut().filter(|(reader, _)| *reader == node);
-            match (micro_op.is_read, own_read) {
-                (true, None) => *first_read = Some((node, Some(micro_op.value))),
-                (true, Some(_)) | (false, None) => {}
-                (false, Some((_, read_version))) => {
-                    updates.extend(read_version.take().map(|version| Update {
-                        key: micro_op.key,
-                        length: version.as_seq().map_or(0, |list| list.len() as u32),
-                        version,
-                        node,
-                    }))
-                }
-            }
-        }
-    }
+    let mut updates = collect_updates(txns);
     updates.sort_unstable_by_key(|update| (update.key, update.length, update.node));
     for updates in updates.chunk_by_mut(|a, b| (a.key, a.length) == (b.key, b.length)) {
         // These versions have the same key and length, so they must be compared in full.
@@ -63,6 +49,37 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
             }
         }
     }
+}
+
+/// Returns the updates of all committed transactions.
+fn collect_updates<'h>(txns: &Transactions<'h>) -> Vec<Update<'h>> {
+    let mut updates = Vec::new();
+    // For each key, the first read by the latest transaction that read the key.
+    let mut first_reads: Vec<Option<FirstRead<'h>>> = vec![None; txns.keys.len()];
+    for (node, txn) in txns.committed() {
+        for micro_op in &txn.micro_ops {
+            let first_read = &mut first_reads[micro_op.key as usize];
+            let own_read = first_read.as_mut().filter(|read| read.reader == node);
+            if micro_op.is_read {
+                if own_read.is_none() {
+                    *first_read = Some(FirstRead {
+                        reader: node,
+                        version: Some(micro_op.value),
+                    });
+                }
+            } else if let Some(own_read) = own_read
+                && let Some(version) = own_read.version.take()
+            {
+                updates.push(Update {
+                    key: micro_op.key,
+                    length: version.as_seq().map_or(0, |list| list.len() as u32),
+                    version,
+                    node,
+                });
+            }
+        }
+    }
+    updates
 }
 
 /// Maps an empty list to `nil`, because both represent the initial version.

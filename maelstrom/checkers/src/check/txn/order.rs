@@ -80,6 +80,15 @@ impl RealTime {
     }
 }
 
+/// The start or end of a span. Events are ordered by time. At equal times, starts come before ends.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Event {
+    time: usize,
+    is_end: bool,
+    /// The index of the span.
+    span: usize,
+}
+
 /// Calls `yield_pair(i, j)` whenever `spans[i]` directly precedes `spans[j]`. A *span* is a start
 /// time and an optional end time. A span without an end never precedes another span.
 ///
@@ -94,16 +103,25 @@ pub fn for_each_direct_pair(
     spans: &[(usize, Option<usize>)],
     mut yield_pair: impl FnMut(usize, usize),
 ) {
-    // Each event is `(time, is_end, span index)`. At equal times, starts sort before ends.
-    let mut events: Vec<(usize, bool, usize)> = Vec::new();
-    for (span, (start, end_time)) in spans.iter().enumerate() {
-        events.push((*start, false, span));
-        events.extend(end_time.map(|end| (end, true, span)));
+    let mut events = Vec::new();
+    for (span, &(start, end)) in spans.iter().enumerate() {
+        events.push(Event {
+            time: start,
+            is_end: false,
+            span,
+        });
+        if let Some(end) = end {
+            events.push(Event {
+                time: end,
+                is_end: true,
+                span,
+            });
+        }
     }
     events.sort_unstable();
     let mut predecessors: Vec<Vec<usize>> = vec![Vec::new(); spans.len()];
     let mut frontier: Vec<usize> = Vec::new();
-    for (_, is_end, span) in events {
+    for Event { is_end, span, .. } in events {
         if is_end {
             let superseded = std::mem::take(&mut predecessors[span]);
             frontier.retain(|earlier| !superseded.contains(earlier));

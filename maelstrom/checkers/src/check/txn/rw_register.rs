@@ -1,12 +1,15 @@
-//! Checks histories of transactions over read-write registers. Every write to a register must use a unique value.
+//! Checks histories of transactions over read-write registers. Every write to a register must use a
+//! unique value.
 //!
-//! Each value of a register is a *version*, and the *version order* is the order in which the versions were written. A
-//! write erases the previous version, so the checker can infer only part of that order. The checker uses two rules.
-//! First, the initial version precedes all others. Second, if a transaction reads version `a` of a register and then
-//! writes version `b`, then `a` precedes `b`.
+//! Each value of a register is a *version*, and the *version order* is the order in which the
+//! versions were written. A write erases the previous version, so the checker can infer only part
+//! of that order. The checker uses two rules. First, the initial version precedes all others.
+//! Second, if a transaction reads version `a` of a register and then writes version `b`, then `a`
+//! precedes `b`.
 //!
-//! A write-write dependency is thus visible only if the later writer read the register before writing it. For that
-//! reason, a history of registers reveals less than a history of [lists](super::list_append).
+//! A write-write dependency is thus visible only if the later writer read the register before
+//! writing it. For that reason, a history of registers reveals less than a history of
+//! [lists](super::list_append).
 
 mod reads;
 mod recency;
@@ -27,15 +30,16 @@ use versions::{Versions, external_reads, external_writes};
 /// Checks the `txn` operations of a history against consistency models. The model names are the
 /// same as for Maelstrom's `--consistency-models` option.
 ///
-/// The verdict is unknown if a model name is not recognized, or if a read returned a value that more than one
-/// transaction wrote. It is also unknown if there are no dependencies between transactions.
+/// The verdict is unknown if a model name is not recognized, or if a read returned a value that
+/// more than one transaction wrote. It is also unknown if there are no dependencies between
+/// transactions.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, false)
 }
 
-/// Like [`check`], but if the models forbid stale reads, this function also uses the real-time order of transactions to
-/// infer the version order. Maelstrom's checker never uses real time in this way, so this function can find anomalies
-/// that Maelstrom misses.
+/// Like [`check`], but if the models forbid stale reads, this function also uses the real-time
+/// order of transactions to infer the version order. Maelstrom's checker never uses real time in
+/// this way, so this function can find anomalies that Maelstrom misses.
 pub fn check_in_real_time(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, true)
 }
@@ -73,7 +77,8 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
         .with_remark(unwritten_value_remark)
 }
 
-/// Infers the dependencies between transactions. It uses their reads, their writes and the version order.
+/// Infers the dependencies between transactions. It uses their reads, their writes and the version
+/// order.
 struct RegisterDependencies<'a, 'h> {
     txns: &'a Transactions<'h>,
     versions: &'a Versions<'h>,
@@ -85,8 +90,8 @@ impl<'h> Dependencies<'h> for RegisterDependencies<'_, 'h> {
         if !txn.is_ok() {
             return;
         }
-        // A read is *external* if the transaction has not accessed the key before. A write is external if it is the
-        // transaction's last write to the key.
+        // A read is *external* if the transaction has not accessed the key before. A write is
+        // external if it is the transaction's last write to the key.
         for (micro_op_index, read) in external_reads(txn).filter(|(_, read)| !read.value.is_nil()) {
             for writer in self.versions.writers(read.key, read.value) {
                 yield_link(Link {
@@ -121,8 +126,8 @@ impl<'h> Dependencies<'h> for RegisterDependencies<'_, 'h> {
                     add_link(Relation::Rw, reader, Some(version));
                 }
             }
-            // Every write overwrites the initial version (`nil`), directly or indirectly. A read of `nil` must
-            // therefore precede this write.
+            // Every write overwrites the initial version (`nil`), directly or indirectly. A read of
+            // `nil` must therefore precede this write.
             let readers = self.versions.readers(key, &Value::Nil);
             for reader in readers {
                 add_link(Relation::Rw, reader, None);

@@ -55,15 +55,14 @@ pub struct Cycle {
 /// implies its class.
 pub fn cycles(graph: &Graph, real_time: &RealTime) -> Vec<Cycle> {
     let mut local_index = vec![0; graph.node_count()];
-    let cyclic_components = cyclic_components(graph, real_time).into_iter();
-    cyclic_components
-        .flat_map(|nodes| {
-            for (i, &node) in nodes.iter().enumerate() {
-                local_index[node] = i;
-            }
-            Component::new(graph, real_time, &nodes, &local_index).cycles()
-        })
-        .collect()
+    let mut cycles = Vec::new();
+    for nodes in cyclic_components(graph, real_time) {
+        for (i, &node) in nodes.iter().enumerate() {
+            local_index[node] = i;
+        }
+        cycles.extend(Component::new(graph, real_time, &nodes, &local_index).cycles());
+    }
+    cycles
 }
 
 /// Returns the relations, other than anti-dependency (`rw`), that a cycle of `class` may use.
@@ -105,9 +104,15 @@ fn class_of(relations: &[Relation]) -> Class {
 /// A strongly connected component, with its transactions renumbered from 0.
 struct Component<'a> {
     nodes: &'a [Node],
-    /// The outgoing links of each transaction, sorted by target. Each link is a pair of its target
-    /// and its relations.
-    links: Vec<Vec<(usize, Relations)>>,
+    /// The outgoing links of each transaction, sorted by target.
+    links: Vec<Vec<OutgoingLink>>,
+}
+
+/// A link within a component.
+#[derive(Clone, Copy)]
+struct OutgoingLink {
+    target: usize,
+    relations: Relations,
 }
 
 impl<'a> Component<'a> {
@@ -124,20 +129,27 @@ impl<'a> Component<'a> {
                 // the source belongs to this component.
                 let source = local_index[edge.source()];
                 if nodes.get(source) == Some(&edge.source()) {
-                    links[source].push((target, edge.relations()));
+                    links[source].push(OutgoingLink {
+                        target,
+                        relations: edge.relations(),
+                    });
                 }
             }
         }
         let real_time_relation = Relations::of(&[Relation::Realtime]);
         real_time.for_each_edge(nodes, |source, target| {
-            links[source].push((target, real_time_relation))
+            links[source].push(OutgoingLink {
+                target,
+                relations: real_time_relation,
+            });
         });
+        // Merge the links that connect the same two transactions.
         for links in &mut links {
-            links.sort_by_key(|link| link.0);
+            links.sort_by_key(|link| link.target);
             links.dedup_by(|link, previous| {
-                let is_same_target = link.0 == previous.0;
+                let is_same_target = link.target == previous.target;
                 if is_same_target {
-                    previous.1 = previous.1.union(link.1);
+                    previous.relations = previous.relations.union(link.relations);
                 }
                 is_same_target
             });
@@ -176,8 +188,8 @@ impl<'a> Component<'a> {
         let next = walk.iter().cycle().skip(1);
         let link = |(&source, &target): (&usize, &usize)| {
             let links = &self.links[source];
-            let index = links.binary_search_by_key(&target, |link| link.0);
-            index.map_or(Relations::default(), |index| links[index].1)
+            let index = links.binary_search_by_key(&target, |link| link.target);
+            index.map_or(Relations::default(), |index| links[index].relations)
         };
         let links: Vec<Relations> = walk.iter().zip(next).map(link).collect();
         let [g0_relations, g1c_relations] =
@@ -234,11 +246,12 @@ impl<'a> Component<'a> {
         &self,
         predicate: impl Fn(Relations) -> bool,
     ) -> impl Iterator<Item = (usize, usize)> {
-        let numbered = self.links.iter().enumerate();
-        let all =
-            numbered.flat_map(|(source, links)| links.iter().map(move |link| (source, *link)));
-        all.filter(move |&(_, (_, relations))| predicate(relations))
-            .map(|(source, (target, _))| (source, target))
+        self.links
+            .iter()
+            .enumerate()
+            .flat_map(|(source, links)| links.iter().map(move |link| (source, link)))
+            .filter(move |(_, link)| predicate(link.relations))
+            .map(|(source, link)| (source, link.target))
     }
 
     /// Finds a cycle in which every link satisfies `is_allowed` and at least one link satisfies
@@ -264,10 +277,8 @@ impl<'a> Component<'a> {
         is_non_anti: impl Fn(Relations) -> bool,
     ) -> Option<Vec<usize>> {
         let node_count = self.nodes.len();
-        let [anti_links, non_anti_links]: [Vec<_>; 2] = [
-            self.links_matching(is_anti).collect(),
-            self.links_matching(is_non_anti).collect(),
-        ];
+        let anti_links: Vec<_> = self.links_matching(is_anti).collect();
+        let non_anti_links: Vec<_> = self.links_matching(is_non_anti).collect();
         let anti_links_on_cycles = pivots_on_cycles(node_count, &anti_links, &non_anti_links);
         PathFinder::new(node_count, non_anti_links.into_iter())
             .shortest_cycle(anti_links_on_cycles.into_iter(), |_| true)
@@ -279,26 +290,21 @@ impl<'a> Component<'a> {
         is_anti: impl Fn(Relations) -> bool,
         is_non_anti: impl Fn(Relations) -> bool,
     ) -> Option<Vec<usize>> {
-        // Transaction `t` becomes two product nodes. An anti-dependency leads to node `2 * t + 1`,
-        // and any other link leads to node `2 * t`.
+        // Each transaction becomes two product nodes. An anti-dependency leads to the odd node, and
+        // any other link leads to the even node.
         let node_count = 2 * self.nodes.len();
-        let product_node = |txn: usize, after_anti: bool| 2 * txn + usize::from(after_anti);
-        let anti_links = self
+        let after_other = |txn: usize| 2 * txn;
+        let after_anti = |txn: usize| 2 * txn + 1;
+        let mut links: Vec<(usize, usize)> = self
             .links_matching(is_anti)
-            .map(|(source, target)| (product_node(source, false), product_node(target, true)));
-        let non_anti_links = self
-            .links_matching(is_non_anti)
-            .flat_map(|(source, target)| {
-                [false, true].map(|after_anti| {
-                    (
-                        product_node(source, after_anti),
-                        product_node(target, false),
-                    )
-                })
-            });
-        let links: Vec<(usize, usize)> = anti_links.chain(non_anti_links).collect();
-        // The pivots are the anti-dependencies, which are the links to odd-numbered product nodes.
-        let pivots = links.iter().copied().filter(|link| link.1 % 2 == 1);
+            .map(|(source, target)| (after_other(source), after_anti(target)))
+            .collect();
+        let anti_link_count = links.len();
+        for (source, target) in self.links_matching(is_non_anti) {
+            links.push((after_other(source), after_other(target)));
+            links.push((after_anti(source), after_other(target)));
+        }
+        let pivots = links[..anti_link_count].iter().copied();
         // A walk in the product graph may visit a transaction twice, by making a detour around a
         // `G0` or `G1c` cycle. Reject such a walk. Without the detour, two anti-dependencies would
         // be adjacent, so the cycle is really a `G2`.

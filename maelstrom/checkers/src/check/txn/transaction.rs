@@ -119,19 +119,13 @@ impl<'h> Transactions<'h> {
             }
             let mut micro_ops = Vec::with_capacity(steps.len());
             for step in steps {
-                let (is_read, key, value) = parse_step(step, write_function).ok_or_else(|| {
+                let Some(micro_op) = parse_step(step, write_function, &mut keys) else {
                     let index = operation.index;
-                    format!(
+                    return Err(format!(
                         "operation {index} is not a transaction of r and {write_function}: {value}"
-                    )
-                })?;
-                let key = keys.intern(key) as Key;
-                micro_ops.push(MicroOp {
-                    is_read,
-                    key,
-                    is_external: false,
-                    value,
-                });
+                    ));
+                };
+                micro_ops.push(micro_op);
             }
             latest.mark_external(&mut micro_ops, parsed.all.len(), keys.values.len());
             parsed.all.push(Transaction {
@@ -226,12 +220,24 @@ fn matches_request(reply: &[Value], request: &[Value]) -> bool {
     reply.len() == request.len() && reply.iter().zip(request).all(is_same_step)
 }
 
-/// Parses `[f k v]` into `(is_read, key, value)`.
-fn parse_step<'h>(step: &'h Value, write_function: &str) -> Option<(bool, &'h Value, &'h Value)> {
+/// Parses `[f k v]`, and interns its key. `LatestAccess::mark_external` sets `is_external` later.
+fn parse_step<'h>(
+    step: &'h Value,
+    write_function: &str,
+    keys: &mut Interner<'h>,
+) -> Option<MicroOp<'h>> {
     let [f, key, value] = step.as_seq()? else {
         return None;
     };
     let name = f.as_keyword().or(f.as_str())?;
     let is_read = name == "r";
-    (is_read || name == write_function).then_some((is_read, key, value))
+    if !is_read && name != write_function {
+        return None;
+    }
+    Some(MicroOp {
+        is_read,
+        key: keys.intern(key) as Key,
+        is_external: false,
+        value,
+    })
 }

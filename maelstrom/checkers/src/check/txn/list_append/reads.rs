@@ -32,8 +32,12 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut An
                 elements: as_list(micro_op.value).expect("every read is a list"),
             })
         };
-        // `any` stops at the first future read, so each transaction reports at most one.
-        let _ = reads().any(|read| read.check_future_read(anomalies));
+        // Each transaction reports at most one future read.
+        for read in reads() {
+            if read.check_future_read(anomalies) {
+                break;
+            }
+        }
         for read in reads() {
             read.check_duplicates(versions.key(read.micro_op.key), anomalies);
             read.check_aborted_read(versions.key(read.micro_op.key), anomalies);
@@ -167,11 +171,13 @@ impl ExpectedList<'_> {
     /// Returns whether `list` equals the expected elements. If the transaction has not read the
     /// list yet, `list` only has to end with those elements.
     fn matches(&self, list: &[Value]) -> bool {
-        let prefix_len = list.len().checked_sub(self.elements.len());
-        prefix_len.is_some_and(|prefix_len| {
-            let suffix = list[prefix_len..].iter();
-            (prefix_len == 0 || !self.was_read) && suffix.eq(self.elements.iter().copied())
-        })
+        let Some(prefix_len) = list.len().checked_sub(self.elements.len()) else {
+            return false;
+        };
+        if self.was_read && prefix_len > 0 {
+            return false;
+        }
+        list[prefix_len..].iter().eq(self.elements.iter().copied())
     }
 
     /// Returns the expected list, with an ellipsis for an unknown prefix.

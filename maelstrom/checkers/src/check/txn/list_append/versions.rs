@@ -60,8 +60,10 @@ impl<'h> ListVersions<'h> {
     pub fn writer(&self, element: &Value) -> Option<Access> {
         let index = self
             .appends
-            .binary_search_by(|append| append.0.cmp(element));
-        index.ok().map(|index| self.appends[index].1)
+            .binary_search_by_key(&element, |&(appended, _)| appended)
+            .ok()?;
+        let (_, writer) = self.appends[index];
+        Some(writer)
     }
 
     /// Returns the append that extended the list to `length` elements.
@@ -72,11 +74,13 @@ impl<'h> ListVersions<'h> {
     /// Returns the reads that observed the version with this length.
     pub fn readers_at(&self, length: usize) -> impl Iterator<Item = Access> {
         let length = length as u32;
-        let start = self.readers.partition_point(|reader| reader.0 < length);
-        let readers = self.readers[start..].iter();
-        readers
-            .take_while(move |reader| reader.0 == length)
-            .map(|reader| reader.1)
+        let start = self
+            .readers
+            .partition_point(|&(observed, _)| observed < length);
+        self.readers[start..]
+            .iter()
+            .take_while(move |&&(observed, _)| observed == length)
+            .map(|&(_, reader)| reader)
     }
 
     /// Returns the length of the version that a read observed. This is the version that ends with
@@ -94,6 +98,32 @@ impl<'h> ListVersions<'h> {
         (element(position) == last).then_some(position + 1)
     }
 
+    /// Fills in `sorted_indices` and `has_duplicates` from the longest list.
+    fn index_elements(&mut self) {
+        let elements = self.elements;
+        self.sorted_indices = (0..elements.len() as u32).collect();
+        self.sorted_indices
+            .sort_by_key(|&position| &elements[position as usize]);
+        self.has_duplicates = self
+            .sorted_indices
+            .windows(2)
+            .any(|pair| elements[pair[0] as usize] == elements[pair[1] as usize]);
+    }
+
+    /// Records a read of a committed transaction. Returns the length of the version that the read
+    /// observed, or `None` if its last element is not in the longest list.
+    fn add_read(&mut self, reader: Access, read: &[Value]) -> Option<u32> {
+        let is_prefix = self.elements.starts_with(read);
+        self.has_non_prefix_read |= !is_prefix;
+        let length = if is_prefix && !self.has_duplicates {
+            read.len() as u32
+        } else {
+            self.version_length_for_read(read)?
+        };
+        self.readers.push((length, reader));
+        Some(length)
+    }
+
     /// Sorts the appends, and finds each appended element in the longest list. Calls
     /// `record_length` once per append, and passes it the length that the list had before the
     /// append.
@@ -106,47 +136,38 @@ impl<'h> ListVersions<'h> {
         mut record_length: impl FnMut(Access, u32),
     ) {
         let elements = self.elements;
-        let length = elements.len() as u32;
-        self.sorted_indices = (0..length).collect();
-        self.sorted_indices
-            .sort_by_key(|&position| &elements[position as usize]);
-        let mut pairs = self.sorted_indices.windows(2);
-        self.has_duplicates =
-            pairs.any(|pair| elements[pair[0] as usize] == elements[pair[1] as usize]);
+        let is_failed = |append: &Access| txns.all[append.node()].is_failed();
         self.writers = vec![None; elements.len()];
-        self.appends.sort_by_key(|append| append.0);
+        self.appends.sort_by_key(|&(element, _)| element);
         let mut unique_appends: Vec<(&Value, Access)> = Vec::with_capacity(self.appends.len());
-        let mut sorted_indices = self.sorted_indices.iter().copied().peekable();
-        for appends in self.appends.chunk_by(|a, b| a.0 == b.0) {
-            let element = appends[0].0;
+        // The appends and the positions are both sorted by element, so one pass matches them up.
+        let mut positions = self.sorted_indices.iter().copied().peekable();
+        for appends in self.appends.chunk_by(|(a, _), (b, _)| a == b) {
+            let (element, _) = appends[0];
+            let mut non_failed = appends.iter().filter(|(_, append)| !is_failed(append));
             // If several transactions appended the element, prefer a transaction that did not fail.
-            let is_failed = |append: &&(&Value, Access)| txns.all[append.1.node()].is_failed();
-            let writer = appends
-                .iter()
-                .find(|append| !is_failed(append))
-                .unwrap_or(&appends[appends.len() - 1]);
-            self.has_failed_appends |= is_failed(&writer);
-            let mut non_failed_appends = appends.iter().filter(|append| !is_failed(append));
-            if let (Some(first), Some(second)) =
-                (non_failed_appends.next(), non_failed_appends.next())
-            {
+            let chosen @ (_, writer) = *non_failed.next().unwrap_or(&appends[appends.len() - 1]);
+            if let Some(&(_, second_writer)) = non_failed.next() {
                 self.duplicate_append
-                    .get_or_insert((element, [first.1, second.1]));
+                    .get_or_insert((element, [writer, second_writer]));
             }
-            unique_appends.push(*writer);
-            while sorted_indices
+            self.has_failed_appends |= is_failed(&writer);
+            unique_appends.push(chosen);
+
+            // Skip the elements that no transaction appended.
+            while positions
                 .next_if(|&position| elements[position as usize] < *element)
                 .is_some()
             {}
-            let mut length_before = length;
+            let mut length_before = elements.len() as u32;
             while let Some(position) =
-                sorted_indices.next_if(|&position| elements[position as usize] == *element)
+                positions.next_if(|&position| elements[position as usize] == *element)
             {
-                self.writers[position as usize] = Some(writer.1);
+                self.writers[position as usize] = Some(writer);
                 length_before = position;
             }
-            for append in appends {
-                record_length(append.1, length_before);
+            for &(_, append) in appends {
+                record_length(append, length_before);
             }
         }
         self.appends = unique_appends;
@@ -185,58 +206,33 @@ impl<'h> Versions<'h> {
     ///
     /// Returns an error that names the first read whose result is not a list.
     pub fn infer(txns: &Transactions<'h>) -> Result<Versions<'h>, String> {
-        let mut keys = vec![ListVersions::default(); txns.keys.len()];
+        let mut keys = collect_appends_and_longest_lists(txns)?;
         let mut starts = Vec::with_capacity(txns.all.len());
         let mut step_count = 0;
-        for (node, txn) in txns.all.iter().enumerate() {
+        for txn in &txns.all {
             starts.push(step_count);
             step_count += txn.micro_ops.len() as u32;
-            for (step, micro_op) in txn.writes() {
-                let append = (micro_op.value, Access::new(node, step));
-                keys[micro_op.key as usize].appends.push(append);
-            }
-            for (_, micro_op) in txn.reads() {
-                let read = as_list(micro_op.value).ok_or_else(|| {
-                    let index = txn.operation.index;
-                    let key = txns.keys[micro_op.key as usize];
-                    format!(
-                        "operation {index} read key {key} as {}, which is not a list",
-                        micro_op.value
-                    )
-                })?;
-                let key = &mut keys[micro_op.key as usize];
-                if txn.outcome != Kind::Fail && read.len() > key.elements.len() {
-                    key.elements = read;
-                }
-            }
         }
         let mut lengths = vec![UNKNOWN_LENGTH; step_count as usize];
-        let length_index = |append: Access| starts[append.node()] as usize + append.step();
+        let mut record_length = |step: Access, length: u32| {
+            lengths[starts[step.node()] as usize + step.step()] = length;
+        };
+
         for key in &mut keys {
-            key.index_appends(txns, |append, length| {
-                lengths[length_index(append)] = length
-            });
+            key.index_elements();
+            key.index_appends(txns, &mut record_length);
         }
         for (node, txn) in txns.committed() {
             for (step, micro_op) in txn.reads() {
-                let key = &mut keys[micro_op.key as usize];
+                let reader = Access::new(node, step);
                 let read = as_list(micro_op.value).expect("every read is a list");
-                let is_prefix = key.elements.starts_with(read);
-                key.has_non_prefix_read |= !is_prefix;
-                let length = if is_prefix && !key.has_duplicates {
-                    Some(read.len() as u32)
-                } else {
-                    key.version_length_for_read(read)
-                };
-                if let Some(length) = length {
-                    let reader = Access::new(node, step);
-                    key.readers.push((length, reader));
-                    lengths[length_index(reader)] = length;
+                if let Some(length) = keys[micro_op.key as usize].add_read(reader, read) {
+                    record_length(reader, length);
                 }
             }
         }
         for key in &mut keys {
-            key.readers.sort_by_key(|reader| reader.0);
+            key.readers.sort_by_key(|&(length, _)| length);
         }
         find_incompatible_reads(txns, &mut keys);
         Ok(Versions {
@@ -276,42 +272,73 @@ impl<'h> Versions<'h> {
     /// Returns an error message if a key's list contains a *phantom*: an element that no
     /// transaction appended. Skips any key that has `incompatible_reads`.
     pub fn describe_phantom_element(&self, txns: &Transactions<'h>) -> Option<String> {
-        let consistent_keys = self
-            .keys()
-            .filter(|(_, key)| key.incompatible_reads.is_none());
-        let mut phantoms = consistent_keys.filter_map(|(key_index, key)| {
-            let position = key.writers.iter().position(Option::is_none)?;
-            Some((txns.keys[key_index as usize], key.elements, position))
-        });
-        let (key, elements, position) = phantoms.next()?;
-        let list = Value::vector(elements.to_vec());
-        Some(format!(
-            "nobody appended {} to key {key}, which was read as {list}",
-            elements[position]
-        ))
+        for (list, key) in self.keys.iter().zip(&txns.keys) {
+            if list.incompatible_reads.is_none()
+                && let Some(position) = list.writers.iter().position(Option::is_none)
+            {
+                return Some(format!(
+                    "nobody appended {} to key {key}, which was read as {}",
+                    list.elements[position],
+                    Value::vector(list.elements.to_vec()),
+                ));
+            }
+        }
+        None
     }
+}
+
+/// Returns one `ListVersions` per key, in which only `appends` and `elements` are filled in.
+/// Returns an error that names the first read whose result is not a list.
+fn collect_appends_and_longest_lists<'h>(
+    txns: &Transactions<'h>,
+) -> Result<Vec<ListVersions<'h>>, String> {
+    let mut keys = vec![ListVersions::default(); txns.keys.len()];
+    for (node, txn) in txns.all.iter().enumerate() {
+        for (step, micro_op) in txn.writes() {
+            let append = (micro_op.value, Access::new(node, step));
+            keys[micro_op.key as usize].appends.push(append);
+        }
+        for (_, micro_op) in txn.reads() {
+            let Some(read) = as_list(micro_op.value) else {
+                let index = txn.operation.index;
+                let key = txns.keys[micro_op.key as usize];
+                return Err(format!(
+                    "operation {index} read key {key} as {}, which is not a list",
+                    micro_op.value
+                ));
+            };
+            let key = &mut keys[micro_op.key as usize];
+            if txn.outcome != Kind::Fail && read.len() > key.elements.len() {
+                key.elements = read;
+            }
+        }
+    }
+    Ok(keys)
 }
 
 /// Sets `incompatible_reads` for each key whose reads diverge. The key's reads are sorted by
 /// length, and the first adjacent pair that diverges is recorded.
 fn find_incompatible_reads<'h>(txns: &Transactions<'h>, keys: &mut [ListVersions<'h>]) {
-    let mut reads: BTreeMap<Key, Vec<(&'h [Value], Node)>> = BTreeMap::new();
-    if keys.iter().any(|key| key.has_non_prefix_read) {
-        for (node, txn) in txns.committed() {
-            for (_, micro_op) in txn
-                .reads()
-                .filter(|(_, micro_op)| keys[micro_op.key as usize].has_non_prefix_read)
-            {
+    if !keys.iter().any(|key| key.has_non_prefix_read) {
+        return;
+    }
+    let mut reads_by_key: BTreeMap<Key, Vec<(&'h [Value], Node)>> = BTreeMap::new();
+    for (node, txn) in txns.committed() {
+        for (_, micro_op) in txn.reads() {
+            if keys[micro_op.key as usize].has_non_prefix_read {
                 let read = as_list(micro_op.value).expect("every read is a list");
-                reads.entry(micro_op.key).or_default().push((read, node));
+                reads_by_key
+                    .entry(micro_op.key)
+                    .or_default()
+                    .push((read, node));
             }
         }
     }
-    for (key, mut reads) in reads {
+    for (key, mut reads) in reads_by_key {
         reads.sort_unstable_by_key(|(read, node)| (read.len(), *read, *node));
-        let pair = reads
+        keys[key as usize].incompatible_reads = reads
             .windows(2)
-            .find(|pair| !pair[1].0.starts_with(pair[0].0));
-        keys[key as usize].incompatible_reads = pair.map(|pair| [pair[0], pair[1]]);
+            .map(|pair| [pair[0], pair[1]])
+            .find(|[(shorter, _), (longer, _)]| !longer.starts_with(shorter));
     }
 }

@@ -17,23 +17,7 @@ use crate::history::describe_key;
 /// Returns a note for the user if some read returned a value that no transaction wrote. Maelstrom
 /// does not treat such a read as an anomaly, because the value may predate the history.
 pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String> {
-    // Map each (key, value) pair to the write that produced it. If there are several such writes,
-    // prefer a write whose transaction did not fail.
-    //
-    // An `Access` identifies a write by two indexes. `node` is the index of the transaction, which
-    // is a node of the dependency graph. `step` is the write's position in the transaction.
-    let mut writes: BTreeMap<(Key, &Value), Access> = BTreeMap::new();
-    for (node, txn) in txns.all.iter().enumerate() {
-        for (step, micro_op) in txn.writes() {
-            let write = Access::new(node, step);
-            let chosen_write = writes
-                .entry((micro_op.key, micro_op.value))
-                .or_insert(write);
-            if txns.all[chosen_write.node()].is_failed() {
-                *chosen_write = write;
-            }
-        }
-    }
+    let writes = index_writes(txns);
     let mut read_count = 0;
     let mut unwritten_reads = Vec::new();
     for (node, txn) in txns.committed() {
@@ -58,6 +42,27 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
         unwritten_reads.len(),
         micro_op.value,
     ))
+}
+
+/// Maps each `(key, value)` pair to the write that produced it. If there are several such writes,
+/// prefers a write whose transaction did not fail.
+///
+/// An `Access` identifies a write by two indexes. `node` is the index of the transaction, which is
+/// a node of the dependency graph. `step` is the write's position in the transaction.
+fn index_writes<'h>(txns: &Transactions<'h>) -> BTreeMap<(Key, &'h Value), Access> {
+    let mut writes = BTreeMap::new();
+    for (node, txn) in txns.all.iter().enumerate() {
+        for (step, micro_op) in txn.writes() {
+            let write = Access::new(node, step);
+            let chosen_write = writes
+                .entry((micro_op.key, micro_op.value))
+                .or_insert(write);
+            if txns.all[chosen_write.node()].is_failed() {
+                *chosen_write = write;
+            }
+        }
+    }
+    writes
 }
 
 /// Checks a read that observed another transaction's write. Reports an aborted read (G1a) if the
@@ -101,9 +106,9 @@ fn check_internal_consistency(
 ) {
     let mut last_values: BTreeMap<Key, &Value> = BTreeMap::new();
     for micro_op in &txn.micro_ops {
-        let expected = last_values.insert(micro_op.key, micro_op.value);
-        if let Some(expected) =
-            expected.filter(|value| micro_op.is_read && *value != micro_op.value)
+        if let Some(expected) = last_values.insert(micro_op.key, micro_op.value)
+            && micro_op.is_read
+            && expected != micro_op.value
         {
             anomalies.add(Anomaly::Internal, || {
                 let reason = format!("its own earlier steps require {expected}");

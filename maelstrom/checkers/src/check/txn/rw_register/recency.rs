@@ -17,37 +17,53 @@ pub fn for_each_ordered_version_pair<'h>(
     txns: &Transactions<'h>,
     mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),
 ) {
-    // Two parallel lists, with one element for each transaction that accessed a register. The first
-    // list holds each transaction's *span*: the history indices of its invocation and completion.
-    // The second list holds the first and last versions that the transaction read or wrote.
-    type Accesses<'h> = (Vec<(usize, Option<usize>)>, Vec<[&'h Value; 2]>);
-    let mut registers: Vec<Accesses<'h>> = vec![Default::default(); txns.keys.len()];
+    let mut registers = vec![RegisterAccesses::default(); txns.keys.len()];
     for (_, txn) in txns.committed() {
         let span = (txn.start_entry().index, Some(txn.operation.index));
         // A read is external if it is the transaction's first access to the key. A write is
         // external if it is the transaction's last write to the key.
         for (_, micro_op) in external_reads(txn).chain(external_writes(txn)) {
-            let (spans, versions) = &mut registers[micro_op.key as usize];
-            if spans.last() == Some(&span)
-                && let Some([_, last_version]) = versions.last_mut()
+            let register = &mut registers[micro_op.key as usize];
+            if register.spans.last() == Some(&span)
+                && let Some(visit) = register.visits.last_mut()
             {
-                *last_version = micro_op.value;
+                visit.last_version = micro_op.value;
             } else {
-                spans.push(span);
-                versions.push([micro_op.value; 2]);
+                register.spans.push(span);
+                register.visits.push(Visit {
+                    completion: txn.operation.index,
+                    first_version: micro_op.value,
+                    last_version: micro_op.value,
+                });
             }
         }
     }
-    for (key, (spans, versions)) in (0..).zip(&registers) {
+    for (key, register) in (0..).zip(&registers) {
         // Two spans form a *direct pair* if one precedes the other, and no third span fits between
         // them.
-        order::for_each_direct_pair(spans, |earlier, later| {
-            let ([_, last_version], [first_version, _]) = (versions[earlier], versions[later]);
-            if last_version != first_version && !last_version.is_nil() && !first_version.is_nil() {
-                let completion_indices =
-                    [earlier, later].map(|txn| spans[txn].1.unwrap_or_default());
-                yield_pair(key, last_version, first_version, completion_indices);
+        order::for_each_direct_pair(&register.spans, |i, j| {
+            let (earlier, later) = (&register.visits[i], &register.visits[j]);
+            let (older, newer) = (earlier.last_version, later.first_version);
+            if older != newer && !older.is_nil() && !newer.is_nil() {
+                yield_pair(key, older, newer, [earlier.completion, later.completion]);
             }
         });
     }
+}
+
+/// Two parallel lists, with one element for each transaction that accessed a register.
+#[derive(Clone, Default)]
+struct RegisterAccesses<'h> {
+    /// The history indices of each transaction's invocation and completion.
+    spans: Vec<(usize, Option<usize>)>,
+    visits: Vec<Visit<'h>>,
+}
+
+/// The versions of one register that one transaction read or wrote.
+#[derive(Clone)]
+struct Visit<'h> {
+    /// The history index of the transaction's completion.
+    completion: usize,
+    first_version: &'h Value,
+    last_version: &'h Value,
 }

@@ -37,8 +37,8 @@ type Accesses<'h> = Vec<(&'h Value, Access)>;
 
 /// Returns the accesses to a version. `accesses` must be sorted.
 fn accesses_to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h Value, Access)] {
-    let start = accesses.partition_point(|access| access.0 < version);
-    let end = accesses.partition_point(|access| access.0 <= version);
+    let start = accesses.partition_point(|&(value, _)| value < version);
+    let end = accesses.partition_point(|&(value, _)| value <= version);
     &accesses[start..end]
 }
 
@@ -52,6 +52,16 @@ struct Register<'h> {
     /// transactions accessed the earlier and the later version, respectively. They may be the same
     /// transaction.
     predecessors: BTreeMap<&'h Value, BTreeMap<&'h Value, [usize; 2]>>,
+}
+
+impl<'h> Register<'h> {
+    /// Records that version `earlier` directly precedes version `later`, as `operations` prove.
+    fn add_order(&mut self, earlier: &'h Value, later: &'h Value, operations: [usize; 2]) {
+        self.predecessors
+            .entry(later)
+            .or_default()
+            .insert(earlier, operations);
+    }
 }
 
 /// The versions of every key.
@@ -85,28 +95,25 @@ impl<'h> Versions<'h> {
                 // If this transaction also read the key, the version that it read precedes the
                 // version that it wrote. The loop above has just added any such read, so it is the
                 // last element of `readers`.
-                let read = register.readers.last().filter(|read| read.1.node() == node);
-                let version = read.map(|read| read.0).filter(|value| !value.is_nil());
-                if let Some(version) = version.filter(|&version| version != write.value) {
-                    let predecessors = register.predecessors.entry(write.value).or_default();
-                    predecessors.insert(version, [txn.operation.index; 2]);
+                if let Some(&(version, read)) = register.readers.last()
+                    && read.node() == node
+                    && !version.is_nil()
+                    && version != write.value
+                {
+                    register.add_order(version, write.value, [txn.operation.index; 2]);
                 }
             }
         }
         if use_real_time {
             recency::for_each_ordered_version_pair(txns, |key, earlier, later, operations| {
-                let predecessors = registers[key as usize]
-                    .predecessors
-                    .entry(later)
-                    .or_default();
-                predecessors.insert(earlier, operations);
+                registers[key as usize].add_order(earlier, later, operations);
             });
         }
         let mut has_cycle = false;
         for (key_index, register) in registers.iter_mut().enumerate() {
             // The sort is stable, so the accesses to one version keep their order.
-            register.writers.sort_by_key(|access| access.0);
-            register.readers.sort_by_key(|access| access.0);
+            register.writers.sort_by_key(|&(version, _)| version);
+            register.readers.sort_by_key(|&(version, _)| version);
             for cycle in cyclic_components(register) {
                 has_cycle = true;
                 let key_value = txns.keys[key_index];
@@ -126,13 +133,13 @@ impl<'h> Versions<'h> {
     /// Returns the writes of a version.
     pub fn writers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
         let writers = accesses_to(&self.0[key as usize].writers, version).iter();
-        writers.map(|writer| writer.1)
+        writers.map(|&(_, writer)| writer)
     }
 
     /// Returns the reads of a version.
     pub fn readers(&self, key: Key, version: &Value) -> impl Iterator<Item = Access> {
         let readers = accesses_to(&self.0[key as usize].readers, version).iter();
-        readers.map(|reader| reader.1)
+        readers.map(|&(_, reader)| reader)
     }
 
     /// Returns the direct predecessors of a version. The initial version, which precedes all
@@ -145,23 +152,25 @@ impl<'h> Versions<'h> {
     /// Returns an error message if a version that was read has several writers. The source of that
     /// read is then ambiguous.
     pub fn describe_ambiguous_version(&self, txns: &Transactions<'h>) -> Option<String> {
-        self.0.iter().zip(&txns.keys).find_map(|(register, key)| {
-            let was_read = |value: &Value| !accesses_to(&register.readers, value).is_empty();
-            let mut writes_by_value = register.writers.chunk_by(|a, b| a.0 == b.0);
-            let writers =
-                writes_by_value.find(|writes| writes.len() > 1 && was_read(writes[0].0))?;
-            let value = writers[0].0;
-            let writers: Vec<String> = writers
-                .iter()
-                .map(|writer| txns.all[writer.1.node()].operation.index.to_string())
-                .collect();
-            Some(format!(
-                "value {value} was read from {}, but several transactions wrote it: \
-                 operations {}",
-                describe_key(key),
-                writers.join(", "),
-            ))
-        })
+        for (register, key) in self.0.iter().zip(&txns.keys) {
+            for writes in register.writers.chunk_by(|(a, _), (b, _)| a == b) {
+                let (value, _) = writes[0];
+                if writes.len() == 1 || accesses_to(&register.readers, value).is_empty() {
+                    continue;
+                }
+                let writers: Vec<String> = writes
+                    .iter()
+                    .map(|(_, write)| txns.all[write.node()].operation.index.to_string())
+                    .collect();
+                return Some(format!(
+                    "value {value} was read from {}, but several transactions wrote it: \
+                     operations {}",
+                    describe_key(key),
+                    writers.join(", "),
+                ));
+            }
+        }
+        None
     }
 }
 
@@ -190,25 +199,46 @@ fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
         .collect()
 }
 
-/// Describes a cycle of versions for the anomaly report.
-fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Example {
-    // Follow predecessors until a version repeats. Each edge is `(older, newer, operations)`, where
-    // `operations` holds the history indices that prove the order.
-    let mut edges = Vec::new();
-    let mut newer = cycle[0];
-    while edges.iter().all(|(_, visited, _)| *visited != newer) {
-        let mut predecessors = register.predecessors[newer].iter();
-        let predecessor = predecessors.rfind(|(older, _)| cycle.contains(older));
-        let (older, operations) =
-            predecessor.expect("each version of a cycle has a predecessor in it");
-        edges.push((*older, std::mem::replace(&mut newer, older), *operations));
+/// One step in a key's version order.
+struct VersionEdge<'h> {
+    older: &'h Value,
+    newer: &'h Value,
+    /// The history indices of the transactions that prove the order.
+    operations: [usize; 2],
+}
+
+/// Returns the edges of one cycle among the versions of a strongly connected `component`.
+fn find_cycle<'h>(register: &Register<'h>, component: &[&'h Value]) -> Vec<VersionEdge<'h>> {
+    // Follow predecessors until a version repeats.
+    let mut edges: Vec<VersionEdge<'h>> = Vec::new();
+    let mut newer = component[0];
+    loop {
+        if let Some(start) = edges.iter().position(|edge| edge.newer == newer) {
+            return edges.split_off(start);
+        }
+        let (&older, &operations) = register.predecessors[newer]
+            .iter()
+            .rfind(|(older, _)| component.contains(older))
+            .expect("each version of a cycle has a predecessor in it");
+        edges.push(VersionEdge {
+            older,
+            newer,
+            operations,
+        });
+        newer = older;
     }
+}
+
+/// Describes a cycle of versions for the anomaly report.
+fn build_example<'h>(key: &Value, register: &Register<'h>, cycle: &[&'h Value]) -> Example {
     let mut text = format!(
         "the versions of {} form a cycle, so they have no order",
         describe_key(key)
     );
     let mut operations = Vec::new();
-    for (older, newer, [a, b]) in edges.into_iter().skip_while(|edge| edge.1 != newer) {
+    for edge in find_cycle(register, cycle) {
+        let VersionEdge { older, newer, .. } = edge;
+        let [a, b] = edge.operations;
         text += &if a == b {
             format!("\noperation {a} read value {older} and then wrote value {newer}")
         } else {

@@ -40,28 +40,44 @@ pub fn pivots_on_cycles(
     component_edges.sort();
     component_edges.dedup();
 
+    let source_component = |pivot: usize| {
+        let (source, _) = pivots[pivot];
+        component_of[source]
+    };
+    let target_component = |pivot: usize| {
+        let (_, target) = pivots[pivot];
+        component_of[target]
+    };
     let mut candidates: Vec<usize> = (0..pivots.len())
-        .filter(|&pivot| component_of[pivots[pivot].1] <= component_of[pivots[pivot].0])
+        .filter(|&pivot| target_component(pivot) <= source_component(pivot))
         .collect();
-    candidates.sort_by_key(|&pivot| component_of[pivots[pivot].1]);
+    candidates.sort_by_key(|&pivot| target_component(pivot));
+
     let mut on_cycle = vec![false; pivots.len()];
+    // For each component, the bits of the batch's pivots whose targets can reach the component.
     let mut reached = vec![0_u128; node_count];
     for batch in candidates.chunks(u128::BITS as usize) {
-        let source_components = batch.iter().map(|&pivot| component_of[pivots[pivot].0]);
-        let start = component_of[pivots[batch[0]].1];
-        let end = source_components.max().unwrap_or(0);
+        let start = target_component(batch[0]);
+        let end = batch
+            .iter()
+            .map(|&pivot| source_component(pivot))
+            .max()
+            .unwrap_or(0);
         reached[start..=end].fill(0);
         for (bit, &pivot) in batch.iter().enumerate() {
-            reached[component_of[pivots[pivot].1]] |= 1 << bit;
+            reached[target_component(pivot)] |= 1 << bit;
         }
-        let edges = &component_edges[component_edges.partition_point(|edge| edge.0 < start)..];
-        for &(source, target) in edges.iter().take_while(|edge| edge.0 < end) {
+        let first_edge = component_edges.partition_point(|&(source, _)| source < start);
+        for &(source, target) in &component_edges[first_edge..] {
+            if source >= end {
+                break;
+            }
             if target <= end {
                 reached[target] |= reached[source];
             }
         }
         for (bit, &pivot) in batch.iter().enumerate() {
-            on_cycle[pivot] = reached[component_of[pivots[pivot].0]] & (1 << bit) != 0;
+            on_cycle[pivot] = reached[source_component(pivot)] & (1 << bit) != 0;
         }
     }
     let cyclic_pivots = pivots
@@ -71,13 +87,21 @@ pub fn pivots_on_cycles(
     cyclic_pivots.map(|(&pivot, _)| pivot).collect()
 }
 
+/// How a search reached a node.
+#[derive(Clone, Copy, Default)]
+struct Visit {
+    /// The number of the search. Searches are numbered from 1.
+    search: usize,
+    /// The node's predecessor in that search.
+    parent: usize,
+}
+
 /// Reusable state for repeated breadth-first searches in one graph.
 pub struct PathFinder {
     /// For each node, the targets of its outgoing edges.
     successors: Vec<Vec<usize>>,
-    /// For each node, a pair `(parent, search number)`. The number identifies the last search that
-    /// reached the node, and `parent` is the node's predecessor in that search.
-    parents: Vec<(usize, usize)>,
+    /// For each node, the last visit by any search.
+    visits: Vec<Visit>,
     /// The number of searches so far, which is also the number of the current search.
     search_count: usize,
     /// The number of edges that all searches together have visited.
@@ -93,7 +117,7 @@ impl PathFinder {
         }
         PathFinder {
             successors,
-            parents: vec![(0, 0); node_count],
+            visits: vec![Visit::default(); node_count],
             search_count: 0,
             edges_visited: 0,
         }
@@ -113,10 +137,11 @@ impl PathFinder {
             if max_nodes < 2 || self.edges_visited > MAX_EDGES_VISITED {
                 break;
             }
-            best = self
-                .shortest_path(target, source, max_nodes)
-                .filter(|path| is_acceptable(path))
-                .or(best);
+            if let Some(path) = self.shortest_path(target, source, max_nodes)
+                && is_acceptable(&path)
+            {
+                best = Some(path);
+            }
         }
         best
     }
@@ -125,7 +150,11 @@ impl PathFinder {
     /// `None` if there is no path with at most `max_nodes` nodes.
     fn shortest_path(&mut self, start: usize, end: usize, max_nodes: usize) -> Option<Vec<usize>> {
         self.search_count += 1;
-        self.parents[start] = (start, self.search_count);
+        let search = self.search_count;
+        self.visits[start] = Visit {
+            search,
+            parent: start,
+        };
         let mut queue = VecDeque::from([(start, 1)]);
         while let Some((node, length)) = queue.pop_front() {
             if node == end {
@@ -136,8 +165,11 @@ impl PathFinder {
             }
             self.edges_visited += self.successors[node].len();
             for &next in &self.successors[node] {
-                if self.parents[next].1 != self.search_count {
-                    self.parents[next] = (node, self.search_count);
+                if self.visits[next].search != search {
+                    self.visits[next] = Visit {
+                        search,
+                        parent: node,
+                    };
                     queue.push_back((next, length + 1));
                 }
             }
@@ -146,7 +178,7 @@ impl PathFinder {
     }
 
     fn reconstruct_path(&self, start: usize, end: usize) -> Vec<usize> {
-        let parent_of = |&node: &usize| (node != start).then(|| self.parents[node].0);
+        let parent_of = |&node: &usize| (node != start).then(|| self.visits[node].parent);
         let mut path: Vec<usize> = std::iter::successors(Some(end), parent_of).collect();
         path.reverse();
         path

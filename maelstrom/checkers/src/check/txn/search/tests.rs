@@ -142,7 +142,7 @@ fn all_classes(graph: &Graph) -> Vec<Class> {
     let mut classes = Vec::new();
     let mut paths: Vec<Vec<Node>> = nodes.iter().map(|&node| vec![node]).collect();
     while let Some(path) = paths.pop() {
-        for &(next, _) in &component.links[path[path.len() - 1]] {
+        for &OutgoingLink { target: next, .. } in &component.links[path[path.len() - 1]] {
             if next == path[0] {
                 let orders = [Order::Data, Order::Process, Order::Realtime].into_iter();
                 let cycles = orders.filter_map(|order| component.classify(&path, order));
