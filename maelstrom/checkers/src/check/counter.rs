@@ -55,21 +55,27 @@ pub fn check(history: &History) -> CounterAnalysis {
         .filter(|op| op.kind == Kind::Ok && op.is_final())
         .cloned()
         .collect();
-    let is_acceptable = |op: &&Operation| match (&op.value, &acceptable) {
-        (_, None) => true,
-        (Value::Int(n), Some(ranges)) => contains(ranges, n.get()),
-        _ => false,
+    let errors = match &acceptable {
+        Some(ranges) => final_reads
+            .iter()
+            .filter(|read| !is_acceptable(&read.value, ranges))
+            .cloned()
+            .collect(),
+        None => Vec::new(),
     };
     CounterAnalysis {
         certain,
         uncertain_count: uncertain_deltas.len(),
-        errors: final_reads
-            .iter()
-            .filter(|op| !is_acceptable(op))
-            .cloned()
-            .collect(),
+        errors,
         acceptable,
         final_reads,
+    }
+}
+
+fn is_acceptable(value: &Value, ranges: &[(i128, i128)]) -> bool {
+    match value {
+        Value::Int(n) => contains(ranges, n.get()),
+        _ => false,
     }
 }
 
@@ -121,7 +127,7 @@ fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
         let next = if next_is_from_a { a.next() } else { b.next() };
         let (lo, hi) = next.expect("peek returned a range");
         match merged.last_mut() {
-            Some(last) if lo <= last.1 + 1 => last.1 = last.1.max(hi),
+            Some((_, last_hi)) if lo <= *last_hi + 1 => *last_hi = hi.max(*last_hi),
             _ => merged.push((lo, hi)),
         }
     }
@@ -130,7 +136,23 @@ fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
 /// Returns whether `n` is in one of the `ranges`, which must be inclusive and in ascending order.
 fn contains(ranges: &[(i128, i128)], n: i128) -> bool {
     let end = ranges.partition_point(|(lo, _)| *lo <= n);
-    end > 0 && n <= ranges[end - 1].1
+    ranges[..end].last().is_some_and(|&(_, hi)| n <= hi)
+}
+
+/// Formats the first few ranges, as in `3 or 5 to 8`.
+fn describe_ranges(ranges: &[(i128, i128)]) -> String {
+    let mut texts = Vec::new();
+    for (lo, hi) in ranges.iter().take(MAX_LISTED_ITEMS) {
+        if lo == hi {
+            texts.push(lo.to_string());
+        } else {
+            texts.push(format!("{lo} to {hi}"));
+        }
+    }
+    if ranges.len() > MAX_LISTED_ITEMS {
+        texts.push("…".to_owned());
+    }
+    texts.join(" or ")
 }
 
 fn describe_wrong_read(wrong_read: &Operation) -> String {
@@ -207,25 +229,13 @@ impl Analysis for CounterAnalysis {
         if self.errors.is_empty() {
             return None;
         }
-        let ranges_text = acceptable.iter().take(MAX_LISTED_ITEMS).map(|(lo, hi)| {
-            if lo == hi {
-                lo.to_string()
-            } else {
-                format!("{lo} to {hi}")
-            }
-        });
-        let ellipsis = if acceptable.len() > MAX_LISTED_ITEMS {
-            " or …"
-        } else {
-            ""
-        };
-        let ranges_text = ranges_text.collect::<Vec<_>>().join(" or ");
+        let ranges_text = describe_ranges(acceptable);
         let wrong_reads = indented(
             self.errors.iter().map(describe_wrong_read),
             MAX_LISTED_ITEMS,
         );
         Some(format!(
-            "a final read must return {ranges_text}{ellipsis}, because {adds}. These did not:{wrong_reads}"
+            "a final read must return {ranges_text}, because {adds}. These did not:{wrong_reads}"
         ))
     }
 }

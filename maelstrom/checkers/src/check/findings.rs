@@ -119,8 +119,8 @@ pub fn indented(
     text
 }
 
-/// Returns the first item of the [`indented`] list below the first line of `text`, or the first line
-/// if there is no such list.
+/// Returns the first item of the [`indented`] list below the first line of `text`, or the first
+/// line if there is no such list.
 #[doc(hidden)]
 pub fn first_example(text: &str) -> &str {
     let mut lines = text.lines();

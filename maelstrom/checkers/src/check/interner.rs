@@ -20,21 +20,25 @@ pub(super) struct Interner<'h> {
 impl<'h> Interner<'h> {
     /// Returns the ID of a value. A new value gets the next free ID.
     pub(super) fn intern(&mut self, value: &'h Value) -> usize {
-        self.get(value).unwrap_or_else(|| {
-            let id = self.values.len();
-            self.values.push(value);
-            match as_index(value) {
-                // Keep large integers out of `small_ints`, so that its length stays proportional to
-                // the number of values.
-                Some(index) if index < 4 * self.values.len() + 64 => {
-                    self.small_ints
-                        .resize(self.small_ints.len().max(index + 1), None);
-                    self.small_ints[index] = Some(id as u32);
-                }
-                _ => _ = self.other_values.insert(value, id as u32),
+        if let Some(id) = self.get(value) {
+            return id;
+        }
+        let id = self.values.len();
+        self.values.push(value);
+        // Keep large integers out of `small_ints`, so that its length stays proportional to the
+        // number of values.
+        let small_int_limit = 4 * self.values.len() + 64;
+        if let Some(index) = as_index(value)
+            && index < small_int_limit
+        {
+            if index >= self.small_ints.len() {
+                self.small_ints.resize(index + 1, None);
             }
-            id
-        })
+            self.small_ints[index] = Some(id as u32);
+        } else {
+            self.other_values.insert(value, id as u32);
+        }
+        id
     }
 
     /// Returns the ID of a value, or `None` if the value has not been interned.

@@ -135,8 +135,8 @@ impl<'h> Elements<'h> {
         }
     }
 
-    /// Returns all elements, sorted by value. `final_phase_start` is the index of the first operation of
-    /// the final phase, if there is one.
+    /// Returns all elements, sorted by value. `final_phase_start` is the index of the first
+    /// operation of the final phase, if there is one.
     pub fn into_sorted(self, final_phase_start: Option<usize>) -> Vec<Element<'h>> {
         let mut elements = self.elements;
         if let Some(start) = final_phase_start {

@@ -41,10 +41,11 @@ pub(super) fn analyze(
     let stable: Vec<_> = with_outcome(Outcome::Stable)
         .map(|e| (latency(e), e))
         .collect();
-    let stale = stable.iter().filter(|(latency, _)| !latency.is_zero());
-    let mut worst_stale: Vec<_> = stale.clone().collect();
-    worst_stale.sort_by_key(|(latency, element)| Reverse((*latency, element.value)));
-    let worst_stale = worst_stale.into_iter().take(WORST_STALE_MAX);
+    let stale: Vec<_> = stable
+        .iter()
+        .copied()
+        .filter(|(latency, _)| !latency.is_zero())
+        .collect();
 
     let lost: Vec<_> = with_outcome(Outcome::Lost).collect();
     let lost_latency = |element: &&Element| element.latency(history, element.last_present);
@@ -55,11 +56,7 @@ pub(super) fn analyze(
         .map(|element| contradiction(history, element))
         .collect();
     let explanation = if !lost.is_empty() {
-        let mut lines = missing::describe(history, &elements, &lost, node_of);
-        let examples = lost.iter().map(|lost| contradiction(history, lost).text);
-        let examples = indented(examples, MAX_EXPLAINED);
-        lines.push(format!("lost elements: {}{examples}", lost.len()));
-        Some(lines.join("\n"))
+        Some(explain_losses(history, &elements, &lost, node_of))
     } else if stable.is_empty() {
         Some(explain_unknown_verdict(
             history,
@@ -75,12 +72,8 @@ pub(super) fn analyze(
         lost: values(Outcome::Lost),
         lost_elements: lost_elements(history, &lost),
         never_read: values(Outcome::NeverRead),
-        stale: stale.clone().map(|(_, e)| e.value.clone()).collect(),
-        worst_stale: worst_stale
-            .filter_map(|(latency, element)| {
-                stale_element(history, add_function, element, *latency)
-            })
-            .collect(),
+        stale: stale.iter().map(|(_, e)| e.value.clone()).collect(),
+        worst_stale: worst_stale(history, add_function, stale),
         repeated: elements
             .iter()
             .filter(|element| element.max_copies > 1)
@@ -92,6 +85,37 @@ pub(super) fn analyze(
         contradictions,
         explanation,
     }
+}
+
+/// Explains the verdict `invalid`: lists the missing values, and gives a few examples.
+fn explain_losses(
+    history: &History,
+    elements: &[Element],
+    lost: &[&Element],
+    node_of: &NodeOf<'_>,
+) -> String {
+    let mut lines = missing::describe(history, elements, lost, node_of);
+    let texts = lost
+        .iter()
+        .map(|element| contradiction(history, element).text);
+    let examples = indented(texts, MAX_EXPLAINED);
+    lines.push(format!("lost elements: {}{examples}", lost.len()));
+    lines.join("\n")
+}
+
+/// Returns the elements with the highest latencies, highest first. `stale` pairs each element with
+/// its stable latency.
+fn worst_stale(
+    history: &History,
+    add_function: &str,
+    mut stale: Vec<(Duration, &Element)>,
+) -> Vec<StaleElement> {
+    stale.sort_by_key(|(latency, element)| Reverse((*latency, element.value)));
+    stale
+        .into_iter()
+        .take(WORST_STALE_MAX)
+        .filter_map(|(latency, element)| stale_element(history, add_function, element, latency))
+        .collect()
 }
 
 /// Returns the lost elements, sorted by when they became known. Each element comes with the
@@ -281,10 +305,11 @@ impl Analysis for SetAnalysis {
             ("stable-latencies", &self.stable_latencies),
             ("lost-latencies", &self.lost_latencies),
         ];
-        let latencies = latencies
-            .into_iter()
-            .filter(|(_, samples)| !samples.is_empty());
-        entries.extend(latencies.map(|(name, samples)| (name, quantiles_to_edn(samples))));
+        for (name, samples) in latencies {
+            if !samples.is_empty() {
+                entries.push((name, quantiles_to_edn(samples)));
+            }
+        }
         Value::map(entries)
     }
 
