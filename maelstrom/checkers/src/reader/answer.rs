@@ -126,7 +126,7 @@ impl OutcomeSignal {
     pub fn first_word_needing_user_input(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
-        let is_rejected = (signals.clone()).any(|(signal, _)| {
+        let is_rejected = signals.clone().any(|(signal, _)| {
             matches!(
                 signal,
                 OutcomeSignal::Status(AnswerKind::Failure | AnswerKind::Empty)
@@ -154,10 +154,12 @@ impl OutcomeSignal {
         let is_rejected = signals
             .clone()
             .any(|(signal, _)| signal == OutcomeSignal::Status(AnswerKind::Failure));
+        if is_rejected {
+            return None;
+        }
         let is_indeterminate = |text: &str| mentions_any(text, INDETERMINATE_WORDS);
         signals
-            .into_iter()
-            .filter(|(signal, _)| *signal == OutcomeSignal::UnknownError && !is_rejected)
+            .filter(|(signal, _)| *signal == OutcomeSignal::UnknownError)
             .map(|(_, error)| error)
             .find(|error| {
                 *error != Value::Bool(true) && !error.as_name().is_some_and(is_indeterminate)
@@ -184,7 +186,10 @@ impl OutcomeSignal {
         }
         // An unrecognized error may have occurred after the operation took effect. It therefore
         // makes the operation indeterminate, unless a status field says that the operation failed.
-        highest_priority_kind.max((has_error && !is_rejected).then_some(AnswerKind::Indeterminate))
+        if has_error && !is_rejected {
+            return Some(AnswerKind::Indeterminate);
+        }
+        highest_priority_kind
     }
 }
 
@@ -198,22 +203,24 @@ impl Transcript {
     /// Like `answer_kind`, but also applies the meanings that the user declared specifically for
     /// `scope`, which is the name of an operation or a field.
     pub(crate) fn answer_kind_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
-        self.dialect
-            .declared_answer_kind(scope, answer)
-            .or_else(|| match answer {
-                Value::Bool(true) => Some(AnswerKind::Success),
-                Value::Bool(false) => Some(AnswerKind::Failure),
-                Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => {
-                    classify_text(text)
-                }
-                Value::Vector(parts) | Value::List(parts) => {
-                    self.answer_kind_in(scope, status_part(parts)?)
-                }
-                _ => OutcomeSignal::combine(answer.as_map()?.iter().filter_map(|(name, value)| {
+        if let Some(declared_kind) = self.dialect.declared_answer_kind(scope, answer) {
+            return Some(declared_kind);
+        }
+        match answer {
+            Value::Bool(true) => Some(AnswerKind::Success),
+            Value::Bool(false) => Some(AnswerKind::Failure),
+            Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => classify_text(text),
+            Value::Vector(parts) | Value::List(parts) => {
+                self.answer_kind_in(scope, status_part(parts)?)
+            }
+            _ => {
+                let signals = answer.as_map()?.iter().filter_map(|(name, value)| {
                     let name = name.as_name()?;
                     self.signal_from_field(name, self.meaning_of_field(name), value)
-                })),
-            })
+                });
+                OutcomeSignal::combine(signals)
+            }
+        }
     }
 
     /// Returns what the value of one field indicates about the outcome, or `None` if it indicates
@@ -224,44 +231,69 @@ impl Transcript {
         field: Field,
         value: &Value,
     ) -> Option<OutcomeSignal> {
-        let answer_kind = || self.answer_kind_in(name, value);
-        let as_flag = || match value.as_int() {
-            Some(number) => matches!(number, 0 | 1).then_some(number == 1),
-            None if value.as_name().is_none() && !matches!(value, Value::Bool(_)) => None,
-            None => answer_kind().and_then(|answer_kind| {
-                matches!(answer_kind, AnswerKind::Success | AnswerKind::Failure)
-                    .then_some(answer_kind == AnswerKind::Success)
-            }),
+        let signal_if_flag_is = |expected: bool, answer_kind| {
+            let is_match = self.as_flag(name, value) == Some(expected);
+            is_match.then_some(OutcomeSignal::FlagOrError(answer_kind))
         };
-        Some(match field {
-            Field::Success | Field::Condition if value.is_nil() => {
-                OutcomeSignal::FlagOrError(AnswerKind::Indeterminate)
+        match field {
+            Field::Success | Field::Condition => self.signal_from_success_flag(name, value),
+            Field::Failure => signal_if_flag_is(true, AnswerKind::Failure),
+            Field::Indeterminate => signal_if_flag_is(true, AnswerKind::Indeterminate),
+            Field::Found => signal_if_flag_is(false, AnswerKind::Empty),
+            Field::Status | Field::Kind | Field::Answer => self
+                .answer_kind_in(name, value)
+                .or_else(|| classify_http_status(value.as_int()?))
+                .map(OutcomeSignal::Status),
+            Field::Error => self.signal_from_error(name, value),
+            _ => None,
+        }
+    }
+
+    fn signal_from_success_flag(&self, name: &str, value: &Value) -> Option<OutcomeSignal> {
+        let answer_kind = if value.is_nil() {
+            AnswerKind::Indeterminate
+        } else if value.as_name().is_some_and(is_word) {
+            match self.answer_kind_in(name, value) {
+                Some(answer_kind) => answer_kind,
+                None => return Some(OutcomeSignal::UnknownFlagOrStatus),
             }
-            Field::Success | Field::Condition if value.as_name().is_some_and(is_word) => {
-                answer_kind().map_or(
-                    OutcomeSignal::UnknownFlagOrStatus,
-                    OutcomeSignal::FlagOrError,
-                )
-            }
-            Field::Success | Field::Condition => OutcomeSignal::FlagOrError(if as_flag()? {
-                AnswerKind::Success
-            } else {
-                AnswerKind::Failure
-            }),
-            Field::Failure if as_flag()? => OutcomeSignal::FlagOrError(AnswerKind::Failure),
-            Field::Indeterminate if as_flag()? => {
-                OutcomeSignal::FlagOrError(AnswerKind::Indeterminate)
-            }
-            Field::Found if !as_flag()? => OutcomeSignal::FlagOrError(AnswerKind::Empty),
-            Field::Status | Field::Kind | Field::Answer => OutcomeSignal::Status(
-                answer_kind().or_else(|| classify_http_status(value.as_int()?))?,
-            ),
-            Field::Error if *value == Value::Bool(true) => OutcomeSignal::UnknownError,
-            Field::Error if !means_no_error(value) => {
-                answer_kind().map_or(OutcomeSignal::UnknownError, OutcomeSignal::FlagOrError)
-            }
-            _ => return None,
-        })
+        } else if self.as_flag(name, value)? {
+            AnswerKind::Success
+        } else {
+            AnswerKind::Failure
+        };
+        Some(OutcomeSignal::FlagOrError(answer_kind))
+    }
+
+    fn signal_from_error(&self, name: &str, error: &Value) -> Option<OutcomeSignal> {
+        if means_no_error(error) {
+            return None;
+        }
+        if *error == Value::Bool(true) {
+            return Some(OutcomeSignal::UnknownError);
+        }
+        let answer_kind = self.answer_kind_in(name, error);
+        Some(answer_kind.map_or(OutcomeSignal::UnknownError, OutcomeSignal::FlagOrError))
+    }
+
+    /// Reads the value of the field `name` as a boolean. Also accepts 0 and 1, and words for
+    /// success or failure.
+    fn as_flag(&self, name: &str, value: &Value) -> Option<bool> {
+        if let Some(number) = value.as_int() {
+            return match number {
+                0 => Some(false),
+                1 => Some(true),
+                _ => None,
+            };
+        }
+        if value.as_name().is_none() && !matches!(value, Value::Bool(_)) {
+            return None;
+        }
+        match self.answer_kind_in(name, value)? {
+            AnswerKind::Success => Some(true),
+            AnswerKind::Failure => Some(false),
+            _ => None,
+        }
     }
 
     /// Returns the command-line options that express what was inferred about a response's words and
@@ -275,10 +307,11 @@ impl Transcript {
                 self.inferred_options_for_response(scope, part)
             });
         }
-        let answer_kind = answer.as_name().and_then(classify_text);
-        let mut cli_options = Vec::from_iter(answer_kind.map(|answer_kind| {
-            CliOption::inferred(format_answer_option(scope, answer_kind, answer))
-        }));
+        let mut cli_options = Vec::new();
+        if let Some(answer_kind) = answer.as_name().and_then(classify_text) {
+            let option = format_answer_option(scope, answer_kind, answer);
+            cli_options.push(CliOption::inferred(option));
+        }
         for (name, value) in answer.as_map().into_iter().flatten() {
             let Some(name) = name.as_name() else { continue };
             let field = self.meaning_of_field(name);
@@ -298,19 +331,17 @@ impl Transcript {
         field: Field,
         value: &Value,
     ) -> Vec<CliOption> {
-        match (self.signal_from_field(name, field, value), value.as_int()) {
-            (Some(OutcomeSignal::Status(answer_kind)), Some(_))
-                if self.dialect.declared_answer_kind(name, value).is_none() =>
-            {
-                vec![CliOption::inferred(format_answer_option(
-                    name,
-                    answer_kind,
-                    value,
-                ))]
-            }
-            _ if field == Field::Error && means_no_error(value) => Vec::new(),
-            _ => self.inferred_options_for_response(name, value),
+        if let Some(OutcomeSignal::Status(answer_kind)) = self.signal_from_field(name, field, value)
+            && value.as_int().is_some()
+            && self.dialect.declared_answer_kind(name, value).is_none()
+        {
+            let option = format_answer_option(name, answer_kind, value);
+            return vec![CliOption::inferred(option)];
         }
+        if field == Field::Error && means_no_error(value) {
+            return Vec::new();
+        }
+        self.inferred_options_for_response(name, value)
     }
 
     /// Returns the `--field` option that states the inferred meaning of `name`, a field of a

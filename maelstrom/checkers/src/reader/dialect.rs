@@ -184,9 +184,11 @@ impl Dialect {
     ///
     /// Returns an error if the meaning does not exist, or the response already has a meaning.
     pub fn set_answer(&mut self, meaning: &str, answer: &str) -> Result<()> {
-        let (scope, name) = meaning.rsplit_once(':').unzip();
-        let answer_kind = parse_meaning(&ANSWER_MEANINGS, name.unwrap_or(meaning))?;
-        let scope = scope.map(str::to_owned);
+        let (scope, meaning_name) = match meaning.rsplit_once(':') {
+            Some((scope, meaning_name)) => (Some(scope.to_owned()), meaning_name),
+            None => (None, meaning),
+        };
+        let answer_kind = parse_meaning(&ANSWER_MEANINGS, meaning_name)?;
         let word = without_colon(answer).to_owned();
         let is_already_defined = self
             .answers
@@ -287,10 +289,10 @@ impl Dialect {
     /// field's name.
     pub(super) fn revise_field(&mut self, name: &str, field: Field) {
         let meaning = self.fields.get_mut(name).expect("the field has a meaning");
-        let previous_option = CliOption::for_field(name, meaning.field, meaning.rank)
-            .map(|cli_option| cli_option.option);
-        self.cli_options
-            .retain(|cli_option| Some(&cli_option.option) != previous_option.as_ref());
+        if let Some(previous) = CliOption::for_field(name, meaning.field, meaning.rank) {
+            self.cli_options
+                .retain(|cli_option| cli_option.option != previous.option);
+        }
         self.cli_options
             .extend(CliOption::for_field(name, field, meaning.rank));
         meaning.field = field;
@@ -377,7 +379,7 @@ impl Dialect {
     /// Returns whether the user declared this field as a key.
     pub fn is_declared_key(&self, name: &str) -> bool {
         self.field_meaning(name)
-            .is_some_and(|meaning| (meaning.field, meaning.rank) == (Field::Key, Rank::Declared))
+            .is_some_and(|meaning| meaning.field == Field::Key && meaning.rank == Rank::Declared)
     }
 
     pub(super) fn order(&self) -> Option<Order> {
@@ -408,32 +410,27 @@ impl Dialect {
     /// Returns the entry type that `word` denotes, where `word` is a value of the `type` field. If
     /// the word has no meaning as a type, falls back to its declared meaning as a response.
     pub(super) fn entry_kind(&self, word: &Value) -> Option<Kind> {
-        let kind_from_answer = || {
-            word.as_name()
-                .and(self.declared_unscoped_answer_kind(word))
+        if let Some(kind) = self.types.get(&format_option_value(word)) {
+            return Some(*kind);
+        }
+        if word.as_name().is_some() {
+            self.declared_unscoped_answer_kind(word)
                 .map(AnswerKind::outcome)
-        };
-        self.types
-            .get(&format_option_value(word))
-            .copied()
-            .or_else(kind_from_answer)
+        } else {
+            None
+        }
     }
 
     /// Returns the name that the checker uses for an operation or a micro-operation, or `name`
     /// itself if there is no mapping. The lookup ignores case.
     pub fn map_operation<'a>(&'a self, name: &'a str) -> &'a str {
-        let mut operations = self.operations.iter();
-        let case_insensitive_match = || {
-            Some(
-                operations
-                    .find(|(other, _)| other.eq_ignore_ascii_case(name))?
-                    .1,
-            )
-        };
+        if let Some(meaning) = self.operations.get(name) {
+            return meaning;
+        }
         self.operations
-            .get(name)
-            .or_else(case_insensitive_match)
-            .map_or(name, |meaning| meaning)
+            .iter()
+            .find(|(other, _)| other.eq_ignore_ascii_case(name))
+            .map_or(name, |(_, meaning)| meaning)
     }
 
     pub(crate) fn has_operation_mappings(&self) -> bool {
@@ -461,22 +458,22 @@ impl Dialect {
                     .strip_suffix('*')
                     .is_some_and(|start| word.starts_with(start))
         };
+        let is_in_scope = |meaning: &AnswerMeaning| {
+            meaning
+                .scope
+                .as_deref()
+                .is_none_or(|declared_scope| declared_scope == scope)
+        };
+        // A scoped declaration beats a general one. After that, an exact match beats a pattern, and
+        // a long pattern beats a short one.
+        let specificity = |meaning: &&AnswerMeaning| {
+            let is_exact = meaning.word == word;
+            (meaning.scope.is_some(), is_exact, meaning.word.len())
+        };
         self.answers
             .iter()
-            .filter(|meaning| {
-                meaning
-                    .scope
-                    .as_deref()
-                    .is_none_or(|declared_scope| declared_scope == scope)
-                    && matches(&meaning.word)
-            })
-            .max_by_key(|meaning| {
-                (
-                    meaning.scope.is_some(),
-                    meaning.word == word,
-                    meaning.word.len(),
-                )
-            })
+            .filter(|meaning| is_in_scope(meaning) && matches(&meaning.word))
+            .max_by_key(specificity)
             .map(|meaning| meaning.answer_kind)
     }
 

@@ -74,15 +74,17 @@ impl Transcript {
             }
             let mut operation = self.operation(entry, f, value);
             for field in self.extra_fields(entry) {
-                let value = match field.field {
-                    Field::Answer if restores_original_value => self.cells.value(entry.value),
-                    Field::Answer
-                        if uses_responses_as_values || entry.kind != Some(Kind::Invoke) =>
-                    {
-                        continue;
-                    }
-                    _ => self.cells.value(field.value),
+                let is_answer = field.field == Field::Answer;
+                let omits_answer_field =
+                    uses_responses_as_values || entry.kind != Some(Kind::Invoke);
+                let cell = if is_answer && restores_original_value {
+                    entry.value
+                } else if is_answer && omits_answer_field {
+                    continue;
+                } else {
+                    field.value
                 };
+                let value = self.cells.value(cell);
                 match &**self.cells.interned_text(field.name) {
                     "error" => operation.error = Some(Box::new(value)),
                     "exception" => operation.exception = Some(Box::new(value)),
@@ -178,26 +180,29 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     let Some(steps) = value.as_seq() else {
         return value;
     };
-    let rename = |name: &Value| {
-        let name = name.as_name()?.trim_start_matches(':');
-        Some(dialect.map_operation(name))
-            .filter(|new_name| *new_name != name)
-            .map(Value::keyword)
-    };
-    let rename_step = |step: &Value| {
-        if let Some((name, rest)) = step.as_seq().and_then(<[Value]>::split_first) {
-            return Some(Value::vector([rename(name)?].iter().chain(rest).cloned()));
-        }
-        let name = rename(step.field_values("f op type action").next()?)?;
-        let [key, value] =
-            ["key k", "value v val result"].map(|names| step.field_values(names).next().cloned());
-        Some(Value::vector([name, key?, value.unwrap_or_default()]))
-    };
     Value::vector(
         steps
             .iter()
-            .map(|step| rename_step(step).unwrap_or_else(|| step.clone())),
+            .map(|step| renamed_step(step, dialect).unwrap_or_else(|| step.clone())),
     )
+}
+
+/// Returns the step with its standard name, or `None` if the dialect does not rename it. A step
+/// that is a map becomes a vector.
+fn renamed_step(step: &Value, dialect: &Dialect) -> Option<Value> {
+    let rename = |name: &Value| {
+        let name = name.as_name()?.trim_start_matches(':');
+        let new_name = dialect.map_operation(name);
+        (new_name != name).then(|| Value::keyword(new_name))
+    };
+    if let Some([name, rest @ ..]) = step.as_seq() {
+        return Some(Value::vector([rename(name)?].iter().chain(rest).cloned()));
+    }
+    let field = |names| step.field_values(names).next();
+    let name = rename(field("f op type action")?)?;
+    let key = field("key k")?.clone();
+    let value = field("value v val result").cloned().unwrap_or_default();
+    Some(Value::vector([name, key, value]))
 }
 
 /// Restores the EDN types that JSON lacks. This applies to `txn`, `send` and `poll` operations,

@@ -220,10 +220,8 @@ impl Transcript {
 
     /// Finds the entry's extra field that has the given meaning, and returns its name.
     pub fn field_name_for(&self, entry: &Entry, meaning: Field) -> Option<&str> {
-        Some(
-            self.cells
-                .interned_text(self.extra[self.field_position(entry, meaning)?].name),
-        )
+        let position = self.field_position(entry, meaning)?;
+        Some(self.cells.interned_text(self.extra[position].name))
     }
 
     fn field_position(&self, entry: &Entry, meaning: Field) -> Option<usize> {

@@ -45,6 +45,12 @@ pub(super) fn dedicated_client(position: usize) -> Cell {
     Cell::int(position as i64).expect("the position of an entry fits in a cell")
 }
 
+/// Moves all invocations before all completions, so that the operations overlap. The sort is
+/// stable.
+fn move_invocations_first(entries: &mut [Entry]) {
+    entries.sort_by_key(|entry| entry.kind != Some(Kind::Invoke));
+}
+
 impl Transcript {
     /// Pairs invocations with completions; see the function `pair_entries`.
     pub fn pair_entries(&self) -> (Vec<u32>, bool) {
@@ -55,7 +61,10 @@ impl Transcript {
     /// must contain only completions. If a single client performed all operations, the operations
     /// stay sequential. Otherwise they all become concurrent.
     pub fn with_invocations(&self) -> Transcript {
-        let is_sequential = self.entries.is_sorted_by(|a, b| a.process == b.process);
+        let is_sequential = self
+            .entries
+            .iter()
+            .all(|entry| entry.process == self.entries[0].process);
         let mut transcript = self.clone();
         transcript.entries.clear();
         for (position, entry) in self.entries.iter().enumerate() {
@@ -73,8 +82,7 @@ impl Transcript {
             transcript.entries.extend(entries);
         }
         if !is_sequential {
-            let is_completion = |entry: &Entry| entry.kind != Some(Kind::Invoke);
-            transcript.entries.sort_by_key(is_completion);
+            move_invocations_first(&mut transcript.entries);
         }
         transcript.assign_indices();
         transcript
@@ -96,7 +104,7 @@ impl Transcript {
             .entries
             .chunk_by_mut(|a, b| a.timestamp == b.timestamp);
         for tied_entries in ties {
-            tied_entries.sort_by_key(|entry| entry.kind != Some(Kind::Invoke));
+            move_invocations_first(tied_entries);
         }
         transcript.assign_indices();
         transcript

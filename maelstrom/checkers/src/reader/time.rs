@@ -15,7 +15,11 @@ const UNIX_TIME_UNITS: [(i64, i64); 3] = [
     (100_000_000_000, 1_000_000),
 ];
 
+const NANOS_PER_MICROSECOND: i64 = 1_000;
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
+
+/// The smallest number that is taken for a Unix timestamp in seconds. It falls in the year 2001.
+const MIN_UNIX_SECONDS: f64 = 1e9;
 
 /// The largest time that a [`Timestamp`] can safely hold, in seconds. As a Unix timestamp, this value falls in the year
 /// 2096.
@@ -97,31 +101,15 @@ impl RawTime {
             return Some(RawTime { number, unit });
         }
         let (digits, unit_name) = text.split_at(text.trim_end_matches(char::is_alphabetic).len());
-        if let (Some(number), unit @ Some(_)) =
-            (parse_number(digits.trim()), look_up(&TIME_UNITS, unit_name))
+        if let Some(number) = parse_number(digits.trim())
+            && let Some(unit) = look_up(&TIME_UNITS, unit_name)
         {
-            return Some(RawTime { number, unit });
+            return Some(RawTime {
+                number,
+                unit: Some(unit),
+            });
         }
-        let integer_field = |names| Some(i128::from(value.field_values(names).next()?.as_int()?));
-        let from_seconds_and_nanos = || {
-            let seconds = integer_field("secs seconds secs_since_epoch")?;
-            Some(
-                seconds * i128::from(NANOS_PER_SECOND)
-                    + integer_field("nanos nanos_since_epoch").unwrap_or(0),
-            )
-        };
-        let time_of_day = || {
-            if text.contains(':') {
-                parse_nanos_since_midnight(text)
-            } else {
-                None
-            }
-        };
-        // Also accept dates from Go programs. Go's logger writes dates with slashes, and Go's `time.Time` appends the
-        // name of the time zone.
-        let date = text.trim_end_matches(" UTC").replace('/', "-");
-        let date = Instant::parse(&date).map(|instant| instant.0);
-        let nanos = date.or_else(time_of_day).or_else(from_seconds_and_nanos)?;
+        let nanos = parse_date_or_time_of_day(text).or_else(|| parse_seconds_and_nanos(value))?;
         Some(RawTime {
             number: Number::Integer(nanos.clamp(i64::MIN.into(), i64::MAX.into()) as i64),
             unit: Some(1),
@@ -149,7 +137,7 @@ impl RawTime {
     /// the time has a unit.
     pub fn shifted(self, duration: RawTime, sign: i64) -> Option<RawTime> {
         let guessed_time_unit = match self.as_float() {
-            1e9..MAX_SECONDS => Some(NANOS_PER_SECOND),
+            MIN_UNIX_SECONDS..MAX_SECONDS => Some(NANOS_PER_SECOND),
             time => unix_time_unit(time as i64),
         };
         let (unit, duration_unit) = match (self.unit, duration.unit) {
@@ -170,6 +158,29 @@ impl RawTime {
         };
         Some(RawTime { number, ..self })
     }
+}
+
+/// Parses a date as nanoseconds since the Unix epoch, or a time of day as nanoseconds since
+/// midnight.
+fn parse_date_or_time_of_day(text: &str) -> Option<i128> {
+    // Also accept dates from Go programs. Go's logger writes dates with slashes, and Go's
+    // `time.Time` appends the name of the time zone.
+    let date = text.trim_end_matches(" UTC").replace('/', "-");
+    if let Some(Instant(nanos)) = Instant::parse(&date) {
+        Some(nanos)
+    } else if text.contains(':') {
+        parse_nanos_since_midnight(text)
+    } else {
+        None
+    }
+}
+
+/// Converts a map such as `{"secs": 1, "nanos": 5}` to nanoseconds.
+fn parse_seconds_and_nanos(map: &Value) -> Option<i128> {
+    let integer_field = |names| map.field_values(names).next()?.as_int().map(i128::from);
+    let seconds = integer_field("secs seconds secs_since_epoch")?;
+    let nanos = integer_field("nanos nanos_since_epoch").unwrap_or(0);
+    Some(seconds * i128::from(NANOS_PER_SECOND) + nanos)
 }
 
 /// Infers the unit of the times in a file, and converts the times to nanoseconds.
@@ -201,11 +212,10 @@ impl TimeNormalizer {
             return self.integer_timestamp(x as i64, None);
         }
         self.has_unit |= unit.is_some();
-        let guessed_unit = unix_time_unit(x as i64).unwrap_or(1_000);
         let guessed_unit = if x < MAX_SECONDS {
             NANOS_PER_SECOND
         } else {
-            guessed_unit
+            unix_time_unit(x as i64).unwrap_or(NANOS_PER_MICROSECOND)
         };
         let unit =
             unit.unwrap_or_else(|| *self.unit_of_fractional_times.get_or_insert(guessed_unit));
@@ -240,12 +250,10 @@ impl TimeNormalizer {
 /// Guesses the unit of a Unix timestamp from its magnitude. The unit is nanoseconds, microseconds or milliseconds.
 /// Returns `None` if the number is too small for any of these units.
 fn unix_time_unit(time: i64) -> Option<i64> {
-    Some(
-        UNIX_TIME_UNITS
-            .iter()
-            .find(|(threshold, _)| time >= *threshold)?
-            .1,
-    )
+    UNIX_TIME_UNITS
+        .iter()
+        .find(|(threshold, _)| time >= *threshold)
+        .map(|(_, unit)| *unit)
 }
 
 fn known_timestamps(entries: &mut [Entry]) -> impl Iterator<Item = &mut Timestamp> {

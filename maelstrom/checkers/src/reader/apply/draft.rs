@@ -9,11 +9,16 @@
 mod kind;
 mod times;
 
+use std::cmp::Ordering;
+
 use crate::edn::{Cell, Cells, Value};
 use crate::history::Kind;
 use crate::reader::field::{FIELD_COUNT, Field, Rank, ResolvedField, is_cas};
 use crate::reader::parse::format::path_to_entries;
 use crate::reader::{Dialect, Entry, NO_INDEX, Timestamp, Transcript};
+
+/// The maximum length of `Transcript::function_cache`, which is searched linearly.
+const MAX_CACHED_FUNCTIONS: usize = 32;
 
 /// The fields of an entry under construction. Each field is removed once it has been interpreted.
 /// Any fields that remain are stored with the entry as extra fields.
@@ -70,17 +75,20 @@ impl DraftEntry {
     pub fn set(&mut self, resolved_field: ResolvedField, value: Cell) {
         let position = &mut self.positions[resolved_field.field as usize];
         let (current_field, current_value) = &self.fields[*position];
-        if current_value.is_absent()
-            || (resolved_field.rank, current_field.definition_order)
-                > (current_field.rank, resolved_field.definition_order)
-        {
+        let takes_precedence = match resolved_field.rank.cmp(&current_field.rank) {
+            Ordering::Greater => true,
+            Ordering::Equal => resolved_field.definition_order < current_field.definition_order,
+            Ordering::Less => false,
+        };
+        if current_value.is_absent() || takes_precedence {
             *position = self.fields.len();
         }
         self.fields.push((resolved_field, value));
     }
 
     fn resolved_field(&self, field: Field) -> ResolvedField {
-        self.fields[self.positions[field as usize]].0
+        let (resolved_field, _) = self.fields[self.positions[field as usize]];
+        resolved_field
     }
 
     /// Gives `new_meaning` to the field that currently has `old_meaning`.
@@ -97,12 +105,13 @@ impl DraftEntry {
     }
 
     pub fn get(&self, field: Field) -> Cell {
-        self.fields[self.positions[field as usize]].1
+        let (_, value) = self.fields[self.positions[field as usize]];
+        value
     }
 
     fn take_field(&mut self, field: Field) -> Cell {
-        let position = self.positions[field as usize];
-        std::mem::replace(&mut self.fields[position].1, Cell::ABSENT)
+        let (_, value) = &mut self.fields[self.positions[field as usize]];
+        std::mem::replace(value, Cell::ABSENT)
     }
 
     /// Adds the entry to a transcript. A *single-entry operation* is a map that describes a whole
@@ -113,22 +122,7 @@ impl DraftEntry {
     ///
     /// Returns an error if a field cannot be interpreted. The error names the field.
     pub fn finish(&mut self, transcript: &mut Transcript) -> Result<(), String> {
-        if self.get(Field::Function).is_absent() {
-            self.flatten_request(transcript);
-        }
-        // The function field may hold a map that must be unpacked, such as `{"Insert": 5}`. Maps
-        // have no compact form, so they are always stored as full `Value`s.
-        if transcript.dialect.has_operation_mappings()
-            || transcript
-                .cells
-                .as_full_value(self.get(Field::Function))
-                .is_some()
-        {
-            self.rename_operation(transcript);
-        }
-        if self.resolved_field(Field::Key).rank == Rank::Declared {
-            self.combine_key_fields(&mut transcript.cells);
-        }
+        self.normalize_fields(transcript);
         let kind = self.take_kind(transcript)?;
         let is_single_entry = self.is_single_entry_operation(kind, self.has_invocations);
         if !is_single_entry && self.has_invocations {
@@ -166,29 +160,32 @@ impl DraftEntry {
             has_single_value: is_single_entry,
             found_nothing: false,
         };
-        if !is_single_entry {
+        if is_single_entry {
+            transcript.push_single_entry_operation(entry, end_time);
+        } else {
             transcript.entries.push(entry);
-            return Ok(());
         }
-        transcript.has_single_entry_operations = true;
-        transcript.has_end_times |= end_time.is_some();
-        transcript.entries.push(Entry {
-            kind: Some(Kind::Invoke),
-            ..entry
-        });
-        // An operation without an end time is indeterminate. Give its completion the same timestamp
-        // as its invocation, so that the operation does not overlap the same client's next
-        // operation.
-        let kind = match (kind, end_time) {
-            (None | Some(Kind::Ok), None) => Kind::Info,
-            (kind, _) => kind.unwrap_or(Kind::Ok),
-        };
-        transcript.entries.push(Entry {
-            timestamp: end_time.unwrap_or(start_time),
-            kind: Some(kind),
-            ..entry
-        });
         Ok(())
+    }
+
+    /// Unpacks a nested request, renames the operation, and combines the parts of its key.
+    fn normalize_fields(&mut self, transcript: &mut Transcript) {
+        if self.get(Field::Function).is_absent() {
+            self.flatten_request(transcript);
+        }
+        // The function field may hold a map that must be unpacked, such as `{"Insert": 5}`. Maps
+        // have no compact form, so they are always stored as full `Value`s.
+        if transcript.dialect.has_operation_mappings()
+            || transcript
+                .cells
+                .as_full_value(self.get(Field::Function))
+                .is_some()
+        {
+            self.rename_operation(transcript);
+        }
+        if self.resolved_field(Field::Key).rank == Rank::Declared {
+            self.combine_key_fields(&mut transcript.cells);
+        }
     }
 
     /// Returns the fields that have not been removed.
@@ -293,9 +290,20 @@ impl DraftEntry {
             },
             function,
         );
-        let Some(content) = content.map(|content| transcript.cells.store_value(content)) else {
-            return;
-        };
+        if let Some(content) = content {
+            self.unpack_variant(resolved_field, content, transcript);
+        }
+    }
+
+    /// Adds the content of an enum variant as the operation's arguments. `source` is the field that
+    /// held the variant.
+    fn unpack_variant(
+        &mut self,
+        source: ResolvedField,
+        variant_content: &Value,
+        transcript: &mut Transcript,
+    ) {
+        let content = transcript.cells.store_value(variant_content);
         let fields = transcript.resolve_map_fields(content);
         let is_argument = |resolved_field: &ResolvedField| {
             matches!(
@@ -315,7 +323,7 @@ impl DraftEntry {
                 ResolvedField {
                     field: Field::Value,
                     rank: Rank::Fallback,
-                    ..resolved_field
+                    ..source
                 },
                 content,
             );
@@ -326,15 +334,14 @@ impl DraftEntry {
     /// Combines all fields that the user declared as keys into one composite key.
     fn combine_key_fields(&mut self, cells: &mut Cells) {
         let is_key_part = |resolved_field: &ResolvedField| {
-            (resolved_field.field, resolved_field.rank) == (Field::Key, Rank::Declared)
+            resolved_field.field == Field::Key && resolved_field.rank == Rank::Declared
         };
-        if self
+        let part_count = self
             .fields
             .iter()
             .filter(|(resolved_field, _)| is_key_part(resolved_field))
-            .count()
-            < 2
-        {
+            .count();
+        if part_count < 2 {
             return;
         }
         let mut parts = Vec::new();
@@ -362,12 +369,17 @@ impl DraftEntry {
     fn take_value(&mut self, function: Cell, cells: &mut Cells) -> Cell {
         let value = self.take_field(Field::Value);
         let from = self.get(Field::Expected);
-        let is_cas = || cells.as_name(function).is_some_and(is_cas);
-        let to = match self.get(Field::Replacement) {
-            _ if from.is_absent() => Cell::ABSENT,
-            Cell::ABSENT if cells.as_seq(value).is_none() && is_cas() => value,
-            to if value.is_nil_or_absent() && is_cas() => to,
-            _ => Cell::ABSENT,
+        if from.is_absent() || !cells.as_name(function).is_some_and(is_cas) {
+            return without_record_tag(value, cells);
+        }
+        // The new value is either in a field of its own or in the value field.
+        let replacement = self.get(Field::Replacement);
+        let to = if replacement.is_absent() && cells.as_seq(value).is_none() {
+            value
+        } else if value.is_nil_or_absent() {
+            replacement
+        } else {
+            Cell::ABSENT
         };
         if to.is_absent() {
             return without_record_tag(value, cells);
@@ -395,6 +407,29 @@ impl DraftEntry {
 }
 
 impl Transcript {
+    /// Adds an invocation and a completion for `entry`, which describes a whole operation. The
+    /// entry's timestamp is the operation's start time.
+    fn push_single_entry_operation(&mut self, entry: Entry, end_time: Option<Timestamp>) {
+        self.has_single_entry_operations = true;
+        self.has_end_times |= end_time.is_some();
+        self.entries.push(Entry {
+            kind: Some(Kind::Invoke),
+            ..entry
+        });
+        // An operation without an end time is indeterminate. Give its completion the same timestamp
+        // as its invocation, so that the operation does not overlap the same client's next
+        // operation.
+        let kind = match entry.kind.unwrap_or(Kind::Ok) {
+            Kind::Ok if end_time.is_none() => Kind::Info,
+            kind => kind,
+        };
+        self.entries.push(Entry {
+            timestamp: end_time.unwrap_or(entry.timestamp),
+            kind: Some(kind),
+            ..entry
+        });
+    }
+
     /// Returns the fields of a map with their meanings, or an empty list if `cell` is not a map.
     fn resolve_map_fields(&mut self, cell: Cell) -> Vec<(ResolvedField, Cell)> {
         let map = self
@@ -425,7 +460,7 @@ impl Transcript {
             None => self.cells.value(cell).to_string(),
         };
         let interned_name = self.cells.intern_text(&name);
-        if self.function_cache.len() < 32 {
+        if self.function_cache.len() < MAX_CACHED_FUNCTIONS {
             self.function_cache.push((cell, interned_name));
         }
         interned_name
@@ -438,7 +473,7 @@ fn without_record_tag(cell: Cell, cells: &mut Cells) -> Cell {
     let Some(Value::Tagged(tagged)) = cells.as_full_value(cell) else {
         return cell;
     };
-    let inner = &tagged.1;
+    let (_tag, inner) = &**tagged;
     let pair = match (inner.get("key"), inner.get("value"), inner.as_map()) {
         (Some(key), Some(value), Some(map)) if map.len() == 2 => {
             Value::vector([key.clone(), value.clone()])

@@ -66,13 +66,13 @@ impl Transcript {
     /// breaks that rule, this method gives every operation its own client. The order of the operations then depends
     /// only on their times.
     fn separate_overlapping_operations(&mut self) {
-        let inverted_line = self.first_inverted_interval_line();
-        if let Some(line) = inverted_line {
+        if let Some(line) = self.first_inverted_interval_line() {
             self.fatal_problem = Some(format!(
                 "the operation in line {line} ends before it begins"
             ));
+            return;
         }
-        if inverted_line.is_some() || self.dialect.has_invocations() {
+        if self.dialect.has_invocations() {
             return;
         }
         let (_, are_clients_sequential) = self.pair_entries();
@@ -98,13 +98,15 @@ impl Transcript {
         let mut has_begun = vec![false; self.entries.len()];
         // Examine the entries that came from single-entry operations. `has_single_value` is set on those entries,
         // except where the file stores the response in a separate field.
-        let mut interval_entries = self.entries.iter().filter(|entry| entry.has_single_value);
-        let inverted_entry = interval_entries.find(|entry| {
-            let has_begun = &mut has_begun[entry.operation_id as usize];
-            *has_begun |= entry.kind == Some(Kind::Invoke);
-            !*has_begun
-        });
-        inverted_entry.map(|entry| entry.line)
+        for entry in self.entries.iter().filter(|entry| entry.has_single_value) {
+            let operation = entry.operation_id as usize;
+            if entry.kind == Some(Kind::Invoke) {
+                has_begun[operation] = true;
+            } else if !has_begun[operation] {
+                return Some(entry.line);
+            }
+        }
+        None
     }
 }
 
@@ -145,39 +147,70 @@ fn break_ties(entries: &mut [Entry]) -> Option<u32> {
         if tied_entries.len() < 2 {
             continue;
         }
-        // Assign each entry to a numbered round, and then sort the entries by round. Invocations get even numbers, and
-        // completions get odd numbers. Each entry gets a later round than the same client's previous entry. The tuples
-        // are `(round, client, entry)`.
-        let mut rounds: Vec<(usize, u64, Entry)> = Vec::with_capacity(tied_entries.len());
-        let mut last_position_by_client: BTreeMap<u64, usize> = BTreeMap::new();
-        for entry in tied_entries.iter() {
-            let client = entry.process.bits();
-            let min_round = last_position_by_client
-                .get(&client)
-                .map_or(0, |position| rounds[*position].0 + 1);
-            let is_invocation = entry.kind == Some(Kind::Invoke);
-            last_position_by_client.insert(client, rounds.len());
-            rounds.push((
-                min_round + usize::from(is_invocation == (min_round % 2 == 1)),
-                client,
-                *entry,
-            ));
+        let mut ranked = assign_rounds(tied_entries);
+        ranked.sort_by_key(|tied| (tied.round, tied.client));
+        if first_ambiguous_tie.is_none() {
+            first_ambiguous_tie = first_guessed_line(&ranked);
         }
-        // If a client's last entry in the tie is a completion, move that entry to the end of the tie.
-        for position in last_position_by_client.into_values() {
-            if rounds[position].0 % 2 == 1 {
-                rounds[position].0 = usize::MAX;
-            }
-        }
-        rounds.sort_by_key(|(round, client, _)| (*round, *client));
-        let mut completion_rounds =
-            rounds.chunk_by(|a, b| a.0 == b.0 && a.0 % 2 == 1 && a.0 < usize::MAX);
-        let ambiguous_round = completion_rounds.find(|entries| entries.len() > 1);
-        first_ambiguous_tie =
-            first_ambiguous_tie.or(ambiguous_round.map(|entries| entries[0].2.line));
-        for (entry, (.., sorted_entry)) in tied_entries.iter_mut().zip(rounds) {
-            *entry = sorted_entry;
+        for (entry, tied) in tied_entries.iter_mut().zip(ranked) {
+            *entry = tied.entry;
         }
     }
     first_ambiguous_tie
+}
+
+/// An entry of a tie. The entries of a tie are sorted by round, and then by client.
+struct TiedEntry {
+    /// Even for an invocation, and odd for a completion.
+    round: usize,
+    client: u64,
+    entry: Entry,
+}
+
+/// The round of the completions that go to the end of a tie.
+const FINAL_ROUND: usize = usize::MAX;
+
+fn is_completion_round(round: usize) -> bool {
+    round % 2 == 1
+}
+
+/// Gives each entry of a tie a later round than the same client's previous entry.
+fn assign_rounds(entries: &[Entry]) -> Vec<TiedEntry> {
+    let mut tie: Vec<TiedEntry> = Vec::with_capacity(entries.len());
+    let mut last_position_by_client: BTreeMap<u64, usize> = BTreeMap::new();
+    for &entry in entries {
+        let client = entry.process.bits();
+        let mut round = match last_position_by_client.insert(client, tie.len()) {
+            Some(previous) => tie[previous].round + 1,
+            None => 0,
+        };
+        let is_completion = entry.kind != Some(Kind::Invoke);
+        if is_completion_round(round) != is_completion {
+            round += 1;
+        }
+        tie.push(TiedEntry {
+            round,
+            client,
+            entry,
+        });
+    }
+    // If a client's last entry in the tie is a completion, move that entry to the end of the tie.
+    for position in last_position_by_client.into_values() {
+        if is_completion_round(tie[position].round) {
+            tie[position].round = FINAL_ROUND;
+        }
+    }
+    tie
+}
+
+/// Returns the line number of the first completion that shares its round with another one. The
+/// final round does not count, because no invocation follows it. `tie` must be sorted.
+fn first_guessed_line(tie: &[TiedEntry]) -> Option<u32> {
+    for (tied, next) in tie.iter().zip(tie.iter().skip(1)) {
+        let precedes_invocation = is_completion_round(tied.round) && tied.round != FINAL_ROUND;
+        if precedes_invocation && tied.round == next.round {
+            return Some(tied.entry.line);
+        }
+    }
+    None
 }

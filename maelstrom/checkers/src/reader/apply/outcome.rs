@@ -19,6 +19,9 @@ use crate::reader::cli_option::format_option;
 use crate::reader::field::Field;
 use crate::reader::{Entry, ExtraField, Transcript};
 
+/// The number of completions from which a success flag that is never true deserves a note.
+const MIN_COMPLETIONS_FOR_FLAG_NOTE: usize = 3;
+
 /// Maps each value of a status, flag or error field to its *signal*, which is the outcome that the
 /// value indicates. For example, `ok: true` signals success. A value that indicates no outcome maps
 /// to `None`.
@@ -103,8 +106,10 @@ impl Transcript {
             if entry.kind == Some(Kind::Invoke) {
                 continue;
             }
-            let is_status =
-                || (self.dialect).is_answer_a_status(self.cells.interned_text(entry.function));
+            let is_status = || {
+                self.dialect
+                    .is_answer_a_status(self.cells.interned_text(entry.function))
+            };
             if *is_status_by_function
                 .entry(entry.function)
                 .or_insert_with(is_status)
@@ -141,7 +146,9 @@ impl Transcript {
             let entry_signals = self.extra_fields(&entry).filter_map(|field| {
                 let signal = signals.get(&entry, field)?;
                 uses_found_flag |= field.field == Field::Found;
-                flag_name = flag_name.or((field.field == Field::Success).then_some(field.name));
+                if field.field == Field::Success && flag_name.is_none() {
+                    flag_name = Some(field.name);
+                }
                 Some(signal)
             });
             let answer_kind = OutcomeSignal::combine(entry_signals);
@@ -164,10 +171,15 @@ impl Transcript {
                 ..entry
             };
         }
+        self.note_doubtful_success_flags(stats_by_function);
+    }
+
+    /// Adds a note for each function whose success flag says that it never succeeded.
+    fn note_doubtful_success_flags(&mut self, stats_by_function: BTreeMap<u32, OutcomeStats>) {
         for (function, stats) in stats_by_function {
             if let Some(flag_name) = stats.flag_name
                 && !stats.has_ok
-                && stats.completion_count > 2
+                && stats.completion_count >= MIN_COMPLETIONS_FOR_FLAG_NOTE
             {
                 let function = self.cells.interned_text(function);
                 let flag_name = self.cells.interned_text(flag_name);

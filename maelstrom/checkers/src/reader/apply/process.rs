@@ -24,6 +24,19 @@ enum RecordedProcess {
     Missing,
 }
 
+impl RecordedProcess {
+    fn number(&self) -> Option<u64> {
+        match self {
+            RecordedProcess::Number(number) => Some(*number),
+            _ => None,
+        }
+    }
+
+    fn is_name(&self) -> bool {
+        matches!(self, RecordedProcess::Name(_))
+    }
+}
+
 impl Transcript {
     /// Assigns each client a number. The file may identify its processes by number or by name:
     ///
@@ -36,37 +49,22 @@ impl Transcript {
         if self.entries.iter().all(is_number) {
             return Ok(());
         }
-        let mut recorded_by_cell: BTreeMap<u64, RecordedProcess> = BTreeMap::new();
-        for entry in &self.entries {
-            if let btree_map::Entry::Vacant(vacant_entry) =
-                recorded_by_cell.entry(entry.process.bits())
-            {
-                vacant_entry.insert(self.recorded_process(entry)?);
-            }
-        }
-        let has_numbers = recorded_by_cell
+        let recorded_by_cell = self.recorded_processes()?;
+        let max_number = recorded_by_cell
             .values()
-            .any(|recorded_process| matches!(recorded_process, RecordedProcess::Number(_)));
-        if !has_numbers
-            && !recorded_by_cell
-                .values()
-                .any(|recorded_process| matches!(recorded_process, RecordedProcess::Name(_)))
-        {
+            .filter_map(RecordedProcess::number)
+            .max();
+        let has_numbers = max_number.is_some();
+        let has_names = recorded_by_cell.values().any(RecordedProcess::is_name);
+        if !has_numbers && !has_names {
             return self.infer_anonymous_clients();
         }
-        let named_clients = if has_numbers {
+        let named_clients = if has_numbers && has_names {
             self.named_clients(&recorded_by_cell)
         } else {
             BTreeSet::new()
         };
-        let numbers_plus_one =
-            recorded_by_cell
-                .values()
-                .filter_map(|recorded_process| match recorded_process {
-                    RecordedProcess::Number(number) => Some(number + 1),
-                    _ => None,
-                });
-        let first_free_number = numbers_plus_one.max().unwrap_or(0);
+        let first_free_number = max_number.map_or(0, |number| number + 1);
         let mut number_by_name: BTreeMap<&str, u64> = BTreeMap::new();
         let mut name_treated_as_nemesis = None;
         for entry in &mut self.entries {
@@ -78,8 +76,9 @@ impl Transcript {
                     // Treat the process as the nemesis. A nemesis normally has only `info` entries.
                     // If this process has any other kind, it may really be a client, so remember
                     // its name in order to tell the user.
-                    name_treated_as_nemesis = name_treated_as_nemesis
-                        .or(entry.kind.filter(|kind| *kind != Kind::Info).map(|_| name));
+                    if entry.kind.is_some_and(|kind| kind != Kind::Info) {
+                        name_treated_as_nemesis.get_or_insert(name);
+                    }
                     None
                 }
                 RecordedProcess::Name(name) => {
@@ -98,10 +97,23 @@ impl Transcript {
             };
             entry.process = process_cell(number);
         }
-        self.notes.extend(name_treated_as_nemesis.map(|name| {
-            format!("process {name} is not a number like the others, so it was read as the nemesis")
-        }));
+        if let Some(name) = name_treated_as_nemesis {
+            self.notes.push(format!(
+                "process {name} is not a number like the others, so it was read as the nemesis"
+            ));
+        }
         Ok(())
+    }
+
+    /// Returns the distinct processes of the file, keyed by the bits of their cells.
+    fn recorded_processes(&self) -> Result<BTreeMap<u64, RecordedProcess>> {
+        let mut recorded_by_cell = BTreeMap::new();
+        for entry in &self.entries {
+            if let btree_map::Entry::Vacant(slot) = recorded_by_cell.entry(entry.process.bits()) {
+                slot.insert(self.recorded_process(entry)?);
+            }
+        }
+        Ok(recorded_by_cell)
     }
 
     /// Returns the named processes that behave like clients, as the bits of their cells. Such a
@@ -109,18 +121,14 @@ impl Transcript {
     fn named_clients(&self, recorded_by_cell: &BTreeMap<u64, RecordedProcess>) -> BTreeSet<u64> {
         let mut client_functions = HashSet::default();
         let mut named_process_calls = BTreeSet::new();
-        if !recorded_by_cell
-            .values()
-            .any(|recorded_process| matches!(recorded_process, RecordedProcess::Name(_)))
-        {
-            return BTreeSet::new();
-        }
         for entry in &self.entries {
             let process = entry.process.bits();
             match recorded_by_cell[&process] {
-                RecordedProcess::Number(_) => _ = client_functions.insert(entry.function),
+                RecordedProcess::Number(_) => {
+                    client_functions.insert(entry.function);
+                }
                 RecordedProcess::Name(_) if entry.kind == Some(Kind::Ok) => {
-                    _ = named_process_calls.insert((process, entry.function))
+                    named_process_calls.insert((process, entry.function));
                 }
                 _ => {}
             }
@@ -176,22 +184,12 @@ impl Transcript {
                 // nemesis.
                 None
             } else if entry.kind == Some(Kind::Invoke) || self.lacks_invocations {
-                open_invocations.push((next_client, entry));
+                let client = next_client;
                 next_client += 1;
-                Some(next_client - 1)
+                open_invocations.push((client, entry));
+                Some(client)
             } else {
-                let is_match = |position: &usize| {
-                    self.matches_invocation(&entry, &open_invocations[*position].1)
-                };
-                let mut matching_invocations = (0..open_invocations.len()).filter(is_match);
-                let matched_client =
-                    match (matching_invocations.next(), matching_invocations.next()) {
-                        (Some(invocation), None) => Ok(Some(open_invocations.remove(invocation).0)),
-                        (None, _) if entry.kind == Some(Kind::Info) => Ok(None),
-                        (None, _) => Err("this entry matches no open invocation"),
-                        (Some(_), Some(_)) => Err("this entry matches several open invocations"),
-                    };
-                matched_client.map_err(|reason| {
+                self.close_invocation(&entry, &mut open_invocations).map_err(|reason| {
                     let message = format!(
                         "an operation needs a :process: without it, {reason}. If it has another name, use --field \
                          process=NAME"
@@ -202,6 +200,28 @@ impl Transcript {
             self.entries[position].process = process_cell(number);
         }
         Ok(())
+    }
+
+    /// Removes the invocation that matches `completion` from `open_invocations`, and returns its
+    /// client. Returns `None` for an `info` entry that matches no invocation.
+    fn close_invocation(
+        &self,
+        completion: &Entry,
+        open_invocations: &mut Vec<(u64, Entry)>,
+    ) -> Result<Option<u64>, &'static str> {
+        let is_match =
+            |(_, invocation): &(u64, Entry)| self.matches_invocation(completion, invocation);
+        let Some(position) = open_invocations.iter().position(is_match) else {
+            if completion.kind == Some(Kind::Info) {
+                return Ok(None);
+            }
+            return Err("this entry matches no open invocation");
+        };
+        if open_invocations[position + 1..].iter().any(is_match) {
+            return Err("this entry matches several open invocations");
+        }
+        let (client, _) = open_invocations.remove(position);
+        Ok(Some(client))
     }
 
     /// Returns whether a completion can belong to an invocation.
@@ -221,8 +241,10 @@ impl Transcript {
     /// Returns whether a completion's value (`response`) is consistent with an invocation's value
     /// (`argument`). A nil or absent value matches anything.
     fn is_compatible_response(&self, response: Cell, argument: Cell) -> bool {
+        if argument.is_nil_or_absent() || response.is_nil_or_absent() {
+            return true;
+        }
         match (self.cells.as_seq(response), self.cells.as_seq(argument)) {
-            _ if argument.is_nil_or_absent() || response.is_nil_or_absent() => true,
             (Some(response), Some(argument)) if response.len() == argument.len() => {
                 let mut parts = response.iter().zip(argument);
                 parts.all(|(response, argument)| self.is_compatible_response(*response, *argument))

@@ -36,6 +36,13 @@ pub enum Payload {
     Any,
 }
 
+impl Payload {
+    /// Returns whether a number or a boolean in the response may be a success flag.
+    fn may_be_flag(self) -> bool {
+        matches!(self, Payload::Token | Payload::CasValue)
+    }
+}
+
 /// What one response appears to mean when it is examined on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Interpretation {
@@ -50,6 +57,15 @@ enum Interpretation {
     Word,
     /// The response is unrecognized, and looks like an identifier or a record.
     Data,
+}
+
+/// A summary of the numeric responses.
+#[derive(Clone, Copy, Debug)]
+struct NumericRange {
+    min: i64,
+    max: i64,
+    /// Whether every number is an HTTP status code.
+    are_http_codes: bool,
 }
 
 /// Collects and classifies all responses to one function, or all values of one status field.
@@ -72,9 +88,7 @@ pub struct ResponseClassifier {
     may_have_explicit_success: bool,
     has_zero: bool,
     has_nil: bool,
-    /// A summary of the numeric responses, as `(min, max, are_http_codes)`. `are_http_codes` is
-    /// true if every number is an HTTP status code.
-    numeric_range: Option<(i64, i64, bool)>,
+    numeric_range: Option<NumericRange>,
 }
 
 impl ResponseClassifier {
@@ -118,38 +132,22 @@ impl ResponseClassifier {
             return;
         }
         let value = transcript.cells.value(answer);
-        let declared_kind = transcript.dialect.declared_answer_kind(&self.scope, &value);
-        let known_interpretation = declared_kind.map(Interpretation::Declared).or_else(|| {
-            transcript
-                .answer_kind_in(&self.scope, &value)
-                .map(Interpretation::Known)
-        });
-        let interpretation = match (known_interpretation, answer.as_int()) {
-            (Some(Interpretation::Known(_)), _)
-                if unknown_word_in(&value, transcript).is_some() =>
-            {
-                Interpretation::StatusMessage
-            }
-            (Some(interpretation), _) => interpretation,
-            _ if value.is_nil() => {
-                self.has_nil = true;
-                return;
-            }
-            (_, Some(number)) if self.payload == Payload::StatusOnly => {
-                classify_http_status(number)
-                    .map_or(Interpretation::StatusMessage, Interpretation::Known)
-            }
-            (_, Some(number)) => return self.record_number(number),
-            _ if self.payload == Payload::StatusOnly => {
-                let number = value.as_str().and_then(|text| text.parse().ok());
-                number
-                    .and_then(classify_http_status)
-                    .map_or(Interpretation::StatusMessage, Interpretation::Known)
-            }
-            _ if self.unrecognized_false_field(&value, transcript).is_some() => {
-                Interpretation::StatusMessage
-            }
-            _ => interpret_unrecognized(&value, transcript),
+        let interpretation = if let Some(interpretation) = self.recognize(&value, transcript) {
+            interpretation
+        } else if value.is_nil() {
+            self.has_nil = true;
+            return;
+        } else if self.payload == Payload::StatusOnly {
+            let code = answer.as_int().or_else(|| value.as_str()?.parse().ok());
+            code.and_then(classify_http_status)
+                .map_or(Interpretation::StatusMessage, Interpretation::Known)
+        } else if let Some(number) = answer.as_int() {
+            self.record_number(number);
+            return;
+        } else if self.unrecognized_false_field(&value, transcript).is_some() {
+            Interpretation::StatusMessage
+        } else {
+            interpret_unrecognized(&value, transcript)
         };
         match interpretation {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
@@ -166,10 +164,29 @@ impl ResponseClassifier {
         self.distinct_responses.push(answer);
     }
 
+    /// Interprets a response that the user declared, or that consists of known words. Returns
+    /// `None` for any other response.
+    fn recognize(&self, answer: &Value, transcript: &Transcript) -> Option<Interpretation> {
+        if let Some(answer_kind) = transcript.dialect.declared_answer_kind(&self.scope, answer) {
+            return Some(Interpretation::Declared(answer_kind));
+        }
+        let answer_kind = transcript.answer_kind_in(&self.scope, answer)?;
+        if unknown_word_in(answer, transcript).is_some() {
+            Some(Interpretation::StatusMessage)
+        } else {
+            Some(Interpretation::Known(answer_kind))
+        }
+    }
+
     fn record_number(&mut self, number: i64) {
-        let (min, max, are_http_codes) = self.numeric_range.unwrap_or((number, number, true));
-        let are_http_codes = are_http_codes && classify_http_status(number).is_some();
-        self.numeric_range = Some((min.min(number), max.max(number), are_http_codes));
+        let range = self.numeric_range.get_or_insert(NumericRange {
+            min: number,
+            max: number,
+            are_http_codes: true,
+        });
+        range.min = range.min.min(number);
+        range.max = range.max.max(number);
+        range.are_http_codes &= classify_http_status(number).is_some();
         self.has_zero |= number == 0;
         self.may_have_explicit_success = true;
     }
@@ -186,22 +203,13 @@ impl ResponseClassifier {
 
     /// Returns the meaning of a response, or `None` if it cannot be inferred.
     pub(super) fn meaning(&self, answer: Cell) -> Option<AnswerKind> {
-        let may_be_flag = matches!(self.payload, Payload::Token | Payload::CasValue);
         let Some(interpretation) = self.interpretations.get(&answer) else {
-            return match (answer.as_int(), self.numeric_range) {
-                // `nil` means success in two cases: the response may carry any data, or the
-                // function never confirms success explicitly. Otherwise `nil` may be a rejection.
-                _ if answer.is_nil_or_absent() => (self.payload == Payload::Any
-                    || !self.may_have_explicit_success)
-                    .then_some(AnswerKind::Success),
-                // All numeric responses are HTTP status codes.
-                (Some(number), Some((.., true))) => {
-                    classify_http_status(number).or(Some(AnswerKind::Data))
-                }
-                (Some(number), Some((min, max, _))) if may_be_flag => {
-                    self.interpret_numeric_flag(number, min, max)
-                }
-                _ => Some(AnswerKind::Data),
+            return if answer.is_nil_or_absent() {
+                self.meaning_of_nil()
+            } else if let Some(number) = answer.as_int() {
+                self.meaning_of_number(number)
+            } else {
+                Some(AnswerKind::Data)
             };
         };
         match *interpretation {
@@ -223,61 +231,103 @@ impl ResponseClassifier {
         }
     }
 
-    /// Interprets a numeric response to a lock operation or a compare-and-set. `min` and `max` are
-    /// the smallest and the largest of all numeric responses.
+    /// `nil` means success in two cases: the response may carry any data, or the function never
+    /// confirms success explicitly. Otherwise `nil` may be a rejection, and this returns `None`.
+    fn meaning_of_nil(&self) -> Option<AnswerKind> {
+        let is_success = self.payload == Payload::Any || !self.may_have_explicit_success;
+        is_success.then_some(AnswerKind::Success)
+    }
+
+    /// Interprets a number in light of the other numeric responses. Returns `None` if the number is
+    /// ambiguous.
+    fn meaning_of_number(&self, number: i64) -> Option<AnswerKind> {
+        let Some(range) = self.numeric_range else {
+            return Some(AnswerKind::Data);
+        };
+        if range.are_http_codes {
+            Some(classify_http_status(number).unwrap_or(AnswerKind::Data))
+        } else if self.payload.may_be_flag() {
+            self.interpret_numeric_flag(number, range)
+        } else {
+            Some(AnswerKind::Data)
+        }
+    }
+
+    /// Interprets a numeric response to a lock operation or a compare-and-set.
     ///
     /// If the only numbers are 0 and 1, or -1 and 0, the response is probably a success flag. The
     /// larger number then means success. Other positive numbers are data. Returns `None` if the
     /// number is ambiguous.
-    fn interpret_numeric_flag(&self, number: i64, min: i64, max: i64) -> Option<AnswerKind> {
-        match (number, min, max) {
-            (0, 0, 1) | (-1, -1, 0) => Some(AnswerKind::Failure),
-            (1, 0.., 1) | (0, ..0, 0) => Some(AnswerKind::Success),
-            (1.., ..) => Some(AnswerKind::Data),
-            _ if self.payload == Payload::CasValue => (max > 1).then_some(AnswerKind::Data),
-            _ => (number == 0 && min < 0).then_some(AnswerKind::Data),
+    fn interpret_numeric_flag(&self, number: i64, range: NumericRange) -> Option<AnswerKind> {
+        let NumericRange { min, max, .. } = range;
+        let looks_like_boolean = min >= 0 && max == 1;
+        let looks_like_return_code = min < 0 && max == 0;
+        if looks_like_boolean || looks_like_return_code {
+            if number == max {
+                return Some(AnswerKind::Success);
+            }
+            let has_two_values = min == max - 1;
+            if has_two_values && number == min {
+                return Some(AnswerKind::Failure);
+            }
         }
+        if number > 0 {
+            return Some(AnswerKind::Data);
+        }
+        let is_data = if self.payload == Payload::CasValue {
+            max > 1
+        } else {
+            number == 0 && min < 0
+        };
+        is_data.then_some(AnswerKind::Data)
     }
 
     /// Returns the distinct responses that `cli_options` and `unknown_response_hint` examine.
     /// `numeric_range` contributes at most three numbers: its minimum, its maximum, and 0 if 0 was
     /// among the responses.
-    fn responses_to_explain(&self) -> impl Iterator<Item = Cell> {
-        let (min, max) = self.numeric_range.map(|(min, max, _)| (min, max)).unzip();
-        let distinct_max = if max == min { None } else { max };
-        let numbers = [min, distinct_max, self.has_zero.then_some(0)]
-            .into_iter()
-            .flatten()
-            .filter_map(Cell::int);
-        self.distinct_responses
-            .iter()
-            .copied()
-            .chain(numbers)
-            .chain(self.has_nil.then_some(Cell::NIL))
+    fn responses_to_explain(&self) -> Vec<Cell> {
+        let mut responses = self.distinct_responses.clone();
+        if let Some(NumericRange { min, max, .. }) = self.numeric_range {
+            let mut numbers = vec![min];
+            if max != min {
+                numbers.push(max);
+            }
+            if self.has_zero {
+                numbers.push(0);
+            }
+            responses.extend(numbers.into_iter().filter_map(Cell::int));
+        }
+        if self.has_nil {
+            responses.push(Cell::NIL);
+        }
+        responses
     }
 
     /// Returns the command-line options that would declare the inferred meanings explicitly.
     pub fn cli_options(&self, transcript: &Transcript) -> Vec<CliOption> {
-        let options_for_response = |answer: Cell| {
+        let mut options = Vec::new();
+        for answer in self.responses_to_explain() {
             let value = transcript.cells.value(answer);
             // The options for a map or a list describe the words and field names inside it.
             if value.as_map().is_some() || value.as_seq().is_some() {
-                return transcript.inferred_options_for_response(&self.scope, &value);
+                options.extend(transcript.inferred_options_for_response(&self.scope, &value));
+                continue;
             }
             let is_declared = matches!(
                 self.interpretations.get(&answer),
                 Some(Interpretation::Declared(_))
             );
-            let answer_kind = self.meaning(answer).filter(|answer_kind| {
-                *answer_kind != AnswerKind::Data && !is_declared && !value.is_nil()
-            });
-            Vec::from_iter(answer_kind.map(|answer_kind| {
-                CliOption::inferred(format_answer_option(&self.scope, answer_kind, &value))
-            }))
-        };
-        self.responses_to_explain()
-            .flat_map(options_for_response)
-            .collect()
+            if is_declared || value.is_nil() {
+                continue;
+            }
+            if let Some(answer_kind) = self.meaning(answer)
+                && answer_kind != AnswerKind::Data
+            {
+                let option = format_answer_option(&self.scope, answer_kind, &value);
+                options.push(CliOption::inferred(option));
+            }
+        }
+        options
     }
 
     /// Returns a message that asks the user what the first unrecognized response means. The message
@@ -295,6 +345,7 @@ impl ResponseClassifier {
         // declared what they mean, 0 is inferred to mean success.
         let answer = self
             .responses_to_explain()
+            .into_iter()
             .filter(is_unknown)
             .min_by_key(|answer| answer.as_int() == Some(0))?;
         let value = transcript.cells.value(answer);
@@ -315,15 +366,12 @@ impl ResponseClassifier {
         // for such a response apply only to this classifier's function.
         let applies_to_all_functions =
             value.as_name().is_some() || self.payload == Payload::StatusOnly;
-        Some(unknown_response_message(
-            if applies_to_all_functions {
-                ""
-            } else {
-                &self.scope
-            },
-            &value,
-            &location,
-        ))
+        let scope = if applies_to_all_functions {
+            ""
+        } else {
+            &self.scope
+        };
+        Some(unknown_response_message(scope, &value, &location))
     }
 
     /// Returns the name of an unrecognized field whose value is `false`. Such a field may be a
@@ -334,7 +382,7 @@ impl ResponseClassifier {
         answer: &'v Value,
         transcript: &Transcript,
     ) -> Option<&'v str> {
-        if !matches!(self.payload, Payload::Token | Payload::CasValue) {
+        if !self.payload.may_be_flag() {
             return None;
         }
         answer
@@ -358,15 +406,15 @@ impl ResponseClassifier {
     /// Returns a note for the user if `nil` or 0 was assumed to mean success. The note explains
     /// that the response could also be a rejection.
     pub fn assumed_success_note(&self) -> Option<String> {
-        let answer = match (self.payload, self.numeric_range) {
-            (Payload::CasValue, _)
-                if self.has_nil
-                    && !self.may_have_explicit_success
-                    && self.distinct_responses.is_empty() =>
-            {
-                "null"
-            }
-            (Payload::Any, Some((0, 1, _))) if self.unknown_count == 0 => "0",
+        let is_always_nil =
+            self.has_nil && !self.may_have_explicit_success && self.distinct_responses.is_empty();
+        let has_zero_and_one = matches!(
+            self.numeric_range,
+            Some(NumericRange { min: 0, max: 1, .. })
+        );
+        let answer = match self.payload {
+            Payload::CasValue if is_always_nil => "null",
+            Payload::Any if has_zero_and_one && self.unknown_count == 0 => "0",
             _ => return None,
         };
         Some(format!(
@@ -419,14 +467,13 @@ fn signals_in(
     let signals = answer.as_map()?.iter().filter_map(|(name, value)| {
         let name = name.as_name()?;
         let field = transcript.meaning_of_field(name);
-        let unknown = (field == Field::Status && value.as_name().is_some())
-            .then_some(OutcomeSignal::UnknownFlagOrStatus);
-        Some((
-            transcript
-                .signal_from_field(name, field, value)
-                .or(unknown)?,
-            value.clone(),
-        ))
+        let is_status_word = field == Field::Status && value.as_name().is_some();
+        let signal = match transcript.signal_from_field(name, field, value) {
+            Some(signal) => signal,
+            None if is_status_word => OutcomeSignal::UnknownFlagOrStatus,
+            None => return None,
+        };
+        Some((signal, value.clone()))
     });
     Some(signals)
 }
@@ -435,8 +482,10 @@ fn interpret_unrecognized(answer: &Value, transcript: &Transcript) -> Interpreta
     let mut fields = answer.as_map().into_iter().flatten();
     let is_status = |name: &str| transcript.meaning_of_field(name) == Field::Status;
     let has_status = fields.any(|(name, _)| name.as_name().is_some_and(is_status));
+    if has_status {
+        return Interpretation::StatusMessage;
+    }
     match answer.as_name() {
-        _ if has_status => Interpretation::StatusMessage,
         Some(text) if mentioned_outcome(text).is_some() => Interpretation::StatusMessage,
         Some(text) if is_word(text) => Interpretation::Word,
         _ => Interpretation::Data,

@@ -146,7 +146,10 @@ fn distinct_values_by_meaning(
 /// Like `distinct_values_by_meaning`, but `select` receives the index of the row's shape and the
 /// interned name of one field.
 fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
-    let columns: Vec<Vec<usize>> = (table.shapes.iter().enumerate())
+    let columns: Vec<Vec<usize>> = table
+        .shapes
+        .iter()
+        .enumerate()
         .map(|(shape, names)| {
             (0..names.len())
                 .filter(|column| select(shape, names[*column]))
@@ -209,42 +212,40 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
 
 /// Returns the entry type that a value denotes, or `None` if the value is not recognized.
 fn recognize_entry_type(table: &Table, cell: Cell) -> Option<Kind> {
-    match (cell.as_int(), cell) {
-        // Histories for the Porcupine checker use 0 or `false` for an invocation, and 1 or `true`
-        // for a completion.
-        (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
-        (Some(1), _) | (_, Cell::TRUE) => Some(Kind::Ok),
-        _ => look_up(&ENTRY_TYPE_SPELLINGS, table.cells.as_name(cell)?),
+    // Histories for the Porcupine checker use 0 or `false` for an invocation, and 1 or `true` for a
+    // completion.
+    if cell.as_int() == Some(0) || cell == Cell::FALSE {
+        Some(Kind::Invoke)
+    } else if cell.as_int() == Some(1) || cell == Cell::TRUE {
+        Some(Kind::Ok)
+    } else {
+        look_up(&ENTRY_TYPE_SPELLINGS, table.cells.as_name(cell)?)
     }
 }
 
 fn infer_entry_types(table: &Table, dialect: &mut Dialect) {
-    let pair_with_entry_type =
-        |cell: Cell| Some((table.cells.value(cell), recognize_entry_type(table, cell)?));
-    let words = distinct_values_by_meaning(table, dialect, |field, _| field == Field::Kind);
-    let mut types: Vec<_> = words.into_iter().filter_map(pair_with_entry_type).collect();
-    // A status field can also mark an invocation, as in `"status": "started"`. But if the file has
-    // a field for the start time, a status of 0 is a result code, which `recognize_entry_type`
-    // would mistake for an invocation. In that case, consider only statuses that are words.
-    if shape_meanings(table, dialect)
-        .concat()
-        .contains(&Field::Status)
-    {
-        let statuses =
-            distinct_values_by_meaning(table, dialect, |field, _| field == Field::Status)
-                .into_iter();
-        let has_start_field = shape_meanings(table, dialect)
-            .concat()
-            .contains(&Field::Start);
-        let statuses =
-            statuses.filter(|status| !has_start_field || table.cells.as_name(*status).is_some());
-        types.extend(
-            statuses
-                .filter_map(pair_with_entry_type)
-                .filter(|(_, kind)| *kind == Kind::Invoke),
-        );
+    let mut words = distinct_values_by_meaning(table, dialect, |field, _| field == Field::Kind);
+    words.extend(invocation_statuses(table, dialect));
+    for word in words {
+        if let Some(kind) = recognize_entry_type(table, word) {
+            dialect.infer_type(&table.cells.value(word), kind);
+        }
     }
-    for (word, kind) in types {
-        dialect.infer_type(&word, kind);
+}
+
+/// Returns the statuses that mark an invocation, as in `"status": "started"`.
+fn invocation_statuses(table: &Table, dialect: &Dialect) -> Vec<Cell> {
+    let meanings = shape_meanings(table, dialect).concat();
+    if !meanings.contains(&Field::Status) {
+        return Vec::new();
     }
+    let mut statuses =
+        distinct_values_by_meaning(table, dialect, |field, _| field == Field::Status);
+    // If the file has a field for the start time, a status of 0 is a result code, which
+    // `recognize_entry_type` would mistake for an invocation. Consider only words in that case.
+    if meanings.contains(&Field::Start) {
+        statuses.retain(|status| table.cells.as_name(*status).is_some());
+    }
+    statuses.retain(|status| recognize_entry_type(table, *status) == Some(Kind::Invoke));
+    statuses
 }

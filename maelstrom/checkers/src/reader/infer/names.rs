@@ -120,24 +120,24 @@ pub(in crate::reader) fn classify_field_name(name: &str) -> (Field, Rank) {
     if name == "edn" {
         return (Field::Edn, Rank::Jepsen);
     }
-    let mut jepsen_names = JEPSEN_NAMES.iter();
-    if let Some((_, field)) =
-        jepsen_names.find(|(jepsen_name, _)| name.eq_ignore_ascii_case(jepsen_name))
-    {
-        return (*field, Rank::Jepsen);
+    for (jepsen_name, field) in JEPSEN_NAMES {
+        if name.eq_ignore_ascii_case(jepsen_name) {
+            return (field, Rank::Jepsen);
+        }
     }
     let tables: [(&[_], Rank); 3] = [
         (&COMMON_NAMES, Rank::Common),
         (&ARGUMENT_NAMES, Rank::Argument),
         (&FALLBACK_NAMES, Rank::Fallback),
     ];
-    let mut tables = tables.into_iter();
-    let table_match = tables.find_map(|(table, rank)| Some((look_up(table, name)?, rank)));
-    table_match.unwrap_or_else(|| {
-        let words = split_words(name);
-        let field = classify_suffixed_name(&words).or_else(|| classify_time(words));
-        (field.unwrap_or(Field::Other), Rank::Common)
-    })
+    for (table, rank) in tables {
+        if let Some(field) = look_up(table, name) {
+            return (field, rank);
+        }
+    }
+    let words = split_words(name);
+    let field = classify_suffixed_name(&words).or_else(|| classify_time(words));
+    (field.unwrap_or(Field::Other), Rank::Common)
 }
 
 /// Strips the suffix `id`, `name` or `key` from a name, and classifies the rest. For example,
@@ -158,7 +158,9 @@ fn classify_suffixed_name(words: &[String]) -> Option<Field> {
 fn classify_time(mut words: Vec<String>) -> Option<Field> {
     let full_name = words.concat();
     let has_unit = look_up(&TIME_UNITS, words.last()?).is_some();
-    words.truncate(words.len() - usize::from(has_unit));
+    if has_unit {
+        words.pop();
+    }
     words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time_word| time_word != word));
     let remaining_text = words.concat();
     // A time word may also be attached without a separator, as in `starttime`, so try removing each
@@ -166,17 +168,21 @@ fn classify_time(mut words: Vec<String>) -> Option<Field> {
     let stems = TIME_WORDS
         .split(' ')
         .filter_map(|time_word| remaining_text.strip_suffix(time_word));
-    stems.chain([&*remaining_text]).find_map(|stem| match stem {
-        "" | "wall" | "relative" => Some(Field::Time),
-        _ => look_up(&COMMON_NAMES, stem)
-            .filter(|field| matches!(field, Field::Start | Field::End | Field::Duration))
-            .or_else(|| {
-                // A qualifier on its own, such as `req`, does not denote a time.
-                if stem == full_name {
-                    None
-                } else {
-                    look_up(&TIME_QUALIFIERS, stem)
-                }
-            }),
-    })
+    for stem in stems.chain([remaining_text.as_str()]) {
+        if matches!(stem, "" | "wall" | "relative") {
+            return Some(Field::Time);
+        }
+        if let Some(field) = look_up(&COMMON_NAMES, stem)
+            && matches!(field, Field::Start | Field::End | Field::Duration)
+        {
+            return Some(field);
+        }
+        // A qualifier on its own, such as `req`, does not denote a time.
+        if stem != full_name
+            && let Some(field) = look_up(&TIME_QUALIFIERS, stem)
+        {
+            return Some(field);
+        }
+    }
+    None
 }

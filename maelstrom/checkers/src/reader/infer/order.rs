@@ -54,8 +54,10 @@ impl Transcript {
     /// this method sets `fatal_problem` to a hint for the user.
     pub(in crate::reader) fn infer_order_by_time(&mut self) {
         let is_order_unset = self.dialect.order().is_none();
-        self.fatal_problem = (self.missing_start_or_end_hint())
-            .or_else(|| is_order_unset.then(|| self.time_field_hint())?);
+        self.fatal_problem = self.missing_start_or_end_hint();
+        if self.fatal_problem.is_none() && is_order_unset {
+            self.fatal_problem = self.time_field_hint();
+        }
         if self.has_single_entry_operations {
             return self.dialect.infer_order(Order::Time, false);
         }
@@ -108,7 +110,8 @@ impl Transcript {
     fn would_time_order_be_malformed(&self) -> bool {
         let mut latest_time_by_client = HashMap::default();
         let are_times_sorted_per_client = self.entries.iter().all(|entry| {
-            latest_time_by_client.insert(entry.process, entry.timestamp) <= Some(entry.timestamp)
+            let previous_time = latest_time_by_client.insert(entry.process, entry.timestamp);
+            previous_time.is_none_or(|previous_time| previous_time <= entry.timestamp)
         });
         if are_times_sorted_per_client || !is_well_formed(&self.entries) {
             return false;

@@ -43,6 +43,19 @@ struct StatusField {
     functions: BTreeSet<u32>,
 }
 
+impl StatusField {
+    /// Returns the outcome that `value` indicates, or `None` if `function` does not use this field.
+    fn signal(&self, function: u32, value: Cell) -> Option<OutcomeSignal> {
+        if !self.functions.contains(&function) {
+            return None;
+        }
+        let meaning = self.classifier.meaning(value);
+        Some(OutcomeSignal::Status(
+            meaning.unwrap_or(AnswerKind::Indeterminate),
+        ))
+    }
+}
+
 impl Transcript {
     /// Finds the functions that return their result in `value`. For those functions, the answer
     /// field is then treated as a status field. If entry `i` is a completion,
@@ -70,15 +83,11 @@ impl Transcript {
             };
             summary.has_result_in_value |= may_be_result && !entry.value.is_nil_or_absent();
             if is_single_entry && !summary.has_result_in_answer && !answer.is_nil_or_absent() {
-                summary.has_result_in_answer =
-                    !*is_status_word_cache.entry(answer).or_insert_with(|| {
-                        let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
-                        let field_name = self.cells.interned_text(summary.name.unwrap_or_default());
-                        word.is_some_and(|word| {
-                            self.answer_kind_in(field_name, &word.into()).is_some()
-                                || mentioned_outcome(word).is_some()
-                        })
-                    });
+                let field_name = summary.name.unwrap_or_default();
+                let is_status_word = *is_status_word_cache
+                    .entry(answer)
+                    .or_insert_with(|| self.is_status_word(field_name, answer));
+                summary.has_result_in_answer = !is_status_word;
             }
         }
         for (function, summary) in summaries {
@@ -90,6 +99,19 @@ impl Transcript {
                 let name = self.cells.interned_text(name);
                 self.dialect.infer_status_in_answer(function, name);
             }
+        }
+    }
+
+    /// Returns whether `answer`, a value of the field `field_name`, is a word that reports an
+    /// outcome.
+    fn is_status_word(&self, field_name: u32, answer: Cell) -> bool {
+        let field_name = self.cells.interned_text(field_name);
+        match self.cells.as_name(answer) {
+            Some(word) if word.len() > 1 => {
+                self.answer_kind_in(field_name, &word.into()).is_some()
+                    || mentioned_outcome(word).is_some()
+            }
+            _ => false,
         }
     }
 
@@ -123,17 +145,9 @@ impl Transcript {
                 let name = self.cells.interned_text(field.name);
                 let value = self.cells.value(field.value);
                 let signal = if field.field == Field::Status {
-                    let status = statuses
+                    statuses
                         .get(&field.name)
-                        .filter(|status| status.functions.contains(&entry.function));
-                    status.map(|status| {
-                        OutcomeSignal::Status(
-                            status
-                                .classifier
-                                .meaning(field.value)
-                                .unwrap_or(AnswerKind::Indeterminate),
-                        )
-                    })
+                        .and_then(|status| status.signal(entry.function, field.value))
                 } else {
                     cli_options.extend(self.inferred_options_for_field(name, field.field, &value));
                     self.signal_from_field(name, field.field, &value)
@@ -141,10 +155,28 @@ impl Transcript {
                 signals.set(entry, field, signal);
             }
         }
-        let unknown_word = self.find_unrecognized_value(&signals, |entry_signals| {
+        self.report_unrecognized_values(&signals, &statuses);
+        for status in statuses.values() {
+            cli_options.extend(status.classifier.cli_options(self));
+        }
+        for cli_option in cli_options {
+            self.dialect.add_cli_option(cli_option);
+        }
+        signals
+    }
+
+    /// Records a hint about the first unrecognized word, unless there is a hint already. If all
+    /// flags and errors can be read without the user's help, adds a note about the first
+    /// unrecognized error.
+    fn report_unrecognized_values(
+        &mut self,
+        signals: &OutcomeSignals,
+        statuses: &BTreeMap<u32, StatusField>,
+    ) {
+        let unknown_word = self.find_unrecognized_value(signals, |entry_signals| {
             OutcomeSignal::first_word_needing_user_input(entry_signals.iter().cloned())
         });
-        let unknown_error = self.find_unrecognized_value(&signals, |entry_signals| {
+        let unknown_error = self.find_unrecognized_value(signals, |entry_signals| {
             OutcomeSignal::first_unrecognized_error(entry_signals.iter().cloned())
         });
         if unknown_word.is_none()
@@ -154,16 +186,12 @@ impl Transcript {
         }
         let unknown_word_hint =
             unknown_word.map(|word| unknown_response_message("", &word, "in a flag or an error"));
-        let mut first_hint = self.unknown_response_hint.take().or(unknown_word_hint);
-        for StatusField { classifier, .. } in statuses.values() {
-            first_hint = first_hint.or_else(|| classifier.unknown_response_hint(self, false));
-            cli_options.extend(classifier.cli_options(self));
-        }
-        self.unknown_response_hint = first_hint;
-        for cli_option in cli_options {
-            self.dialect.add_cli_option(cli_option);
-        }
-        signals
+        let earlier_hint = self.unknown_response_hint.take();
+        self.unknown_response_hint = earlier_hint.or(unknown_word_hint).or_else(|| {
+            statuses
+                .values()
+                .find_map(|status| status.classifier.unknown_response_hint(self, false))
+        });
     }
 
     /// Calls `find` with the signals of each completion in turn, and returns the first value that
@@ -212,9 +240,8 @@ impl Transcript {
             // is the exception: it can be rejected, so a missing status does not prove that it
             // succeeded.
             let may_be_rejected = is_cas(self.cells.interned_text(function));
-            if let Some(status) = statuses
-                .get_mut(&name)
-                .filter(|status| may_be_rejected || status.functions.contains(&function))
+            if let Some(status) = statuses.get_mut(&name)
+                && (may_be_rejected || status.functions.contains(&function))
             {
                 status.functions.insert(function);
                 status.classifier.record(Cell::NIL, self);
@@ -233,19 +260,23 @@ impl Transcript {
         }
         let mut seen = BTreeSet::new();
         let mut functions = BTreeSet::new();
-        let has_conditional_name = |function| {
-            let name = normalize_name(self.cells.interned_text(function));
-            let name_contains_any = |words: &[&str]| words.iter().any(|word| name.contains(word));
-            is_cas(&name)
-                || name_contains_any(&["acquire", "lock"])
-                    && !name_contains_any(&["unlock", "release"])
-        };
         for entry in &self.entries {
-            let is_true = self.field_value(entry, Field::Condition) == Cell::TRUE;
-            if is_true || seen.insert(entry.function) && has_conditional_name(entry.function) {
+            let is_new = seen.insert(entry.function);
+            let is_conditional_by_name =
+                is_new && has_conditional_name(self.cells.interned_text(entry.function));
+            if is_conditional_by_name || self.field_value(entry, Field::Condition) == Cell::TRUE {
                 functions.insert(entry.function);
             }
         }
         functions
     }
+}
+
+/// Returns whether a function's name suggests a lock acquisition or a compare-and-set.
+fn has_conditional_name(function: &str) -> bool {
+    let name = normalize_name(function);
+    let contains_any = |words: &[&str]| words.iter().any(|word| name.contains(word));
+    let is_acquisition =
+        contains_any(&["acquire", "lock"]) && !contains_any(&["unlock", "release"]);
+    is_cas(&name) || is_acquisition
 }

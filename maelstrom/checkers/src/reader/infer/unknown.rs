@@ -57,12 +57,7 @@ impl Transcript {
                         self.extra[position].value,
                     ];
                     let key = copy.cells.store_sequence(&parts, true);
-                    let fields = copy.extra[entry.extra_start as usize..].iter_mut();
-                    for field in fields.take_while(|field| field.entry_start == entry.extra_start) {
-                        if field.field == Field::Key {
-                            field.value = key;
-                        }
-                    }
+                    copy.replace_key(entry, key);
                 }
             }
             copy.dialect.set_key(self.cells.interned_text(name));
@@ -80,6 +75,16 @@ impl Transcript {
             copy.resolve_outcomes();
         }
         copy
+    }
+
+    /// Stores `key` in every key field of `entry`.
+    fn replace_key(&mut self, entry: &Entry, key: Cell) {
+        let fields = self.extra[entry.extra_start as usize..]
+            .iter_mut()
+            .take_while(|field| field.entry_start == entry.extra_start);
+        for field in fields.filter(|field| field.field == Field::Key) {
+            field.value = key;
+        }
     }
 
     /// Parses the value of the field `name` as a time.
@@ -102,31 +107,12 @@ impl Transcript {
         if !self.lacks_invocations {
             return None;
         }
-        let entries = || self.entries.iter().filter(|entry| entry.client().is_some());
-        let first = entries().next()?;
-        let fields = || {
-            self.extra_fields(first)
-                .filter(|field| field.field != Field::Ignored)
-        };
-        let names = || fields().map(|field| field.name);
-        let times = |start, end| {
-            entries().map(move |entry| [start, end].map(|name| self.parse_time_field(entry, name)))
-        };
-        // Two fields look like start and end times if three conditions hold. First, no operation
-        // ends before it starts. Second, at least one operation has a nonzero duration. Third, at
-        // least one operation starts after the file's first operation has ended.
-        let are_start_and_end = |&[start, end]: &[u32; 2]| {
-            times(start, end).all(|[start, end]| start.is_some() && (start <= end || end.is_none()))
-                && times(start, end).any(|[start, end]| start < end)
-                && times(start, end).any(|[start, _]| start > self.parse_time_field(first, end))
-        };
-        let mut pairs = names().flat_map(|start| names().map(move |end| [start, end]));
-        if let Some(field_pair) = pairs.find(are_start_and_end) {
-            let [start_name, end_name] = field_pair.map(|name| self.cells.interned_text(name));
-            let [start, end] = [
-                format_option("field", "start", start_name),
-                format_option("field", "end", end_name),
-            ];
+        let first = self.entries.iter().find(|entry| entry.client().is_some())?;
+        if let Some((start_field, end_field)) = self.find_start_and_end_fields(first) {
+            let start_name = self.cells.interned_text(start_field);
+            let end_name = self.cells.interned_text(end_field);
+            let start = format_option("field", "start", start_name);
+            let end = format_option("field", "end", end_name);
             return Some(format!(
                 "{requirement}; if they are {start_name:?} and {end_name:?}, use {start} {end}"
             ));
@@ -134,6 +120,46 @@ impl Transcript {
         let has_end =
             RawTime::parse(self.field_value(first, Field::End), None, &self.cells).is_some();
         has_end.then(|| format!("{requirement}: name the first one with --field start=NAME"))
+    }
+
+    /// Returns the names of two fields that look like start and end times. `first` is the file's
+    /// first entry from a client.
+    fn find_start_and_end_fields(&self, first: &Entry) -> Option<(u32, u32)> {
+        let names: Vec<u32> = self
+            .extra_fields(first)
+            .filter(|field| field.field != Field::Ignored)
+            .map(|field| field.name)
+            .collect();
+        for &start in &names {
+            for &end in &names {
+                if self.look_like_start_and_end(start, end, first) {
+                    return Some((start, end));
+                }
+            }
+        }
+        None
+    }
+
+    /// Two fields look like start and end times if three conditions hold. First, no operation ends
+    /// before it starts. Second, at least one operation has a nonzero duration. Third, at least one
+    /// operation starts after the operation `first` has ended.
+    fn look_like_start_and_end(&self, start_field: u32, end_field: u32, first: &Entry) -> bool {
+        let first_end = self.parse_time_field(first, end_field);
+        let mut has_duration = false;
+        let mut has_later_start = false;
+        for entry in self.entries.iter().filter(|entry| entry.client().is_some()) {
+            let Some(start) = self.parse_time_field(entry, start_field) else {
+                return false;
+            };
+            let end = self.parse_time_field(entry, end_field);
+            let is_ordered = end.is_none_or(|end| start <= end);
+            if !is_ordered {
+                return false;
+            }
+            has_duration |= end.is_some_and(|end| start < end);
+            has_later_start |= first_end.is_none_or(|first_end| start > first_end);
+        }
+        has_duration && has_later_start
     }
 
     /// Returns a hint for the user if the parser found no timestamps, but an unknown field may hold
@@ -154,7 +180,9 @@ impl Transcript {
             .filter(|entry| entry.client().is_some())
             .collect();
         let is_same_client = |a: &&Entry, b: &&Entry| a.process == b.process;
-        let client_count = (entries.iter().map(|entry| entry.process))
+        let client_count = entries
+            .iter()
+            .map(|entry| entry.process)
             .collect::<HashSet<Cell>>()
             .len();
         let are_overlapping =
@@ -167,32 +195,40 @@ impl Transcript {
         let mut by_client = entries.clone();
         by_client.sort_by_key(|entry| entry.client());
         let clients: Vec<&[&Entry]> = by_client.chunk_by(is_same_client).collect();
-        let is_time = |name: &u32| {
-            let time = |entry: &&Entry| self.parse_time_field(entry, *name);
-            let is_ascending = |client_entries: &&[&Entry]| {
-                time(&client_entries[0]).is_some() && client_entries.iter().map(time).is_sorted()
-            };
-            let does_time_advance = |client_entries: &&[&Entry]| {
-                time(&client_entries[0]) < client_entries.last().and_then(time)
-            };
-            // If every client starts at the same value, the field holds sequence numbers, not
-            // times.
-            let have_different_starts = clients
-                .iter()
-                .any(|client_entries| time(&client_entries[0]) != time(&entries[0]));
-            clients.iter().all(is_ascending)
-                && clients.iter().any(does_time_advance)
-                && have_different_starts
-                && !entries.iter().map(time).is_sorted()
-        };
-        let name = self
-            .cells
-            .interned_text(self.unknown_fields().into_iter().find(is_time)?);
+        let field = self
+            .unknown_fields()
+            .into_iter()
+            .find(|name| self.looks_like_time(*name, &entries, &clients))?;
+        let name = self.cells.interned_text(field);
         let [time, ignore] =
             ["time", "ignore"].map(|meaning| format_option("field", meaning, name));
         Some(format!(
             "the file lists its operations one after the other, and {name:?} may show that they overlapped. If it is \
              the time, use {time}; if not, use {ignore}"
         ))
+    }
+
+    /// Returns whether the field `name` looks like a time that contradicts the order of the file.
+    /// `entries` is in file order, and `clients` holds the same entries, grouped by client.
+    fn looks_like_time(&self, name: u32, entries: &[&Entry], clients: &[&[&Entry]]) -> bool {
+        let time = |entry: &&Entry| self.parse_time_field(entry, name);
+        let first_time = |entries: &[&Entry]| entries.first().and_then(time);
+        let last_time = |entries: &[&Entry]| entries.last().and_then(time);
+        let is_ascending = |entries: &[&Entry]| entries.iter().map(time).is_sorted();
+
+        let ascends_per_client = clients
+            .iter()
+            .all(|client| first_time(client).is_some() && is_ascending(client));
+        if !ascends_per_client {
+            return false;
+        }
+        let advances = clients
+            .iter()
+            .any(|client| first_time(client) < last_time(client));
+        // If every client starts at the same value, the field holds sequence numbers, not times.
+        let have_different_starts = clients
+            .iter()
+            .any(|client| first_time(client) != first_time(entries));
+        advances && have_different_starts && !is_ascending(entries)
     }
 }

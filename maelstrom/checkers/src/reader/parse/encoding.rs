@@ -23,6 +23,11 @@ const UNSUPPORTED_COMPRESSION_FORMATS: [(&[u8], &str, &str); 5] = [
     (b"\x04\x22\x4d\x18", "lz4", "lz4 -dc"),
 ];
 
+const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
+
+/// The number of leading bytes that are examined to tell binary data from text in another encoding.
+const BINARY_PROBE_BYTES: usize = 1000;
+
 /// The number of leading bytes that are examined to identify the compression or the encoding.
 const MAGIC_LENGTH: u64 = 8;
 
@@ -75,7 +80,7 @@ fn decode<'a>(
 ) -> Result<Box<dyn Read + 'a>> {
     let mut header = Vec::new();
     input.by_ref().take(MAGIC_LENGTH).read_to_end(&mut header)?;
-    if header.starts_with(&[0x1f, 0x8b]) {
+    if header.starts_with(GZIP_MAGIC) {
         ensure!(
             remaining_gzip_layers > 0,
             "the file is gzipped more than {MAX_GZIP_LAYERS} times"
@@ -175,7 +180,7 @@ impl<R: Read> Read for GzipDecoder<R> {
 pub(super) fn invalid_utf8_error(bytes: &[u8], error: Utf8Error, lines_before: u32) -> Error {
     let valid_length = error.valid_up_to();
     let is_text = |byte: &u8| *byte >= b' ' || byte.is_ascii_whitespace();
-    if !bytes.iter().take(1000).all(is_text) {
+    if !bytes.iter().take(BINARY_PROBE_BYTES).all(is_text) {
         return not_a_history_error("it is binary data");
     }
     anyhow!(

@@ -47,16 +47,19 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
 /// Detects whether `map`, a text that starts with `{`, is EDN or JSON.
 fn detect_map_notation(map: &str) -> Notation {
     let after_quote = map[1..].trim_start().strip_prefix('"');
-    let after_key = after_quote.and_then(|rest| Some(rest.split_once('"')?.1));
+    let Some((_key, after_key)) = after_quote.and_then(|rest| rest.split_once('"')) else {
+        return Notation::Edn;
+    };
+    let Some(after_colon) = after_key.trim_start().strip_prefix(':') else {
+        return Notation::Edn;
+    };
     // A colon after a string key usually means JSON. But in `{"type" :invoke}`, the colon follows a
     // space and starts a keyword, so that map is EDN.
-    let after_key_and_colon =
-        after_key.and_then(|rest| Some((rest, rest.trim_start().strip_prefix(':')?)));
-    match after_key_and_colon {
-        Some((rest, value)) if rest.starts_with(':') || !value.starts_with(char::is_alphabetic) => {
-            Notation::Json
-        }
-        _ => Notation::Edn,
+    let is_keyword = !after_key.starts_with(':') && after_colon.starts_with(char::is_alphabetic);
+    if is_keyword {
+        Notation::Edn
+    } else {
+        Notation::Json
     }
 }
 

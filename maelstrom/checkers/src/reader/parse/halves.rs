@@ -48,19 +48,24 @@ pub(in crate::reader) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Resul
         return Ok(None);
     };
     let (first, second) = thread::scope(|scope| {
-        let second = thread::Builder::new()
+        let worker = thread::Builder::new()
             .stack_size(STACK_BYTES)
-            .spawn_scoped(scope, || parse_second_half(path, middle, notation));
-        let first = first_chunk.parse_entries(&mut first_half, notation, 0);
-        (first, second.map(|second| second.join()))
+            .spawn_scoped(scope, || parse_second_half(path, middle, notation).ok());
+        let first = first_chunk.parse_entries(&mut first_half, notation, 0).ok();
+        let second = match worker {
+            Ok(worker) => worker.join().unwrap_or(None),
+            Err(_) => None,
+        };
+        (first, second)
     });
-    // Both halves must parse without errors. In addition, the entries must not be wrapped in an
-    // outer map, such as `{"events": […]}`. The boolean in the first half's result is `true` if
-    // that half ends inside such a map.
-    let (Ok((mut table, (end, false))), Ok(Ok(Ok((rest, _))))) = (first, second) else {
+    let (Some((mut table, end)), Some((rest, _))) = (first, second) else {
         return Ok(None);
     };
-    table.append(rest, end.line - 1);
+    // The entries must not be wrapped in an outer map, such as `{"events": […]}`.
+    if end.is_in_document {
+        return Ok(None);
+    }
+    table.append(rest, end.text.line - 1);
     Ok(Some(table))
 }
 

@@ -11,7 +11,7 @@
 
 use foldhash::HashMap;
 
-use crate::edn::{Cell, Cells, Notation, ParseError, Reader, TextPosition};
+use crate::edn::{Cell, Cells, Notation, ParseError, Reader, TextPosition, Value};
 use crate::reader::field::{Field, Rank};
 use crate::reader::infer::names::classify_field_name;
 
@@ -49,18 +49,22 @@ pub(super) struct Fields {
     pub values: Vec<Cell>,
 }
 
-/// A scanner's position in the text. The `bool` is `true` while the scanner is inside a wrapper
-/// document, such as `{"events": [{…}, …], …}`.
-pub(super) type Position = (TextPosition, bool);
+/// A scanner's position.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Position {
+    pub text: TextPosition,
+    /// Whether the scanner is inside a wrapper document, such as `{"events": [{…}, …], …}`.
+    pub is_in_document: bool,
+}
 
 /// The beginning of a text.
-pub(super) const START_POSITION: Position = (
-    TextPosition {
+pub(super) const START_POSITION: Position = Position {
+    text: TextPosition {
         byte_offset: 0,
         line: 1,
     },
-    false,
-);
+    is_in_document: false,
+};
 
 /// Reads entries one at a time.
 pub(super) struct Scanner<'t> {
@@ -69,19 +73,18 @@ pub(super) struct Scanner<'t> {
 }
 
 impl<'t> Scanner<'t> {
-    pub fn new(
-        text: &'t str,
-        notation: Notation,
-        (text_position, is_in_document): Position,
-    ) -> Scanner<'t> {
+    pub fn new(text: &'t str, notation: Notation, position: Position) -> Scanner<'t> {
         Scanner {
-            reader: Reader::new(text, notation, text_position),
-            is_in_document,
+            reader: Reader::new(text, notation, position.text),
+            is_in_document: position.is_in_document,
         }
     }
 
     pub fn position(&self) -> Position {
-        (self.reader.position, self.is_in_document)
+        Position {
+            text: self.reader.position,
+            is_in_document: self.is_in_document,
+        }
     }
 
     /// Skips the text between entries: enclosing brackets, comments, EDN tags such as
@@ -131,15 +134,7 @@ impl<'t> Scanner<'t> {
         let mut edn = Cell::ABSENT;
         if byte != b'{' {
             let value = self.reader.read_value(cells)?;
-            let value = cells.value(value);
-            let message = match notation {
-                Notation::Edn => format!("expected a map, found {value}"),
-                Notation::Json => format!("expected an object, found {}", value.to_json()),
-            };
-            return Err(ParseError {
-                offset: start.byte_offset,
-                message,
-            });
+            return Err(not_a_map_error(&cells.value(value), notation, start));
         }
         self.reader.position.byte_offset += 1;
         for field_index in 0.. {
@@ -184,20 +179,7 @@ impl<'t> Scanner<'t> {
         }
         // If the entry has an `edn` field, parse that copy of the entry and use its fields instead.
         if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
-            let text_position = TextPosition {
-                byte_offset: 0,
-                ..start
-            };
-            let mut scanner = Scanner::new(&edn, Notation::Edn, (text_position, false));
-            let entry = scanner.read_entry(
-                cells,
-                name_cache.edn_field_cache.get_or_insert_default(),
-                fields,
-            );
-            entry.map_err(|error| ParseError {
-                offset: start.byte_offset,
-                message: format!("the field \"edn\": {}", error.message),
-            })?;
+            read_edn_copy(&edn, start, cells, name_cache, fields)?;
         }
         Ok(true)
     }
@@ -302,5 +284,36 @@ impl<'t> Scanner<'t> {
             }
         }
         Ok(Some(field_name))
+    }
+}
+
+/// Reads `edn`, the copy of the entry that begins at `start`, into `fields`.
+fn read_edn_copy(
+    edn: &str,
+    start: TextPosition,
+    cells: &mut Cells,
+    name_cache: &mut FieldNameCache,
+    fields: &mut Fields,
+) -> Result<(), ParseError> {
+    let mut position = START_POSITION;
+    position.text.line = start.line;
+    let edn_cache = name_cache.edn_field_cache.get_or_insert_default();
+    Scanner::new(edn, Notation::Edn, position)
+        .read_entry(cells, edn_cache, fields)
+        .map_err(|error| ParseError {
+            offset: start.byte_offset,
+            message: format!("the field \"edn\": {}", error.message),
+        })?;
+    Ok(())
+}
+
+fn not_a_map_error(value: &Value, notation: Notation, start: TextPosition) -> ParseError {
+    let message = match notation {
+        Notation::Edn => format!("expected a map, found {value}"),
+        Notation::Json => format!("expected an object, found {}", value.to_json()),
+    };
+    ParseError {
+        offset: start.byte_offset,
+        message,
     }
 }

@@ -21,6 +21,9 @@ const CHUNK_BYTES: usize = 1 << 19;
 /// several million elements.
 pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
+/// The error for an oversized entry quotes at most this many characters of the parser's message.
+const MAX_PARSER_MESSAGE_CHARS: usize = 100;
+
 /// Parses a file. A large file is split into two halves, which are parsed in parallel.
 pub(in crate::reader) fn parse_file(path: &Path) -> Result<Table> {
     match halves::parse_in_parallel(path, PARALLEL_MIN_BYTES)? {
@@ -108,16 +111,13 @@ impl ChunkBuffer {
         };
         let mut names = FieldNameCache::default();
         let mut fields = Fields::default();
-        // A `Position` is a pair: the location in the text, and whether the scanner is inside a
-        // wrapper around the entries, such as `{"events": [...]}`.
         let mut position = START_POSITION;
-        position.0.byte_offset = start;
-        position.0.line += encoding::count_line_endings(&self.bytes[..start]);
+        position.text.byte_offset = start;
+        position.text.line += encoding::count_line_endings(&self.bytes[..start]);
         loop {
-            let (text_position, _) = position;
-            let lines_before = text_position.line
+            let lines_before = position.text.line
                 - 1
-                - encoding::count_line_endings(&self.bytes[..text_position.byte_offset]);
+                - encoding::count_line_endings(&self.bytes[..position.text.byte_offset]);
             let text = self.text(lines_before)?;
             let mut scanner = Scanner::new(text, notation, position);
             let scan_result = loop {
@@ -130,13 +130,12 @@ impl ChunkBuffer {
                 table.push(fields.line, &fields.names, &fields.values);
                 position = scanner.position();
             };
-            let (text_position, _) = &mut position;
             if self.is_at_eof {
                 let end_position = scan_result.map_err(|parse_error| {
                     let consumed = text
                         .as_bytes()
-                        .get(text_position.byte_offset..parse_error.offset);
-                    let line = text_position.line
+                        .get(position.text.byte_offset..parse_error.offset);
+                    let line = position.text.line
                         + encoding::count_line_endings(consumed.unwrap_or_default());
                     error_at_line(line, parse_error.message)
                 })?;
@@ -144,12 +143,12 @@ impl ChunkBuffer {
             }
             // Drop the parsed text. The rest may be the start of an entry that continues in the
             // next chunk.
-            self.bytes.drain(..text_position.byte_offset);
-            text_position.byte_offset = 0;
+            self.bytes.drain(..position.text.byte_offset);
+            position.text.byte_offset = 0;
             if self.bytes.len() >= MAX_ENTRY_BYTES {
                 return Err(entry_too_long_error(
                     &self.bytes,
-                    text_position.line,
+                    position.text.line,
                     scan_result.err(),
                 ));
             }
@@ -169,7 +168,11 @@ fn entry_too_long_error(bytes: &[u8], line: u32, parse_error: Option<ParseError>
     let mut message =
         format!("no entry ends within {limit_mib} MiB, which is the limit for one entry");
     if let Some(parse_error) = parse_error {
-        let parser_message: String = parse_error.message.chars().take(100).collect();
+        let parser_message: String = parse_error
+            .message
+            .chars()
+            .take(MAX_PARSER_MESSAGE_CHARS)
+            .collect();
         message += &format!(" ({parser_message})");
     }
     error_at_line(

@@ -5,6 +5,9 @@ use super::{DraftEntry, Field, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
+/// The maximum length of `Transcript::kind_cache`, which is searched linearly.
+const MAX_CACHED_KINDS: usize = 16;
+
 impl DraftEntry {
     /// Removes the entry's type field and returns the entry's type. Returns `None` if no field
     /// indicates a type. Module [`outcome`](super::super::outcome) may later change `ok` to `fail`
@@ -59,11 +62,11 @@ impl DraftEntry {
         // describes a whole operation, so a numeric status in such an entry is a result code.
         let is_result_code =
             transcript.cells.as_name(status).is_none() && !self.get(Field::Start).is_absent();
-        match transcript.lookup_kind(status) {
-            Some(Kind::Invoke) if !is_result_code => Some(Kind::Invoke),
-            _ if status.is_nil_or_absent() && self.get(Field::Success).is_absent() => None,
-            _ => Some(Kind::Ok),
+        if transcript.lookup_kind(status) == Some(Kind::Invoke) && !is_result_code {
+            return Some(Kind::Invoke);
         }
+        let has_outcome = !status.is_nil_or_absent() || !self.get(Field::Success).is_absent();
+        has_outcome.then_some(Kind::Ok)
     }
 }
 
@@ -83,7 +86,7 @@ impl Transcript {
         } else {
             self.dialect.entry_kind(&self.cells.value(cell))
         };
-        if self.kind_cache.len() < 16 {
+        if self.kind_cache.len() < MAX_CACHED_KINDS {
             self.kind_cache.push((cell, kind));
         }
         kind

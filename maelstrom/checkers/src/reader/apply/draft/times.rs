@@ -65,15 +65,7 @@ impl DraftEntry {
         &mut self,
         transcript: &mut Transcript,
     ) -> Result<(Timestamp, Option<Timestamp>), String> {
-        let has = |field| !self.get(field).is_absent();
-        // If the entry has no `Duration` field, its `Time` field stands in for a missing `Start` or
-        // `End` field.
-        let (start_field, end_field) =
-            match (has(Field::Start), has(Field::End), has(Field::Duration)) {
-                (false, _, false) => (Field::Time, Field::End),
-                (true, false, false) => (Field::Start, Field::Time),
-                _ => (Field::Start, Field::End),
-            };
+        let (start_field, end_field) = self.interval_fields();
         let mut start = self.take_raw_time(start_field, transcript)?;
         let mut end = self.take_raw_time(end_field, transcript)?;
         // Compute a missing start or end time from the duration.
@@ -89,10 +81,11 @@ impl DraftEntry {
                         )
                     })
                 };
-                (start, end) = match (start, end) {
-                    (Some(start), _) => (Some(start), Some(shift(start, 1)?)),
-                    (_, end) => (end.map(|end| shift(end, -1)).transpose()?, end),
-                };
+                if let Some(start) = start {
+                    end = Some(shift(start, 1)?);
+                } else if let Some(end) = end {
+                    start = Some(shift(end, -1)?);
+                }
             }
         }
         let start =
@@ -104,17 +97,30 @@ impl DraftEntry {
         Ok((start_time, end_time))
     }
 
+    /// Returns the fields that hold the start time and the end time. If the entry has no `Duration`
+    /// field, its `Time` field stands in for a missing `Start` or `End` field.
+    fn interval_fields(&self) -> (Field, Field) {
+        let has = |field| !self.get(field).is_absent();
+        if has(Field::Duration) {
+            (Field::Start, Field::End)
+        } else if !has(Field::Start) {
+            (Field::Time, Field::End)
+        } else if !has(Field::End) {
+            (Field::Start, Field::Time)
+        } else {
+            (Field::Start, Field::End)
+        }
+    }
+
     fn take_raw_time(
         &mut self,
         field: Field,
         transcript: &Transcript,
     ) -> Result<Option<RawTime>, String> {
-        let (
-            ResolvedField {
-                unit_nanos, name, ..
-            },
-            cell,
-        ) = (self.resolved_field(field), self.take_field(field));
+        let ResolvedField {
+            unit_nanos, name, ..
+        } = self.resolved_field(field);
+        let cell = self.take_field(field);
         if cell.is_nil_or_absent() {
             return Ok(None);
         }
