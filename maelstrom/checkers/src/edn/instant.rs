@@ -6,6 +6,7 @@ use jiff::SignedDuration;
 use jiff::civil::{Date, DateTime, datetime};
 
 const NANOS_PER_SECOND: i128 = 1_000_000_000;
+const SECONDS_PER_DAY: i64 = 86_400;
 const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 
 /// A wall-clock timestamp, such as an EDN `#inst` value, in nanoseconds since the Unix epoch.
@@ -31,7 +32,8 @@ impl Instant {
             rest.split_at(rest.find(['Z', 'z', '+', '-']).unwrap_or(rest.len()));
         // A day beyond the end of the month falls in the next month.
         let month_start = Date::new(year, month as i8, 1).ok()?;
-        let seconds = month_start.duration_since(EPOCH.date()).as_secs() + (day - 1) * 86_400;
+        let seconds =
+            month_start.duration_since(EPOCH.date()).as_secs() + (day - 1) * SECONDS_PER_DAY;
         let seconds = i128::from(seconds - parse_offset_seconds(offset)?);
         Some(Instant(
             seconds * NANOS_PER_SECOND + parse_nanos_since_midnight(time_of_day)?,

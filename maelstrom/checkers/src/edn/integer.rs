@@ -78,7 +78,8 @@ impl Ord for BigInt {
         match (self.is_negative(), other.is_negative()) {
             (false, false) => by_magnitude,
             (true, true) => by_magnitude.reverse(),
-            (is_negative, is_other_negative) => is_other_negative.cmp(&is_negative),
+            (true, false) => Ordering::Less,
+            (false, true) => Ordering::Greater,
         }
     }
 }

@@ -141,6 +141,7 @@ pub(crate) fn write_json_string(text: &str, out: &mut String) {
 pub(super) fn sorted_fields(entries: &super::Map) -> Vec<(Cow<'_, str>, &Value)> {
     let mut fields: Vec<_> = entries.iter().map(|(k, v)| (key_text(k), v)).collect();
     if !fields.is_sorted_by(|(a, _), (b, _)| a < b) {
+        // The sort is stable and `dedup_by` keeps the first duplicate, so put the last one first.
         fields.reverse();
         fields.sort_by(|(a, _), (b, _)| a.cmp(b));
         fields.dedup_by(|(a, _), (b, _)| a == b);

@@ -5,6 +5,7 @@
 //! strings without escapes.
 
 use std::fmt;
+use std::ops::Range;
 
 use super::atom::{looks_numeric, parse_lenient_constant, parse_number};
 use super::{Cell, Cells, Float, Instant, Map, Value};
@@ -16,6 +17,16 @@ pub const MAX_DEPTH: usize = 512;
 
 /// 2^53, above which an `f64` cannot represent every integer.
 const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
+
+/// The fast path accepts integers of at most this many bytes, which cannot overflow an `i64`.
+const MAX_SMALL_INTEGER_LENGTH: usize = 17;
+
+/// The UTF-16 code units that begin a surrogate pair.
+const HIGH_SURROGATES: Range<u32> = 0xd800..0xdc00;
+/// Each half of a surrogate pair holds this many bits of the character.
+const SURROGATE_BITS: u32 = 10;
+/// The first code point that UTF-16 encodes as a surrogate pair.
+const FIRST_SUPPLEMENTARY_CODE: u32 = 0x10000;
 
 /// A syntax error in EDN text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -159,7 +170,9 @@ impl<'t> Reader<'t> {
     /// breaks.
     pub fn skip_prefix(&mut self, text: &[u8]) -> bool {
         let is_match = self.text.as_bytes()[self.position.byte_offset..].starts_with(text);
-        self.position.byte_offset += if is_match { text.len() } else { 0 };
+        if is_match {
+            self.position.byte_offset += text.len();
+        }
         is_match
     }
 
@@ -372,22 +385,23 @@ impl<'t> Reader<'t> {
             Some('r') => '\r',
             Some('b') => '\u{8}',
             Some('f') => '\u{c}',
-            Some('u') => {
-                let first = self.read_four_hex_digits()?;
-                let is_surrogate_pair =
-                    (0xd800..0xdc00).contains(&first) && self.rest().starts_with("\\u");
-                let mut code = first;
-                if is_surrogate_pair {
-                    self.position.byte_offset += 2;
-                    let second = self.read_four_hex_digits()?.wrapping_sub(0xdc00) % 0x400;
-                    code = 0x10000 + ((first - 0xd800) << 10) + second;
-                }
-                // An unpaired surrogate is not a valid character, so it becomes U+FFFD.
-                char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER)
-            }
+            Some('u') => self.read_unicode_escape()?,
             Some(c) => c,
             None => return Err(self.error("unterminated string")),
         })
+    }
+
+    /// Reads the digits after `\u`. If they begin a UTF-16 surrogate pair, also reads the second
+    /// escape.
+    fn read_unicode_escape(&mut self) -> Result<char, ParseError> {
+        let mut code = self.read_four_hex_digits()?;
+        if HIGH_SURROGATES.contains(&code) && self.skip_prefix(b"\\u") {
+            let high_bits = code - HIGH_SURROGATES.start;
+            let low_bits = self.read_four_hex_digits()? % (1 << SURROGATE_BITS);
+            code = FIRST_SUPPLEMENTARY_CODE + (high_bits << SURROGATE_BITS) + low_bits;
+        }
+        // An unpaired surrogate is not a valid character, so it becomes U+FFFD.
+        Ok(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER))
     }
 
     fn read_four_hex_digits(&mut self) -> Result<u32, ParseError> {
@@ -518,8 +532,7 @@ fn parse_small_integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     while let Some(digit) = bytes.get(length).filter(|byte| byte.is_ascii_digit()) {
         n = n * 10 + i64::from(digit - b'0');
         length += 1;
-        // Stop before `n` can overflow.
-        if length > 17 {
+        if length > MAX_SMALL_INTEGER_LENGTH {
             return None;
         }
     }

@@ -28,11 +28,15 @@ impl History {
     /// Returns `None` if the values already contain the keys. Also returns `None` if this is not a history of key-value
     /// operations, or if some operations have a `key` field and others do not.
     pub fn with_keys(&self) -> Option<History> {
-        let mut has_key_field_per_operation = self
+        let (first, _) = self.pairs().next()?;
+        let has_key_fields = key_field(first).is_some();
+        let is_convertible = |invocation: &Operation| {
+            needs_key_in_value(invocation) && key_field(invocation).is_some() == has_key_fields
+        };
+        if !self
             .pairs()
-            .map(|(invocation, _)| has_key_field(invocation));
-        let first_has_field = has_key_field_per_operation.next()??;
-        if has_key_field_per_operation.any(|has_field| has_field != Some(first_has_field)) {
+            .all(|(invocation, _)| is_convertible(invocation))
+        {
             return None;
         }
         let mut keyed_history = History::default();
@@ -52,10 +56,9 @@ impl History {
     }
 }
 
-/// Returns `Some(true)` if the invocation has a `key` field, and `Some(false)` if it has no key at all. Returns `None`
-/// if `with_keys` does not apply to the invocation: either its value already contains the key, or its `:f` is not one
-/// of [`KEY_VALUE_FUNCTIONS`].
-fn has_key_field(invocation: &Operation) -> Option<bool> {
+/// Returns whether the invocation's `:f` is one of [`KEY_VALUE_FUNCTIONS`], and its value does not
+/// already contain the key.
+fn needs_key_in_value(invocation: &Operation) -> bool {
     let has_field = key_field(invocation).is_some();
     let value_lacks_key = match (&*invocation.f, as_pair(&invocation.value)) {
         // The value of a `cas` is either `[key [from to]]` or just `[from to]`.
@@ -63,7 +66,7 @@ fn has_key_field(invocation: &Operation) -> Option<bool> {
         (_, argument) => argument.is_none(),
     };
     let is_key_value_function = KEY_VALUE_FUNCTIONS.contains(&&*invocation.f);
-    (is_key_value_function && (has_field || value_lacks_key)).then_some(has_field)
+    is_key_value_function && (has_field || value_lacks_key)
 }
 
 fn key_field(operation: &Operation) -> Option<&Value> {

@@ -203,28 +203,7 @@ impl History {
         if position >= DEDUPLICATION_THRESHOLD {
             self.value_cache.deduplicate(&mut operation.value);
         }
-        // Do not pair nemesis entries. Jepsen gives all of them the kind `info`, so their invocations cannot be told
-        // apart from their completions.
-        let invocation = match operation.process {
-            Process::Nemesis => None,
-            process => {
-                let pending_invocation = match operation.kind {
-                    Kind::Invoke => self.pending_invocations.insert(process, position),
-                    _ => self.pending_invocations.remove(&process),
-                };
-                if self.first_violation.is_none() {
-                    let pending_invocation =
-                        pending_invocation.map(|position| &self.operations[position]);
-                    self.first_violation =
-                        NotWellFormed::check_entry(pending_invocation, &operation);
-                }
-                if operation.kind == Kind::Invoke {
-                    None
-                } else {
-                    pending_invocation
-                }
-            }
-        };
+        let invocation = self.update_pending_invocations(&operation, position);
         if let Some(invocation) = invocation {
             self.counterparts[invocation] = Some(position as u32);
             if operation.kind == Kind::Ok {
@@ -238,6 +217,31 @@ impl History {
             .push(invocation.map(|position| position as u32));
         self.operations.push(operation);
         &self.operations[position]
+    }
+
+    /// Opens or closes the pending invocation of the entry's process, and records the first
+    /// violation. If the entry is a completion, returns the position of its invocation.
+    fn update_pending_invocations(&mut self, entry: &Operation, position: usize) -> Option<usize> {
+        // Do not pair nemesis entries. Jepsen gives all of them the kind `info`, so their
+        // invocations cannot be told apart from their completions.
+        if !entry.is_client() {
+            return None;
+        }
+        let is_invocation = entry.kind == Kind::Invoke;
+        let pending_position = if is_invocation {
+            self.pending_invocations.insert(entry.process, position)
+        } else {
+            self.pending_invocations.remove(&entry.process)
+        };
+        if self.first_violation.is_none() {
+            let pending = pending_position.map(|position| &self.operations[position]);
+            self.first_violation = NotWellFormed::check_entry(pending, entry);
+        }
+        if is_invocation {
+            None
+        } else {
+            pending_position
+        }
     }
 
     /// Returns every entry, in order.
