@@ -183,8 +183,10 @@ impl Level {
     /// Returns `None` if `self` is already cheap, because it respects real time or can be checked without backtracking.
     pub fn cheaper_stronger_level(self) -> Option<Level> {
         use Rule::*;
+        if self.respects_real_time() {
+            return None;
+        }
         Level::from_name(match self.rule {
-            _ if self.respects_real_time() => return None,
             Serial | UpdateSerial => "strong-serializable",
             CursorStability | MonotonicView | MonotonicSnapshot | UpdateAtomic
             | ParallelSnapshot | Prefix | Snapshot => "strong-snapshot-isolation",

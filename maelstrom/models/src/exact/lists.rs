@@ -19,9 +19,23 @@ use eddy_checkers::edn::Value;
 struct LongestRead<'h> {
     reader: Node,
     elements: Cow<'h, [Value]>,
-    /// For each element, the append that wrote it and that append's version number. Versions are
-    /// numbered from 1.
-    appends: Vec<(Write, u32)>,
+    /// For each element, the append that wrote it.
+    appends: Vec<Append>,
+}
+
+/// An append that some read observed.
+#[derive(Clone, Copy)]
+struct Append {
+    write: Write,
+    /// The version of the list that this append belongs to. Versions are numbered from 1.
+    version: u32,
+}
+
+/// The number of elements that the transaction `txn` has appended to one list so far.
+#[derive(Clone, Copy)]
+struct AppendCount {
+    txn: Node,
+    count: u32,
 }
 
 struct ListReadResolver<'a, 'h> {
@@ -29,6 +43,8 @@ struct ListReadResolver<'a, 'h> {
     initial_elements: &'a [Value],
     /// For each key, whether a read may return dirty elements.
     may_be_dirty: Vec<bool>,
+    /// The keys to which the same element was appended twice. Reads of these keys are skipped.
+    ambiguous_keys: BTreeSet<Key>,
 }
 
 /// Fills in `observations.reads` and `observations.versions` for a list-append history. `rule` says
@@ -39,94 +55,136 @@ pub(super) fn resolve_reads(
     rule: Rule,
     initial: &Value,
 ) -> Result<(), PrecheckError> {
-    let txns = writes.txns;
-    let mut resolver = ListReadResolver {
-        writes,
-        initial_elements: as_list(initial).ok_or_else(|| {
-            PrecheckError::Malformed(format!("--initial must be a list here, not {initial}"))
-        })?,
-        may_be_dirty: vec![false; txns.keys.len()],
-    };
-    if rule == Rule::Uncommitted {
-        let failed_txns = txns.all.iter().filter(|txn| txn.is_failed());
-        for (_, append) in failed_txns.flat_map(|txn| txn.writes()) {
-            resolver.may_be_dirty[append.key as usize] = true;
-        }
-    }
-    // A key is *ambiguous* if the same element was appended to it twice. Reads of such a key are
-    // skipped.
+    let resolver = ListReadResolver::new(writes, rule, initial)?;
     let repeated_write = writes.repeated_values().min();
     observations.ambiguity =
         repeated_write.map(|(key, element)| writes.ambiguity_message(key, element));
-    let ambiguous_keys: BTreeSet<Key> = writes.repeated_values().map(|(key, _)| key).collect();
 
-    let mut longest = vec![LongestRead::default(); txns.keys.len()];
-    for (reader, txn) in txns.committed() {
-        for (_, mop) in txn
-            .reads()
-            .filter(|(_, mop)| !ambiguous_keys.contains(&mop.key))
-        {
-            let elements = resolver.elements_to_check(reader, mop)?;
-            let longest = &mut longest[mop.key as usize];
-            if elements.iter().zip(&*longest.elements).any(|(a, b)| a != b) {
-                let other_index = txns.all[longest.reader].operation.index;
-                let detail = format!("and disagrees with operation {other_index} about the order");
-                return Err(writes.anomaly("incompatible-order", reader, mop.key, &detail));
-            }
-            if elements.len() > longest.elements.len() {
-                longest.reader = reader;
-                longest.elements = elements;
-            }
-        }
-    }
-    for (key, longest) in (0..).zip(&mut longest) {
+    let mut longest_reads = resolver.longest_reads()?;
+    for (key, longest) in (0..).zip(&mut longest_reads) {
         let writers = resolver.resolve_appends(key, longest)?;
         for writer in &writers {
             observations.is_committed[*writer] = true;
         }
         observations.versions[key as usize] = writers;
     }
+    resolver.record_reads(observations, &longest_reads, rule)
+}
 
-    // For each key: the latest transaction that appended to the key, and how many elements that
-    // transaction has appended to it so far.
-    let mut own_appends: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
-    let mut reads = Vec::new();
-    for (node, txn) in txns.all.iter().enumerate() {
-        if !txn.is_ok() || rule == Rule::Uncommitted {
-            observations.reads.push([]);
-            continue;
+/// Returns the elements of a list. `nil` counts as the empty list.
+fn as_list(value: &Value) -> Option<&[Value]> {
+    if value.is_nil() {
+        Some(&[])
+    } else {
+        value.as_seq()
+    }
+}
+
+impl<'a, 'h> ListReadResolver<'a, 'h> {
+    fn new(
+        writes: &'a Writes<'a, 'h>,
+        rule: Rule,
+        initial: &'a Value,
+    ) -> Result<Self, PrecheckError> {
+        let Some(initial_elements) = as_list(initial) else {
+            let reason = format!("--initial must be a list here, not {initial}");
+            return Err(PrecheckError::Malformed(reason));
+        };
+        let mut may_be_dirty = vec![false; writes.txns.keys.len()];
+        if rule == Rule::Uncommitted {
+            let failed_txns = writes.txns.all.iter().filter(|txn| txn.is_failed());
+            for (_, append) in failed_txns.flat_map(|txn| txn.writes()) {
+                may_be_dirty[append.key as usize] = true;
+            }
         }
-        for (mop_index, mop) in (0..).zip(&txn.micro_ops) {
-            let own_appends = &mut own_appends[mop.key as usize];
-            let own_append_count = own_appends
-                .filter(|(txn, _)| *txn == node)
-                .map_or(0, |entry| entry.1);
-            if !mop.is_read {
-                *own_appends = Some((node, own_append_count + 1));
-            } else if !ambiguous_keys.contains(&mop.key) {
-                let length =
-                    as_list(mop.value).map_or(0, <[_]>::len) - resolver.initial_elements.len();
-                let read_appends = &longest[mop.key as usize].appends[..length];
-                let last_foreign_append =
-                    resolver.last_foreign_append(node, mop.key, read_appends, own_append_count)?;
+        Ok(ListReadResolver {
+            writes,
+            initial_elements,
+            may_be_dirty,
+            ambiguous_keys: writes.repeated_values().map(|(key, _)| key).collect(),
+        })
+    }
+
+    /// Returns the longest read of each key, without its `appends`. Returns an anomaly if two reads
+    /// disagree about the order of a list.
+    fn longest_reads(&self) -> Result<Vec<LongestRead<'h>>, PrecheckError> {
+        let txns = self.writes.txns;
+        let mut longest_reads = vec![LongestRead::default(); txns.keys.len()];
+        for (reader, txn) in txns.committed() {
+            for (_, mop) in txn.reads() {
+                if self.ambiguous_keys.contains(&mop.key) {
+                    continue;
+                }
+                let elements = self.elements_to_check(reader, mop)?;
+                let longest = &mut longest_reads[mop.key as usize];
+                if elements.iter().zip(&*longest.elements).any(|(a, b)| a != b) {
+                    let other_index = txns.all[longest.reader].operation.index;
+                    let detail =
+                        format!("and disagrees with operation {other_index} about the order");
+                    return Err(self.writes.anomaly(
+                        "incompatible-order",
+                        reader,
+                        mop.key,
+                        &detail,
+                    ));
+                }
+                if elements.len() > longest.elements.len() {
+                    longest.reader = reader;
+                    longest.elements = elements;
+                }
+            }
+        }
+        Ok(longest_reads)
+    }
+
+    /// Fills in `observations.reads` with the version that each read observed.
+    fn record_reads(
+        &self,
+        observations: &mut Observations,
+        longest_reads: &[LongestRead<'_>],
+        rule: Rule,
+    ) -> Result<(), PrecheckError> {
+        let txns = self.writes.txns;
+        // For each key, the count of the latest transaction that appended to the key.
+        let mut append_counts: Vec<Option<AppendCount>> = vec![None; txns.keys.len()];
+        let mut reads = Vec::new();
+        for (node, txn) in txns.all.iter().enumerate() {
+            if !txn.is_ok() || rule == Rule::Uncommitted {
+                observations.reads.push([]);
+                continue;
+            }
+            for (mop_index, mop) in (0..).zip(&txn.micro_ops) {
+                let latest = &mut append_counts[mop.key as usize];
+                let own_append_count = match *latest {
+                    Some(AppendCount { txn, count }) if txn == node => count,
+                    _ => 0,
+                };
+                if !mop.is_read {
+                    *latest = Some(AppendCount {
+                        txn: node,
+                        count: own_append_count + 1,
+                    });
+                    continue;
+                }
+                if self.ambiguous_keys.contains(&mop.key) {
+                    continue;
+                }
+                let length = as_list(mop.value).map_or(0, <[_]>::len) - self.initial_elements.len();
+                let read_appends = &longest_reads[mop.key as usize].appends[..length];
+                let source =
+                    self.last_foreign_append(node, mop.key, read_appends, own_append_count)?;
                 reads.push(Read {
                     key: mop.key,
                     mop_index,
-                    source: last_foreign_append.map(|(append, _)| append.txn),
-                    version_count: last_foreign_append.map_or(0, |(_, version)| version),
+                    source: source.map(|append| append.write.txn),
+                    version_count: source.map_or(0, |append| append.version),
                 });
             }
+            observations.reads.push(reads.drain(..));
         }
-        observations.reads.push(reads.drain(..));
+        Ok(())
     }
-    Ok(())
-}
 
-fn as_list(value: &Value) -> Option<&[Value]> {
-    value.as_seq().or(value.is_nil().then_some(&[]))
-}
-
-impl<'h> ListReadResolver<'_, 'h> {
     /// Returns the elements that `read` observed, without the list's initial elements. If the
     /// consistency model allows dirty reads, dirty elements are left out too.
     fn elements_to_check(
@@ -187,8 +245,8 @@ impl<'h> ListReadResolver<'_, 'h> {
             // A transaction's appends must be adjacent and in order. `ordinal` numbers them from 0,
             // and `is_final` marks the transaction's last append to this key.
             let is_in_order = match longest.appends.last() {
-                Some((last, _)) if !last.is_final => {
-                    (append.txn, append.ordinal) == (last.txn, last.ordinal + 1)
+                Some(Append { write: last, .. }) if !last.is_final => {
+                    append.txn == last.txn && append.ordinal == last.ordinal + 1
                 }
                 _ => append.ordinal == 0,
             };
@@ -201,13 +259,16 @@ impl<'h> ListReadResolver<'_, 'h> {
             if append.ordinal == 0 {
                 writers.push(append.txn);
             }
-            longest.appends.push((append, writers.len() as u32));
+            longest.appends.push(Append {
+                write: append,
+                version: writers.len() as u32,
+            });
         }
         Ok(writers)
     }
 
     /// Finds the last *foreign* append in `read_appends`, that is, the last one that `reader` did
-    /// not make. Returns it with its version number, or `None` if there is no foreign append.
+    /// not make. Returns `None` if there is no foreign append.
     ///
     /// `own_append_count` is the number of elements that `reader` appended before this read. If the
     /// read does not end with those elements, returns an anomaly.
@@ -215,11 +276,11 @@ impl<'h> ListReadResolver<'_, 'h> {
         &self,
         reader: Node,
         key: Key,
-        read_appends: &[(Write, u32)],
+        read_appends: &[Append],
         own_append_count: u32,
-    ) -> Result<Option<(Write, u32)>, PrecheckError> {
+    ) -> Result<Option<Append>, PrecheckError> {
         let is_latest_own_append =
-            |(last, _): &(Write, u32)| (last.txn, last.ordinal + 1) == (reader, own_append_count);
+            |last: &Append| last.write.txn == reader && last.write.ordinal + 1 == own_append_count;
         if own_append_count > 0 && !read_appends.last().is_some_and(is_latest_own_append) {
             let detail = "and did not see its own appends at the end";
             return Err(self.writes.anomaly("internal", reader, key, detail));
@@ -227,10 +288,10 @@ impl<'h> ListReadResolver<'_, 'h> {
         let last_foreign_append = read_appends[..read_appends.len() - own_append_count as usize]
             .last()
             .copied();
-        if let Some((append, _)) = last_foreign_append {
+        if let Some(append) = last_foreign_append {
             // The append must be *installed*: its transaction did not fail, and appended nothing
             // more to this key.
-            self.writes.require_installed(reader, key, append)?;
+            self.writes.require_installed(reader, key, append.write)?;
         }
         Ok(last_foreign_append)
     }

@@ -55,6 +55,13 @@ pub(super) struct Write {
     pub is_repeated: bool,
 }
 
+/// Locates a write within its transaction. Positions sort by key first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct WritePosition {
+    key: Key,
+    mop_index: u32,
+}
+
 /// A problem that ends the check before the search begins.
 pub(super) enum PrecheckError {
     Malformed(String),
@@ -240,24 +247,22 @@ impl Observations {
     fn index_writes<'a, 'h>(&mut self, txns: &'a Transactions<'h>, rule: Rule) -> Writes<'a, 'h> {
         let write_count = txns.all.iter().map(|txn| txn.writes().count()).sum();
         let mut by_value: HashMap<(Key, &Value), Write> = HashMap::with_capacity(write_count);
-        let mut write_positions: Vec<(Key, u32)> = Vec::new();
+        let mut write_positions: Vec<WritePosition> = Vec::new();
         for (node, txn) in txns.all.iter().enumerate() {
             write_positions.clear();
-            write_positions.extend(
-                txn.writes()
-                    .map(|(mop_index, mop)| (mop.key, mop_index as u32)),
-            );
-            write_positions.sort_unstable();
-            let by_key = || write_positions.chunk_by(|a, b| a.0 == b.0);
-            self.updates.push(by_key().map(|write_positions| Update {
-                key: write_positions[0].0,
-                first_mop_index: write_positions[0].1,
-                last_mop_index: write_positions[write_positions.len() - 1].1,
+            write_positions.extend(txn.writes().map(|(mop_index, mop)| WritePosition {
+                key: mop.key,
+                mop_index: mop_index as u32,
             }));
-            for (ordinal, &(key, mop_index)) in
-                by_key().flat_map(|write_positions| (0..).zip(write_positions))
-            {
-                let mop = &txn.micro_ops[mop_index as usize];
+            write_positions.sort_unstable();
+            let by_key = || write_positions.chunk_by(|a, b| a.key == b.key);
+            self.updates.push(by_key().map(|positions| Update {
+                key: positions[0].key,
+                first_mop_index: positions[0].mop_index,
+                last_mop_index: positions[positions.len() - 1].mop_index,
+            }));
+            for (ordinal, position) in by_key().flat_map(|positions| (0..).zip(positions)) {
+                let mop = &txn.micro_ops[position.mop_index as usize];
                 let write = Write {
                     txn: node,
                     ordinal,
@@ -266,31 +271,38 @@ impl Observations {
                     is_repeated: false,
                 };
                 self.has_unique_writes &= !mop.value.is_nil();
-                let Some(earlier_write) = by_value.insert((key, mop.value), write) else {
-                    continue;
-                };
-                // A client may retry a failed write with the same value. Normally no read can see
-                // the failed write, so reads of that value stay unambiguous. They become ambiguous
-                // if the consistency model allows dirty reads.
-                let is_visible =
-                    |write: Write| rule == Rule::Uncommitted || !txns.all[write.txn].is_failed();
-                let is_repeated = is_visible(earlier_write) && is_visible(write);
-                let repeats_own_register_write =
-                    self.data_type == DataType::Register && earlier_write.txn == node;
-                self.has_unique_writes &= !is_repeated;
-                let merged_write = Write {
-                    is_repeated: earlier_write.is_repeated
-                        || (is_repeated && !repeats_own_register_write),
-                    ..if is_visible(write) {
-                        write
-                    } else {
-                        earlier_write
-                    }
-                };
-                by_value.insert((key, mop.value), merged_write);
+                if let Some(earlier) = by_value.insert((position.key, mop.value), write) {
+                    let merged = self.merge_equal_writes(earlier, write, txns, rule);
+                    by_value.insert((position.key, mop.value), merged);
+                }
             }
         }
         Writes { txns, by_value }
+    }
+
+    /// Combines two writes of the same value to the same key. Returns the write to which a read of
+    /// that value is attributed, and updates `has_unique_writes`.
+    fn merge_equal_writes(
+        &mut self,
+        earlier: Write,
+        later: Write,
+        txns: &Transactions<'_>,
+        rule: Rule,
+    ) -> Write {
+        // A client may retry a failed write with the same value. Normally no read can see the
+        // failed write, so reads of that value stay unambiguous. They become ambiguous if the
+        // consistency model allows dirty reads.
+        let is_visible =
+            |write: Write| rule == Rule::Uncommitted || !txns.all[write.txn].is_failed();
+        let are_both_visible = is_visible(earlier) && is_visible(later);
+        self.has_unique_writes &= !are_both_visible;
+
+        let repeats_own_register_write =
+            self.data_type == DataType::Register && earlier.txn == later.txn;
+        let is_ambiguous = are_both_visible && !repeats_own_register_write;
+        let mut merged = if is_visible(later) { later } else { earlier };
+        merged.is_repeated = earlier.is_repeated || is_ambiguous;
+        merged
     }
 
     fn resolve_register_reads(
@@ -312,18 +324,23 @@ impl Observations {
                     *last_write = Some((node, mop.value));
                     continue;
                 }
-                let anomaly = |name, detail: &str| writes.anomaly(name, node, mop.key, detail);
-                if let Some((_, value)) = last_write.filter(|(writer, _)| *writer == node) {
+                if let Some((writer, value)) = *last_write
+                    && writer == node
+                {
                     if value == mop.value {
                         continue;
-                    } else if !allows_dirty_reads {
-                        return Err(anomaly("internal", "and did not see its own write"));
+                    }
+                    if !allows_dirty_reads {
+                        let detail = "and did not see its own write";
+                        return Err(writes.anomaly("internal", node, mop.key, detail));
                     }
                 }
                 let is_initial = mop.value == initial;
-                let write = writes.get(mop.key, mop.value).filter(|write| {
-                    !is_initial || allows_dirty_reads || !writes.has_failed(*write)
-                });
+                let mut write = writes.get(mop.key, mop.value);
+                if is_initial && !allows_dirty_reads {
+                    // The read saw the initial state, not a failed write of the same value.
+                    write = write.filter(|write| !writes.has_failed(*write));
+                }
                 let source = match write {
                     None if is_initial => None,
                     None => return Err(writes.unwritten_value_anomaly(node, mop.key, mop.value)),

@@ -168,6 +168,7 @@ impl Precedence {
             match self.move_before(second, first) {
                 Err(path) => self.add_path_to_proof(&mut proof, path),
                 Ok(()) => {
+                    // With pairs left to try, the edge is a choice, which depends only on itself.
                     if pair_index + 1 < pairs.len() {
                         proof = Proof::default();
                         proof.choices.insert(self.edges.len() as EdgeId);
@@ -194,9 +195,12 @@ impl Precedence {
                 // made after `choice`, retract that later choice. Otherwise, both orders of the two
                 // nodes are impossible, so an earlier choice must be wrong.
                 let latest_choice = self.choices_on_path(&path).max();
-                match latest_choice.filter(|latest_choice| *latest_choice > choice) {
-                    Some(later_choice) => self.retract(later_choice),
-                    None => break self.add_path_to_proof(&mut proof, path),
+                match latest_choice {
+                    Some(later_choice) if later_choice > choice => self.retract(later_choice),
+                    _ => {
+                        self.add_path_to_proof(&mut proof, path);
+                        break;
+                    }
                 }
             }
         }
@@ -214,22 +218,7 @@ impl Precedence {
         if end < start {
             return Ok(());
         }
-        // Follow the incoming edges breadth first, because shorter paths depend on fewer choices.
-        let mut nodes_to_move = vec![node as u32];
-        let mut visited_count = 0;
-        while visited_count < nodes_to_move.len() && self.reached_by[other] == NO_EDGE {
-            let mut id = self.incoming[nodes_to_move[visited_count] as usize];
-            while let Some(&Edge { first, next, .. }) = self.edges.get(id as usize) {
-                let is_between = self.positions[first as usize] as usize >= start;
-                if is_between && self.reached_by[first as usize] == NO_EDGE {
-                    self.reached_by[first as usize] = id;
-                    nodes_to_move.push(first);
-                }
-                self.steps += 1;
-                id = next;
-            }
-            visited_count += 1;
-        }
+        let nodes_to_move = self.mark_predecessors(node, other);
         let mut path = Vec::new();
         let mut id = self.reached_by[other];
         while let Some(edge) = self.edges.get(id as usize) {
@@ -240,6 +229,7 @@ impl Precedence {
             let stays_in_place = |candidate: &u32| {
                 *candidate != node as u32 && self.reached_by[*candidate as usize] == NO_EDGE
             };
+            // The sort is stable, so both the moved nodes and the others keep their relative order.
             self.order[start..=end].sort_by_key(stays_in_place);
             for position in start..=end {
                 self.positions[self.order[position] as usize] = position as u32;
@@ -251,6 +241,30 @@ impl Precedence {
             self.reached_by[node as usize] = NO_EDGE;
         }
         if path.is_empty() { Ok(()) } else { Err(path) }
+    }
+
+    /// Returns `node` and the nodes that must precede it, back to the position of `other`. Stops
+    /// early if it reaches `other`. Sets `reached_by` for the predecessors, and the caller must
+    /// reset it.
+    fn mark_predecessors(&mut self, node: Node, other: Node) -> Vec<u32> {
+        let start = self.positions[other] as usize;
+        // Follow the incoming edges breadth first, because shorter paths depend on fewer choices.
+        let mut nodes = vec![node as u32];
+        let mut visited_count = 0;
+        while visited_count < nodes.len() && self.reached_by[other] == NO_EDGE {
+            let mut id = self.incoming[nodes[visited_count] as usize];
+            while let Some(&Edge { first, next, .. }) = self.edges.get(id as usize) {
+                let is_between = self.positions[first as usize] as usize >= start;
+                if is_between && self.reached_by[first as usize] == NO_EDGE {
+                    self.reached_by[first as usize] = id;
+                    nodes.push(first);
+                }
+                self.steps += 1;
+                id = next;
+            }
+            visited_count += 1;
+        }
+        nodes
     }
 
     fn insert_edge_without_proof(&mut self, first: Node, second: Node) -> EdgeId {
@@ -268,7 +282,10 @@ impl Precedence {
         /// The extra steps that are charged for each added edge, because its proof stays in memory
         /// until the search ends. This way, the caller's step budget also limits memory use.
         const STEPS_PER_EDGE: usize = 100;
-        self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
+        /// The extra steps that are charged for each choice and each edge in the proof.
+        const STEPS_PER_PROOF_ITEM: usize = 4;
+        self.steps +=
+            STEPS_PER_EDGE + STEPS_PER_PROOF_ITEM * (proof.choices.len() + proof.edges.len());
         let id = self.insert_edge_without_proof(first, second);
         let choices = proof.choices.clone();
         self.added_edges.push(AddedEdge {
@@ -285,27 +302,32 @@ impl Precedence {
 
     /// Removes a chosen edge and all edges that depend on it. The order stays as it is.
     fn retract(&mut self, choice: EdgeId) {
-        for id in std::mem::take(
-            &mut self.added_edges[choice as usize - self.fixed_edge_count].dependents,
-        ) {
+        let chosen_edge = &mut self.added_edges[choice as usize - self.fixed_edge_count];
+        for id in std::mem::take(&mut chosen_edge.dependents) {
             let added_edge = &mut self.added_edges[id as usize - self.fixed_edge_count];
-            if std::mem::replace(&mut added_edge.is_retracted, true) {
-                continue;
+            if !added_edge.is_retracted {
+                added_edge.is_retracted = true;
+                added_edge.proof.choices.clear();
+                self.unlink(id);
             }
-            added_edge.proof.choices.clear();
-            let Edge { second, next, .. } = self.edges[id as usize];
-            let mut previous_edge = self.incoming[second as usize];
-            if previous_edge == id {
-                self.incoming[second as usize] = next;
-                continue;
-            }
-            while self.edges[previous_edge as usize].next != id {
-                previous_edge = self.edges[previous_edge as usize].next;
-            }
-            self.edges[previous_edge as usize].next = next;
         }
     }
 
+    /// Removes an edge from the linked list of incoming edges that contains it.
+    fn unlink(&mut self, id: EdgeId) {
+        let Edge { second, next, .. } = self.edges[id as usize];
+        let mut previous_edge = self.incoming[second as usize];
+        if previous_edge == id {
+            self.incoming[second as usize] = next;
+            return;
+        }
+        while self.edges[previous_edge as usize].next != id {
+            previous_edge = self.edges[previous_edge as usize].next;
+        }
+        self.edges[previous_edge as usize].next = next;
+    }
+
+    /// Returns the proof of an added edge, or `None` for a fixed edge.
     fn proof_of(&self, edge: EdgeId) -> Option<&Proof> {
         Some(&self.added_edges[(edge as usize).checked_sub(self.fixed_edge_count)?].proof)
     }

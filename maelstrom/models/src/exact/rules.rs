@@ -21,6 +21,9 @@ use eddy_checkers::check::txn::DataType;
 use eddy_checkers::check::txn::Node;
 use eddy_checkers::check::txn::transaction::Key;
 
+/// The work that is added to `Prefix::steps` for following one dependency.
+const STEPS_PER_DEPENDENCY: usize = 4;
+
 /// A stale read that the rule forbids.
 pub(super) struct Violation {
     pub reader: Node,
@@ -32,6 +35,21 @@ pub(super) struct Violation {
     /// The orderings that cause the violation, as `(earlier, later)` pairs of transactions. To
     /// avoid the violation, a candidate order must reverse at least one of these pairs.
     pub pairs: Vec<(Node, Node)>,
+}
+
+impl Violation {
+    /// Adds the chain of dependencies that leads from the reader, `links[0]`, to `links[end]`.
+    fn add_chain(&mut self, links: &[Link], end: usize) {
+        let mut index = end;
+        while index > 0 {
+            let link = links[index];
+            self.intermediates.push(link.node);
+            if let Some(pair) = link.pair {
+                self.pairs.push(pair);
+            }
+            index = link.previous_link;
+        }
+    }
 }
 
 /// How a transaction depends on an earlier transaction.
@@ -64,23 +82,43 @@ enum ChainState {
 /// Returns the state after `dependency` is traversed, or `None` if `rule` ignores that dependency.
 fn next_chain_state(rule: Rule, state: ChainState, dependency: Dependency) -> Option<ChainState> {
     use {ChainState::*, Dependency::*, Rule::*};
-    Some(match (rule, state, dependency) {
-        (ReadAtomic | MonotonicAtomicView, Start, Read)
-        | (UpdateAtomic, Start, Read | Write)
-        | (Causal, _, Read | Session)
-        | (ParallelSnapshot | MonotonicView, _, Read | Write)
-        | (UpdateSerial, _, Read | Write | Anti)
-        | (ReadYourWrites, _, Session)
-        | (MonotonicReads, Intermediate, Read)
-        | (MonotonicWrites | Pram, Intermediate | Visible, Session)
-        | (WritesFollowReads, Intermediate | Visible, Read)
-        | (Pram, OwnSession, Read) => Visible,
-        (MonotonicReads, Start | Intermediate, Session)
-        | (MonotonicWrites | WritesFollowReads | Pram, Start, Read)
-        | (WritesFollowReads, Intermediate | Visible, Session) => Intermediate,
-        (Pram, Start | OwnSession, Session) => OwnSession,
-        _ => return None,
-    })
+    match rule {
+        ReadAtomic | MonotonicAtomicView => match (state, dependency) {
+            (Start, Read) => Some(Visible),
+            _ => None,
+        },
+        UpdateAtomic => match (state, dependency) {
+            (Start, Read | Write) => Some(Visible),
+            _ => None,
+        },
+        // These rules are transitive, so the state does not matter.
+        Causal => matches!(dependency, Read | Session).then_some(Visible),
+        ParallelSnapshot | MonotonicView => matches!(dependency, Read | Write).then_some(Visible),
+        UpdateSerial => matches!(dependency, Read | Write | Anti).then_some(Visible),
+        ReadYourWrites => matches!(dependency, Session).then_some(Visible),
+        MonotonicReads => match (state, dependency) {
+            (Start | Intermediate, Session) => Some(Intermediate),
+            (Intermediate, Read) => Some(Visible),
+            _ => None,
+        },
+        MonotonicWrites => match (state, dependency) {
+            (Start, Read) => Some(Intermediate),
+            (Intermediate | Visible, Session) => Some(Visible),
+            _ => None,
+        },
+        WritesFollowReads => match (state, dependency) {
+            (Start, Read) | (Intermediate | Visible, Session) => Some(Intermediate),
+            (Intermediate | Visible, Read) => Some(Visible),
+            _ => None,
+        },
+        Pram => match (state, dependency) {
+            (Start | OwnSession, Session) => Some(OwnSession),
+            (Start, Read) => Some(Intermediate),
+            (OwnSession, Read) | (Intermediate | Visible, Session) => Some(Visible),
+            _ => None,
+        },
+        _ => None,
+    }
 }
 
 /// One link in a chain of dependencies: a transaction that the traversal has reached.
@@ -275,9 +313,9 @@ impl Prefix {
             }
             None => return None,
         };
-        stale_read
-            .pairs
-            .extend((snapshot_end != missed).then_some((missed, snapshot_end)));
+        if snapshot_end != missed {
+            stale_read.pairs.push((missed, snapshot_end));
+        }
         stale_read.intermediates.push(snapshot_end);
         Some(stale_read)
     }
@@ -307,11 +345,7 @@ impl Prefix {
                     .is_some()
             {
                 stale_read.missed = node;
-                while link_index > 0 {
-                    stale_read.intermediates.push(links[link_index].node);
-                    stale_read.pairs.extend(links[link_index].pair);
-                    link_index = links[link_index].previous_link;
-                }
+                stale_read.add_chain(&links, link_index);
                 return Some(stale_read);
             }
             let is_monotonic = matches!(rule, Rule::MonotonicAtomicView | Rule::MonotonicView);
@@ -331,7 +365,7 @@ impl Prefix {
                     continue;
                 };
                 let mut add_link = |node: Node, pair| {
-                    steps += 4;
+                    steps += STEPS_PER_DEPENDENCY;
                     if self.positions[node] >= first_missed_position && seen.insert((node, state)) {
                         links.push(Link {
                             node,
