@@ -37,64 +37,72 @@ pub(super) fn withhold_if_ambiguous(
     let (remark_questions, open_questions): (Vec<_>, Vec<_>) = questions
         .iter()
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
-    let field_name = |question: &Question| transcript.cells.interned_text(question.name);
-    let if_clause = |question: &Question| {
-        format!(
-            "if the field {:?} {}",
-            field_name(question),
-            question.meaning.description
-        )
-    };
-    let option_to_ignore_field =
-        |question: &Question| format_option("field", "ignore", field_name(question));
-    let ambiguity_message = match open_questions[..] {
-        [] => None,
-        [only_question] => Some(alternative_verdict_for(
-            only_question,
-            model,
-            transcript,
-            options,
-        ))
-        .filter(|alternative_verdict| ![verdict, Verdict::Unknown].contains(alternative_verdict))
-        .map(|alternative_verdict| {
-            format!(
-                "{}, the history is {}: use {}. If not, it is {}: use {}",
-                if_clause(only_question),
-                alternative_verdict.name(),
-                only_question.suggested_options,
-                verdict.name(),
-                option_to_ignore_field(only_question)
-            )
-        }),
-        _ => {
-            let line = |question: &&Question| {
-                format!(
-                    "\n{}, use {}. If not, use {}",
-                    if_clause(question),
+    match open_questions[..] {
+        [] => {}
+        [question] => {
+            let alternative = alternative_verdict_for(question, model, transcript, options);
+            if alternative != verdict && alternative != Verdict::Unknown {
+                return Box::new(CheckResult::unknown(format!(
+                    "{}, the history is {}: use {}. If not, it is {}: use {}",
+                    if_clause(question, transcript),
+                    alternative.name(),
                     question.suggested_options,
-                    option_to_ignore_field(question)
-                )
-            };
-            let lines: String = open_questions.iter().map(line).collect();
-            Some(format!(
-                "the result may depend on fields that are not known:{lines}"
-            ))
+                    verdict.name(),
+                    option_to_ignore_field(question, transcript)
+                )));
+            }
         }
-    };
-    if let Some(ambiguity_message) = ambiguity_message {
-        return Box::new(CheckResult::unknown(ambiguity_message));
+        _ => {
+            return Box::new(CheckResult::unknown(list_questions(
+                &open_questions,
+                transcript,
+            )));
+        }
     }
-    let remark = |question: &Question| {
-        format!(
-            "{}, use {}",
-            if_clause(question),
-            question.suggested_options
-        )
-    };
-    Box::new(WithRemarks(
-        remark_questions.into_iter().map(remark).collect(),
-        analysis,
-    ))
+    let remarks = remark_questions
+        .into_iter()
+        .map(|question| suggestion(question, transcript))
+        .collect();
+    Box::new(WithRemarks::new(remarks, analysis))
+}
+
+/// Returns a message with one line for each open question.
+fn list_questions(questions: &[&Question], transcript: &Transcript) -> String {
+    let mut message = "the result may depend on fields that are not known:".to_owned();
+    for question in questions {
+        message += &format!(
+            "\n{}. If not, use {}",
+            suggestion(question, transcript),
+            option_to_ignore_field(question, transcript)
+        );
+    }
+    message
+}
+
+/// Tells the user which options to pass if the answer is "yes".
+fn suggestion(question: &Question, transcript: &Transcript) -> String {
+    format!(
+        "{}, use {}",
+        if_clause(question, transcript),
+        question.suggested_options
+    )
+}
+
+/// Returns a phrase such as `if the field "table" is a key`.
+fn if_clause(question: &Question, transcript: &Transcript) -> String {
+    let field_name = transcript.cells.interned_text(question.name);
+    format!(
+        "if the field {field_name:?} {}",
+        question.meaning.description
+    )
+}
+
+fn option_to_ignore_field(question: &Question, transcript: &Transcript) -> String {
+    format_option(
+        "field",
+        "ignore",
+        transcript.cells.interned_text(question.name),
+    )
 }
 
 /// Returns the verdict that the history would get if the answer to `question` were "yes".

@@ -60,9 +60,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         .total
         .map_or(first_read.total, |total| total * SCALE);
     for read in &reads {
-        let (anomaly, summary) = if (read.total - expected_total).abs()
-            > read.max_rounding_error + first_read.max_rounding_error
-        {
+        let tolerance = read.max_rounding_error + first_read.max_rounding_error;
+        let (anomaly, summary) = if (read.total - expected_total).abs() > tolerance {
             let actual = format_amount(read.total);
             let expected = format_amount(expected_total);
             let summary = format!("the balances add up to {actual} instead of {expected}");
@@ -92,24 +91,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 /// Parses the result of a read. The result can be a map from account to balance, a list of
 /// balances, or a list of accounts with their balances. Returns `None` for anything else.
 fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
-    // The balances may be nested in a field named `balances` or `accounts`.
-    let inner = result.field_values("balances accounts").next();
-    let result = inner
-        .filter(|value| value.as_number().is_none())
-        .unwrap_or(result);
-    let accounts: Vec<(Value, &Value)> = match (result.as_map(), result.as_seq()) {
-        (Some(accounts), _) => accounts
-            .iter()
-            .map(|(account, balance)| (account.clone(), balance))
-            .collect(),
-        (None, Some(accounts)) => {
-            let numbered = accounts.iter().enumerate();
-            numbered
-                .map(|(index, account)| parse_account(index, account))
-                .collect::<Option<_>>()?
-        }
-        _ => return None,
-    };
+    let accounts = parse_accounts(result)?;
     let mut balances = Balances {
         attempt: read,
         accounts: BTreeSet::new(),
@@ -127,6 +109,29 @@ fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>>
         balances.accounts.insert(account);
     }
     Some(balances)
+}
+
+/// Returns the ID and the balance of each account in the result of a read.
+fn parse_accounts(result: &Value) -> Option<Vec<(Value, &Value)>> {
+    // The balances may be nested in a field named `balances` or `accounts`.
+    let accounts = match result.field_values("balances accounts").next() {
+        Some(nested) if nested.as_number().is_none() => nested,
+        _ => result,
+    };
+    if let Some(balances) = accounts.as_map() {
+        return Some(
+            balances
+                .iter()
+                .map(|(id, balance)| (id.clone(), balance))
+                .collect(),
+        );
+    }
+    accounts
+        .as_seq()?
+        .iter()
+        .enumerate()
+        .map(|(index, account)| parse_account(index, account))
+        .collect()
 }
 
 /// Parses one element of a list of accounts, and returns the account's ID and balance. If the

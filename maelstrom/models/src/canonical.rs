@@ -73,7 +73,7 @@ impl OperationSplitter<'_> {
                 }
             }
         };
-        Some(key).filter(|key| !key.is_nil_or_absent())
+        (!key.is_nil_or_absent()).then_some(key)
     }
 
     /// Returns the argument without the key. Some clients record the argument only in the completion.
@@ -97,8 +97,10 @@ impl OperationSplitter<'_> {
     pub fn response(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
         let cells = &self.transcript.cells;
         let response = pair.completion.value;
+        if pair.role == Role::Query && pair.completion.found_nothing {
+            return Cell::NIL;
+        }
         match cells.as_seq(response) {
-            _ if pair.completion.found_nothing && pair.role == Role::Query => Cell::NIL,
             Some([first, ..])
                 if self.conventions.keys == Keys::Value && cells.are_equal(*first, key) =>
             {
@@ -127,44 +129,27 @@ impl OperationSplitter<'_> {
     ) -> Call {
         let argument = self.argument(pair);
         let response = self.response(pair, key);
-        let response_outcome = || {
-            if self.is_echo(pair, response) {
-                Some(Kind::Ok)
-            } else {
-                meanings.classifiers[pair.function].outcome(response)
-            }
-        };
-        let (outcome, result) = match (pair.completion.kind, pair.role) {
-            (None | Some(Kind::Invoke), _) => (Kind::Info, argument),
-            (Some(Kind::Fail), Role::Query) if pair.completion.found_nothing => {
-                (Kind::Ok, Cell::NIL)
-            }
-            (Some(Kind::Ok), Role::Query) => match meanings.query_result(response) {
-                Some(result) => (Kind::Ok, result),
-                None => (Kind::Info, argument),
-            },
-            (Some(Kind::Ok), Role::Increment) => {
-                match self.total_after_increment(response, argument) {
+        let response_outcome = || self.response_outcome(pair, response, meanings);
+        let found_nothing = pair.role == Role::Query && pair.completion.found_nothing;
+        let (outcome, result) = match pair.completion.kind {
+            None | Some(Kind::Invoke | Kind::Info) => (Kind::Info, argument),
+            Some(Kind::Fail) if found_nothing => (Kind::Ok, Cell::NIL),
+            Some(Kind::Fail) => (Kind::Fail, argument),
+            Some(Kind::Ok) => match pair.role {
+                Role::Query => match meanings.query_result(response) {
+                    Some(result) => (Kind::Ok, result),
+                    None => (Kind::Info, argument),
+                },
+                Role::Increment => match self.total_after_increment(response, argument) {
                     Some(total) => (Kind::Ok, total),
                     None => (response_outcome().unwrap_or(Kind::Ok), Cell::NIL),
-                }
-            }
-            (Some(Kind::Ok), Role::Cas) => {
-                let found_empty_register =
-                    response.is_nil_or_absent() && meanings.cas_may_return_nil;
-                let outcome = if found_empty_register {
-                    None
-                } else {
-                    response_outcome()
-                };
-                match outcome.or_else(|| self.cas_outcome(response, argument, meanings.cas_returns))
-                {
+                },
+                Role::Cas => match self.cas_outcome(pair, response, argument, meanings) {
                     Some(outcome) => (outcome, argument),
                     None => return cas_as_read(pair, response),
-                }
-            }
-            (Some(Kind::Ok), _) => (response_outcome().unwrap_or(Kind::Ok), argument),
-            (Some(kind), _) => (kind, argument),
+                },
+                Role::Update | Role::Lock => (response_outcome().unwrap_or(Kind::Ok), argument),
+            },
         };
         Call {
             argument,
@@ -175,23 +160,56 @@ impl OperationSplitter<'_> {
         }
     }
 
+    /// Returns the outcome that a response indicates, or `None` if the response is plain data.
+    fn response_outcome(
+        &self,
+        pair: &OperationPair<'_>,
+        response: Cell,
+        meanings: &ResponseMeanings,
+    ) -> Option<Kind> {
+        if self.is_echo(pair, response) {
+            Some(Kind::Ok)
+        } else {
+            meanings.classifiers[pair.function].outcome(response)
+        }
+    }
+
+    /// Returns the outcome of a compare-and-set, or `None` if it counts as a read of `response`.
+    fn cas_outcome(
+        &self,
+        pair: &OperationPair<'_>,
+        response: Cell,
+        argument: Cell,
+        meanings: &ResponseMeanings,
+    ) -> Option<Kind> {
+        let found_empty_register = response.is_nil_or_absent() && meanings.cas_may_return_nil;
+        if !found_empty_register
+            && let Some(outcome) = self.response_outcome(pair, response, meanings)
+        {
+            return Some(outcome);
+        }
+        self.cas_outcome_from_value(response, argument, meanings.cas_returns)
+    }
+
     /// Infers the outcome of a compare-and-set that returned a value instead of reporting success
     /// or failure. The outcome is `info` if the value does not show whether the operation took
     /// effect.
     ///
     /// Returns `None` if the value shows that the comparison failed. The caller then treats the
     /// operation as a read of that value.
-    fn cas_outcome(
+    fn cas_outcome_from_value(
         &self,
         response: Cell,
         argument: Cell,
         cas_returns: Option<CasReturns>,
     ) -> Option<Kind> {
-        let [response, argument] =
-            [response, argument].map(|cell| self.transcript.cells.value(cell));
-        let argument = cas_arguments(argument);
+        let response = self.transcript.cells.value(response);
+        let argument = cas_arguments(self.transcript.cells.value(argument));
+        let is_echo = cas_arguments(response.clone()) == argument;
+        if is_echo {
+            return Some(Kind::Ok);
+        }
         match (cas_returns, argument.as_seq()) {
-            _ if cas_arguments(response.clone()) == argument => Some(Kind::Ok),
             (None, _) => Some(Kind::Info),
             // The response is the value that the operation found in the register.
             (Some(CasReturns::Found), Some([from, _])) => (response == *from).then_some(Kind::Ok),

@@ -67,13 +67,14 @@ impl Analysis for CheckResult {
     }
 
     fn to_edn(&self) -> Value {
-        let order = (!self.order.is_empty()).then(|| Value::vector(self.order.iter().copied()));
-        let entries = [
-            Some(("valid?", self.verdict.to_edn())),
-            Some(("findings", to_edn(&self.findings))),
-            order.map(|order| ("order", order)),
+        let mut entries = vec![
+            ("valid?", self.verdict.to_edn()),
+            ("findings", to_edn(&self.findings)),
         ];
-        Value::map(entries.into_iter().flatten())
+        if !self.order.is_empty() {
+            entries.push(("order", Value::vector(self.order.iter().copied())));
+        }
+        Value::map(entries)
     }
 
     fn findings(&self) -> Vec<Finding> {
@@ -84,35 +85,48 @@ impl Analysis for CheckResult {
 /// Wraps an analysis and adds a list of remarks to it. A remark is a note for the user, and does
 /// not affect the verdict.
 #[derive(Debug)]
-pub(super) struct WithRemarks<A: ?Sized>(pub Vec<String>, pub Box<A>);
+pub(super) struct WithRemarks<A: ?Sized> {
+    remarks: Vec<String>,
+    analysis: Box<A>,
+}
+
+impl<A: ?Sized> WithRemarks<A> {
+    pub fn new(remarks: Vec<String>, analysis: Box<A>) -> WithRemarks<A> {
+        WithRemarks { remarks, analysis }
+    }
+}
 
 impl<A: Analysis + ?Sized> Analysis for WithRemarks<A> {
     fn verdict(&self) -> Verdict {
-        self.1.verdict()
+        self.analysis.verdict()
     }
 
     fn proves_anomaly(&self) -> bool {
-        self.1.proves_anomaly()
+        self.analysis.proves_anomaly()
     }
 
     fn to_edn(&self) -> Value {
-        self.1.to_edn()
+        self.analysis.to_edn()
     }
 
     fn findings(&self) -> Vec<Finding> {
-        self.1.findings()
+        self.analysis.findings()
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        self.1.contradictions()
+        self.analysis.contradictions()
     }
 
     fn explanation(&self) -> Option<String> {
-        self.1.explanation()
+        self.analysis.explanation()
     }
 
     fn remarks(&self) -> Vec<String> {
-        self.0.iter().cloned().chain(self.1.remarks()).collect()
+        self.remarks
+            .iter()
+            .cloned()
+            .chain(self.analysis.remarks())
+            .collect()
     }
 }
 

@@ -50,19 +50,19 @@ impl Collection {
     /// Checks the history of a collection.
     pub(super) fn check(self, object: &Object<'_>) -> Box<dyn Analysis + Send> {
         let attempts = object.attempts();
-        let result = self.steps(&attempts).map(|steps| {
-            let name = format!("the {}", self.name());
-            let result = self
-                .check_patterns(&steps)
-                .unwrap_or_else(|| check_steps(&self, &steps, &name));
-            if result.verdict == Verdict::Valid
-                && attempts.iter().any(|attempt| attempt.f == "drain")
-            {
-                return drain::check_order(self, &steps, &name);
-            }
-            Box::new(result)
-        });
-        result.unwrap_or_else(|unknown_result| Box::new(unknown_result))
+        let steps = match self.steps(&attempts) {
+            Ok(steps) => steps,
+            Err(unknown_result) => return Box::new(unknown_result),
+        };
+        let name = format!("the {}", self.name());
+        let result = self
+            .check_patterns(&steps)
+            .unwrap_or_else(|| check_steps(&self, &steps, &name));
+        let has_drain = attempts.iter().any(|attempt| attempt.f == "drain");
+        if result.verdict == Verdict::Valid && has_drain {
+            return drain::check_order(self, &steps, &name);
+        }
+        Box::new(result)
     }
 
     /// Searches the steps for the patterns that indicate a violation. A step is a single addition

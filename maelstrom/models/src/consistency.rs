@@ -25,52 +25,35 @@ pub(super) fn unsupported_option_error(
         || matches!(model.checker, Checker::Transactions(..));
     let supports_keys = matches!(model.checker, Checker::Objects(..));
     let supports_consistency = !model_is_one_of(&["bank", "log"]);
-    // Each row holds an option's name, whether the option was given, and whether the data model
-    // supports it.
-    let (option, ..) = [
-        ("--initial", !options.initial.is_nil(), supports_initial),
-        (
-            "--consistency",
-            !options.consistency.is_empty(),
-            supports_consistency,
-        ),
-        ("--keys", options.keys.is_some(), supports_keys),
+    let supports_cas_returns = model_is_one_of(&["register", "cas-register"]);
+    let supports_numbers_as_text = supports_keys && !model_is_one_of(&["bank", "mutex"]);
+    let is_counter = model.name == "counter";
+    let is_bank = model.name == "bank";
+
+    let option = if !options.initial.is_nil() && !supports_initial {
+        "--initial"
+    } else if !options.consistency.is_empty() && !supports_consistency {
+        "--consistency"
+    } else if options.keys.is_some() && !supports_keys {
+        "--keys"
+    } else if options.strict_nil && is_counter {
         // With `--strict-nil`, a read that returns `nil` means that the object is empty. The option
         // affects only registers. `counter` rejects the option. All other models accept it, because
         // they always treat `nil` this way.
-        (
-            "--strict-nil",
-            options.strict_nil,
-            !model_is_one_of(&["counter"]),
-        ),
-        (
-            "--increments-return",
-            options.increments_return_sums.is_some(),
-            model_is_one_of(&["counter"]),
-        ),
-        (
-            "--cas-returns",
-            options.cas_returns.is_some(),
-            model_is_one_of(&["register", "cas-register"]),
-        ),
-        (
-            "--numbers-as-text",
-            options.numbers_as_text,
-            supports_keys && !model_is_one_of(&["bank", "mutex"]),
-        ),
-        (
-            "--total",
-            options.total.is_some(),
-            model_is_one_of(&["bank"]),
-        ),
-        (
-            "--overdrafts",
-            options.overdrafts,
-            model_is_one_of(&["bank"]),
-        ),
-    ]
-    .into_iter()
-    .find(|(_, is_given, is_supported)| *is_given && !is_supported)?;
+        "--strict-nil"
+    } else if options.increments_return_sums.is_some() && !is_counter {
+        "--increments-return"
+    } else if options.cas_returns.is_some() && !supports_cas_returns {
+        "--cas-returns"
+    } else if options.numbers_as_text && !supports_numbers_as_text {
+        "--numbers-as-text"
+    } else if options.total.is_some() && !is_bank {
+        "--total"
+    } else if options.overdrafts && !is_bank {
+        "--overdrafts"
+    } else {
+        return None;
+    };
     Some(format!(
         "{option} does not apply to the model {}, so the history was not checked",
         model.name

@@ -61,16 +61,49 @@ enum Shape {
     Other,
 }
 
-/// The number of values of each shape, indexed by `Shape as usize`.
-type ShapeCounts = [usize; 6];
+/// The number of values of each shape.
+#[derive(Clone, Debug, Default)]
+struct ShapeCounts([usize; Shape::Other as usize + 1]);
+
+impl ShapeCounts {
+    fn record(&mut self, shape: Shape) {
+        self.0[shape as usize] += 1;
+    }
+
+    fn add(&mut self, other: &ShapeCounts) {
+        for (count, other_count) in self.0.iter_mut().zip(other.0) {
+            *count += other_count;
+        }
+    }
+
+    fn count(&self, shape: Shape) -> usize {
+        self.0[shape as usize]
+    }
+
+    fn has(&self, shape: Shape) -> bool {
+        self.count(shape) > 0
+    }
+
+    fn has_any(&self, shapes: &[Shape]) -> bool {
+        shapes.iter().any(|shape| self.has(*shape))
+    }
+
+    /// Returns whether every value has one of `shapes`, which must be distinct.
+    fn has_only(&self, shapes: &[Shape]) -> bool {
+        let matching_count: usize = shapes.iter().map(|shape| self.count(*shape)).sum();
+        matching_count == self.0.iter().sum::<usize>()
+    }
+}
 
 /// The shapes that a key-value pair can have.
 const KEYED_SHAPES: [Shape; 3] = [Shape::Pair, Shape::Nested, Shape::Triple];
 
 impl Shape {
     fn classify(value: Cell, cells: &Cells) -> Shape {
+        if value.is_nil_or_absent() {
+            return Shape::Nothing;
+        }
         match cells.as_seq(value) {
-            _ if value.is_nil_or_absent() => Shape::Nothing,
             Some([_]) => Shape::OnlyKey,
             Some([_, second]) if second.is_nil_or_absent() => Shape::OnlyKey,
             Some([_, second]) if cells.as_seq(*second).is_some_and(|inner| inner.len() == 2) => {
@@ -97,10 +130,21 @@ impl FunctionStats {
     /// Returns whether the file records this function's arguments only in completions. This is
     /// assumed if no invocation holds more than a key, but some completion holds a value.
     pub fn is_argument_in_completion(&self) -> bool {
-        // Skip `Nothing` and `OnlyKey` in the arguments, and `Nothing` in the responses.
-        let [_, _, arguments @ ..] = self.arguments;
-        let [_, responses @ ..] = self.responses;
-        arguments.iter().sum::<usize>() == 0 && responses.iter().sum::<usize>() > 0
+        self.arguments.has_only(&[Shape::Nothing, Shape::OnlyKey])
+            && !self.responses.has_only(&[Shape::Nothing])
+    }
+
+    /// Adds up the statistics of the functions that have one of these roles.
+    fn total(functions: &[Function], stats: &[FunctionStats], roles: &[Role]) -> FunctionStats {
+        let mut total = FunctionStats::default();
+        for (function, stats) in functions.iter().zip(stats) {
+            if roles.contains(&function.role) {
+                total.arguments.add(&stats.arguments);
+                total.responses.add(&stats.responses);
+                total.response_only_count += stats.response_only_count;
+            }
+        }
+        total
     }
 }
 
@@ -129,33 +173,38 @@ impl Conventions {
             } else {
                 pair.invocation.value
             };
-            stats.arguments[Shape::classify(argument, cells) as usize] += 1;
+            stats.arguments.record(Shape::classify(argument, cells));
             if pair.completion.kind != Some(Kind::Ok) {
                 continue;
             }
             let response = pair.completion.value;
-            stats.responses[Shape::classify(response, cells) as usize] += 1;
+            stats.responses.record(Shape::classify(response, cells));
             is_jepsen_style &= match (pair.role, cells.as_seq(response)) {
                 (Role::Query, Some(parts)) => parts.last().is_none_or(is_number_or_nil),
                 (Role::Query, None) => is_number_or_nil(&response),
                 _ => cells.are_equal(response, argument),
             };
         }
-        let has_field = |field| {
-            let mut pairs = paired_operations.pairs(transcript);
-            transcript.has_any_field(&[field])
-                && pairs.any(|pair| !pair.field_value(field, transcript).is_absent())
+        let has_key_field = transcript.has_any_field(&[Field::Key])
+            && paired_operations
+                .pairs(transcript)
+                .any(|pair| !pair.field_value(Field::Key, transcript).is_absent());
+        let key_field = if has_key_field {
+            Field::Key
+        } else {
+            Field::Label
         };
-        let (keys, key_field) = match keys {
-            _ if has_field(Field::Key) => (keys.unwrap_or(Keys::Field), Field::Key),
-            Some(keys) => (keys, Field::Label),
-            None => match infer_keys_in_values(functions, &stats, notes) {
+        let keys = keys.unwrap_or_else(|| {
+            if has_key_field {
+                return Keys::Field;
+            }
+            match infer_keys_in_values(functions, &stats, notes) {
                 Keys::None if should_use_labels_as_keys(transcript, paired_operations, notes) => {
-                    (Keys::Field, Field::Label)
+                    Keys::Field
                 }
-                keys => (keys, Field::Label),
-            },
-        };
+                keys => keys,
+            }
+        });
         Conventions {
             keys,
             key_field,
@@ -179,18 +228,18 @@ impl Conventions {
             Keys::Value => "value",
             Keys::None => "none",
         };
-        let keys = format!("--keys {location}");
-        let mut cli_options = vec![if has_nonstandard_keys && options.keys.is_none() {
-            CliOption::inferred(keys)
-        } else {
-            CliOption::not_inferred(keys)
-        }];
+        let mut cli_options = Vec::new();
         // Omit `--keys none` if it merely restates the default. The explicit option has a side
         // effect: Eddy no longer checks whether an unrecognized field might hold keys.
         let should_report_keys =
             self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some();
-        if !should_report_keys {
-            cli_options.clear();
+        if should_report_keys {
+            let keys_option = format!("--keys {location}");
+            cli_options.push(if has_nonstandard_keys && options.keys.is_none() {
+                CliOption::inferred(keys_option)
+            } else {
+                CliOption::not_inferred(keys_option)
+            });
         }
         if self.keys == Keys::Field
             && self.key_field == Field::Label
@@ -223,7 +272,7 @@ impl Conventions {
     /// The *inner* key is part of the operation's value. The *outer* key is in a separate field,
     /// which the user has declared to be a key field.
     pub fn outer_key(&self, pair: &OperationPair<'_>, transcript: &Transcript) -> Option<Cell> {
-        if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
+        if self.keys != Keys::Value || self.key_field != Field::Key {
             return None;
         }
         let is_declared = transcript
@@ -266,81 +315,59 @@ fn infer_keys_in_values(
     stats: &[FunctionStats],
     notes: &mut Vec<String>,
 ) -> Keys {
-    let count = |roles: &[Role],
-                 counts_of: fn(&FunctionStats) -> &ShapeCounts,
-                 shapes: &[Shape]|
-     -> usize {
-        let stats = functions
-            .iter()
-            .zip(stats)
-            .filter(|(function, _)| roles.contains(&function.role));
-        let counts = stats
-            .flat_map(|(_, stats)| shapes.iter().map(|shape| counts_of(stats)[*shape as usize]));
-        counts.sum()
-    };
-    let count_arguments = |role, shapes: &[Shape]| count(&[role], |stats| &stats.arguments, shapes);
-    let update_roles = [Role::Update, Role::Cas, Role::Increment];
-    let count_updates = |shapes: &[Shape]| count(&update_roles, |stats| &stats.arguments, shapes);
-    let unkeyed_shapes = [Shape::Nothing, Shape::OnlyKey, Shape::Other];
-    let updates_have_keys = count_updates(&KEYED_SHAPES) > 0 && count_updates(&unkeyed_shapes) == 0;
+    use Shape::{Nested, Nothing, OnlyKey, Other, Pair, Triple};
+    let total = |roles: &[Role]| FunctionStats::total(functions, stats, roles);
+    let queries = total(&[Role::Query]);
+    let cas_arguments = total(&[Role::Cas]).arguments;
+    let lock_arguments = total(&[Role::Lock]).arguments;
+    let update_arguments = total(&[Role::Update, Role::Cas, Role::Increment]).arguments;
+    let updates_have_keys =
+        update_arguments.has_any(&KEYED_SHAPES) && update_arguments.has_only(&KEYED_SHAPES);
 
     // Queries are the best evidence, because a query's only possible argument is a key.
-    let queries_without_argument = count_arguments(Role::Query, &[Shape::Nothing]);
-    if count_arguments(Role::Query, &[Shape::OnlyKey]) > 0
-        || (queries_without_argument == 0
-            && count_arguments(Role::Query, &[Shape::Pair, Shape::Nested]) > 0)
-        || (queries_without_argument == 0
-            && count_arguments(Role::Cas, &[Shape::Nested, Shape::Triple]) > 0)
-        || (updates_have_keys && count_arguments(Role::Query, &[Shape::Other]) > 0)
-    {
+    let queries_have_bare_keys = updates_have_keys && queries.arguments.has(Other);
+    if queries.arguments.has(OnlyKey) || queries_have_bare_keys {
         return Keys::Value;
     }
-    if queries_without_argument > 0 {
-        let count_responses =
-            |shapes: &[Shape]| count(&[Role::Query], |stats| &stats.responses, shapes);
-        let has_other_shapes = count_responses(&[Shape::Triple, Shape::Other]) > 0;
-        if !updates_have_keys
-            || has_other_shapes
-            || count_responses(&[Shape::OnlyKey, Shape::Pair, Shape::Nested]) == 0
-        {
+    if queries.arguments.has(Nothing) {
+        let responses_have_keys = queries.responses.has_any(&[OnlyKey, Pair, Nested])
+            && !queries.responses.has_any(&[Triple, Other]);
+        if !updates_have_keys || !responses_have_keys {
             return Keys::None;
         }
         // Updates and responses look like `[key value]`, but the queries show no key. If the file
         // records only the responses of queries, their keys may simply be unrecorded, so assume
         // that there are keys. Otherwise assume a single object whose values are pairs.
-        let are_queries_response_only = stats
-            .iter()
-            .map(|stats| stats.response_only_count)
-            .sum::<usize>()
-            == queries_without_argument;
-        let (assumption, alternative) = if are_queries_response_only {
-            ("as keys with values; if there is one object", "none")
-        } else {
-            ("as a whole; if they begin with a key", "value")
-        };
+        let response_only_count: usize = stats.iter().map(|stats| stats.response_only_count).sum();
+        let (keys, assumption, alternative) =
+            if response_only_count == queries.arguments.count(Nothing) {
+                (
+                    Keys::Value,
+                    "as keys with values; if there is one object",
+                    "none",
+                )
+            } else {
+                (Keys::None, "as a whole; if they begin with a key", "value")
+            };
         notes.push(format!(
             "values such as [1 2] were read {assumption}, use --keys {alternative}"
         ));
-        return if are_queries_response_only {
-            Keys::Value
-        } else {
-            Keys::None
-        };
+        return keys;
     }
-    if count_arguments(Role::Cas, &[Shape::Pair]) > 0 {
+    if queries.arguments.has_any(&[Pair, Nested]) || cas_arguments.has_any(&[Nested, Triple]) {
+        return Keys::Value;
+    }
+    if cas_arguments.has(Pair) {
         return Keys::None;
     }
-    let locks_with_key = count_arguments(Role::Lock, &[Shape::OnlyKey]);
-    if count_arguments(Role::Lock, &[Shape::Other]) > 0
-        && locks_with_key + count_arguments(Role::Lock, &[Shape::Nothing]) == 0
-    {
+    if lock_arguments.has(Other) && !lock_arguments.has_any(&[OnlyKey, Nothing]) {
         notes.push(
             "the values of locks were read as their names; if there is one lock, use --keys none"
                 .to_owned(),
         );
         return Keys::Value;
     }
-    if locks_with_key > 0 || updates_have_keys {
+    if lock_arguments.has(OnlyKey) || updates_have_keys {
         Keys::Value
     } else {
         Keys::None

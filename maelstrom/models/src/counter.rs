@@ -75,10 +75,8 @@ fn to_counter_checker_history(history: &History, initial: i128) -> History {
         } else if let Value::Int(sum) = operation.value {
             operation.value = Value::from(sum.get() - initial);
         }
-        if operation.f == "read"
-            && Some(invocation_index) > last_update_index
-            && !operation.value.is_nil()
-        {
+        let began_after_updates = last_update_index.is_none_or(|last| invocation_index > last);
+        if operation.f == "read" && began_after_updates && !operation.value.is_nil() {
             operation.extra.push(("final?".into(), true.into()));
         }
         rewritten_history.push_numbered(operation);
@@ -136,7 +134,11 @@ impl Model for Counter {
     fn step(&self, sum: &i128, op: &CounterOp) -> Vec<i128> {
         let next = sum + op.delta;
         let is_consistent = op.sum.is_none_or(|returned_sum| returned_sum == next);
-        is_consistent.then_some(next).into_iter().collect()
+        if is_consistent {
+            vec![next]
+        } else {
+            Vec::new()
+        }
     }
 
     fn is_read(&self, op: &CounterOp) -> bool {

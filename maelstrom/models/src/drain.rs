@@ -14,6 +14,7 @@ use super::check_result::{CheckResult, WithRemarks};
 use super::collection::{Collection, CollectionOp};
 use super::elements::{CollectionStep, Elements, violation_with_proof};
 use super::object::{Sequential, check_steps};
+use super::operations::Attempt;
 use eddy_checkers::check::object::Model;
 use eddy_checkers::check::{Analysis, Verdict};
 use eddy_checkers::edn::Value;
@@ -32,41 +33,63 @@ pub(super) fn check_order(
     steps: &[CollectionStep<'_>],
     name: &str,
 ) -> Box<dyn Analysis + Send> {
-    let reordering_violation = if collection == Collection::Queue {
-        find_reordered_drain(steps)
-    } else {
-        None
-    };
-    let result = reordering_violation.or_else(|| {
-        let mut positioned_steps = Vec::new();
-        for steps in steps.chunk_by(|a, b| a.1.invocation_index == b.1.invocation_index) {
-            positioned_steps.extend((0..).zip(steps).map(|(position, (op, attempt))| {
-                let drain_position =
-                    (steps.len() > 1).then_some((attempt.invocation_index, position));
-                ((op.clone(), drain_position), *attempt)
-            }));
-        }
-        (steps.len() <= MAX_SEARCH_STEPS)
-            .then(|| check_steps(&OrderedDrainModel(collection), &positioned_steps, name))
-    });
-    match result.filter(|result| result.verdict != Verdict::Unknown) {
-        Some(result) => Box::new(result),
-        None => {
-            let note =
-                format!("the order within each drain was checked only in part, so {NOT_RULED_OUT}");
-            Box::new(WithRemarks(vec![note], Box::new(CheckResult::default())))
+    if collection == Collection::Queue
+        && let Some(violation) = find_reordered_drain(steps)
+    {
+        return Box::new(violation);
+    }
+    if steps.len() <= MAX_SEARCH_STEPS {
+        let model = OrderedDrainModel(collection);
+        let result = check_steps(&model, &with_drain_positions(steps), name);
+        if result.verdict != Verdict::Unknown {
+            return Box::new(result);
         }
     }
+    let note = format!("the order within each drain was checked only in part, so {NOT_RULED_OUT}");
+    Box::new(WithRemarks::new(
+        vec![note],
+        Box::new(CheckResult::default()),
+    ))
+}
+
+fn is_same_operation((_, a): &CollectionStep<'_>, (_, b): &CollectionStep<'_>) -> bool {
+    a.invocation_index == b.invocation_index
+}
+
+/// Numbers the steps of each operation that has several.
+fn with_drain_positions<'a>(steps: &[CollectionStep<'a>]) -> Vec<(OrderedOp, &'a Attempt)> {
+    let mut ordered_steps = Vec::new();
+    for operation_steps in steps.chunk_by(is_same_operation) {
+        for (position, (op, attempt)) in operation_steps.iter().enumerate() {
+            let drain_position = (operation_steps.len() > 1).then_some(DrainPosition {
+                drain: attempt.invocation_index,
+                position,
+            });
+            ordered_steps.push((
+                OrderedOp {
+                    op: op.clone(),
+                    drain_position,
+                },
+                *attempt,
+            ));
+        }
+    }
+    ordered_steps
 }
 
 /// Finds a drain that returned two elements out of their enqueue order.
 fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
-    let all_elements = Elements::from_steps(steps).ok()??.all;
+    let Ok(Some(Elements {
+        all: all_elements, ..
+    })) = Elements::from_steps(steps)
+    else {
+        return None;
+    };
     let elements: BTreeMap<&Value, _> = all_elements
         .into_iter()
         .map(|element| (element.value, element))
         .collect();
-    for drain in steps.chunk_by(|a, b| a.1.invocation_index == b.1.invocation_index) {
+    for drain in steps.chunk_by(is_same_operation) {
         let mut drained_elements = drain.iter().filter_map(|(op, _)| match op {
             CollectionOp::Remove(Some(value)) => elements.get(value).copied(),
             _ => None,
@@ -94,6 +117,21 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
     None
 }
 
+/// An addition or a removal, with its position if it is part of a drain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct OrderedOp {
+    op: CollectionOp,
+    drain_position: Option<DrainPosition>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct DrainPosition {
+    /// The invocation index of the drain.
+    drain: usize,
+    /// The number of earlier removals in the same drain.
+    position: usize,
+}
+
 /// A collection model that also tracks the progress of each drain, so that a drain's removals
 /// happen in order.
 struct OrderedDrainModel(Collection);
@@ -102,9 +140,7 @@ impl Model for OrderedDrainModel {
     /// The contents of the collection, and the number of removals that each drain has made so far.
     /// A drain is identified by its invocation index.
     type State = (Vec<Value>, BTreeMap<usize, usize>);
-    /// An addition or a removal. If it is part of a drain, the `Option` holds the drain's
-    /// invocation index and the removal's position within the drain.
-    type Op = (CollectionOp, Option<(usize, usize)>);
+    type Op = OrderedOp;
 
     fn initial(&self) -> Self::State {
         Default::default()
@@ -113,14 +149,16 @@ impl Model for OrderedDrainModel {
     fn step(
         &self,
         (contents, drain_progress): &Self::State,
-        (op, drain_position): &Self::Op,
+        OrderedOp { op, drain_position }: &OrderedOp,
     ) -> Vec<Self::State> {
         let mut drain_progress = drain_progress.clone();
         // A removal can happen only after all earlier removals of the same drain.
-        if let Some((drain, position)) = *drain_position
-            && drain_progress.insert(drain, position + 1).unwrap_or(0) != position
-        {
-            return Vec::new();
+        if let Some(DrainPosition { drain, position }) = *drain_position {
+            let removal_count = drain_progress.entry(drain).or_insert(0);
+            if *removal_count != position {
+                return Vec::new();
+            }
+            *removal_count += 1;
         }
         let states = self.0.step(contents, op).into_iter();
         states
@@ -131,7 +169,10 @@ impl Model for OrderedDrainModel {
 
 impl Sequential for OrderedDrainModel {
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Self::Op> {
-        Some((self.0.operation(f, argument, result)?, None))
+        Some(OrderedOp {
+            op: self.0.operation(f, argument, result)?,
+            drain_position: None,
+        })
     }
 
     fn describe(&self, (contents, _): &Self::State) -> String {

@@ -158,27 +158,11 @@ impl<'a> Elements<'a> {
         for &empty_removal in &self.empty_removals {
             let start = empty_removal.invocation_index;
             let end = empty_removal.completion_index;
-            let started_period_count =
-                nonempty_periods.partition_point(|(_, group)| group[0].present_from() < start);
-            let Some((period_end, group)) = started_period_count
-                .checked_sub(1)
-                .map(|position| &nonempty_periods[position])
-            else {
-                continue;
-            };
-            if *period_end > end {
-                // The elements in `group` prove that the collection was nonempty, but not all of
-                // them are needed. Keep an element only if it was present during `empty_removal`
-                // and outlasted every element before it in the group.
-                let mut latest_removal_start = 0;
-                let mut proof = group.clone();
-                proof.retain(|element| {
-                    let is_removed_later = element.present_until() > latest_removal_start;
-                    latest_removal_start = latest_removal_start.max(element.present_until());
-                    is_removed_later
-                        && element.present_until() > start
-                        && element.present_from() < end
-                });
+            let started_count = nonempty_periods.partition_point(|period| period.start() < start);
+            if let Some(period) = nonempty_periods[..started_count].last()
+                && period.end > end
+            {
+                let proof = period.elements_covering(start, end);
                 let summary = format!(
                     "the {name} was found empty, although it held an element the whole time"
                 );
@@ -194,24 +178,52 @@ impl<'a> Elements<'a> {
     }
 }
 
-/// Splits the elements into groups, one for each period in which the collection was certainly
-/// nonempty. Between two periods, the collection may have been empty. Returns one
-/// `(end time, elements)` pair per period.
-pub(super) fn split_where_empty<'a>(
-    mut elements: Vec<Element<'a>>,
-) -> Vec<(usize, Vec<Element<'a>>)> {
-    elements.sort_by_key(Element::present_from);
-    let mut groups: Vec<(usize, Vec<Element<'a>>)> = Vec::new();
-    for element in elements {
-        match groups.last_mut() {
-            Some((period_end, group)) if element.present_from() < *period_end => {
-                *period_end = element.present_until().max(*period_end);
-                group.push(element);
+/// A period in which the collection was certainly nonempty.
+pub(super) struct NonemptyPeriod<'a> {
+    /// The elements that were present during the period, sorted by `present_from`.
+    pub elements: Vec<Element<'a>>,
+    end: usize,
+}
+
+impl<'a> NonemptyPeriod<'a> {
+    fn start(&self) -> usize {
+        self.elements[0].present_from()
+    }
+
+    /// Returns elements that prove that the collection was nonempty from `start` to `end`. An
+    /// element is needed only if it was present in that interval and outlasted every element before
+    /// it.
+    fn elements_covering(&self, start: usize, end: usize) -> Vec<Element<'a>> {
+        let mut covered_until = start;
+        let mut proof = Vec::new();
+        for element in &self.elements {
+            if element.present_from() < end && element.present_until() > covered_until {
+                covered_until = element.present_until();
+                proof.push(*element);
             }
-            _ => groups.push((element.present_until(), vec![element])),
+        }
+        proof
+    }
+}
+
+/// Groups the elements by the periods in which the collection was certainly nonempty. Between two
+/// periods, the collection may have been empty.
+pub(super) fn split_where_empty<'a>(mut elements: Vec<Element<'a>>) -> Vec<NonemptyPeriod<'a>> {
+    elements.sort_by_key(Element::present_from);
+    let mut periods: Vec<NonemptyPeriod<'a>> = Vec::new();
+    for element in elements {
+        match periods.last_mut() {
+            Some(period) if element.present_from() < period.end => {
+                period.end = period.end.max(element.present_until());
+                period.elements.push(element);
+            }
+            _ => periods.push(NonemptyPeriod {
+                elements: vec![element],
+                end: element.present_until(),
+            }),
         }
     }
-    groups
+    periods
 }
 
 fn record_removal<'a>(

@@ -54,7 +54,8 @@ pub(super) fn has_cross_key_read_in_object(
     let transcript = &object.objects.transcript;
     let cells = &transcript.cells;
     let field_value = |call: &Call| {
-        let invocation = &transcript.entries[call.positions[0] as usize];
+        let [position, _] = call.positions;
+        let invocation = &transcript.entries[position as usize];
         non_list_cell(
             transcript.field_value_by_name(invocation, field_name),
             cells,
@@ -104,44 +105,55 @@ pub(super) fn has_cross_key_read_in_transactions<'t>(
     initial: &Value,
 ) -> Option<bool> {
     let cells = &transcript.cells;
-    let mut written_values = HashSet::default();
-    let mut read_values = Vec::new();
+    let mut writes = HashSet::default();
+    let mut reads = Vec::new();
     for (invocation, completion) in operations {
         let field_value = non_list_cell(
             transcript.field_value_by_name(invocation, field_name),
             cells,
         )?;
         let is_ok = completion.kind == Some(Kind::Ok);
-        for micro_op in cells.as_seq(if is_ok {
-            completion.value
-        } else {
-            invocation.value
-        })? {
+        let entry = if is_ok { completion } else { invocation };
+        for micro_op in cells.as_seq(entry.value)? {
             let &[function, key, value] = cells.as_seq(*micro_op)? else {
                 return None;
             };
             let key = non_list_cell(key, cells)?;
+            let name = transcript.dialect.map_operation(cells.as_name(function)?);
+            let access = |value| Access {
+                field_value,
+                key,
+                value,
+            };
             // `step_name` normalizes the name of a micro-operation. For example, `put` becomes `w`.
-            if step_name(
-                transcript.dialect.map_operation(cells.as_name(function)?),
-                write_name,
-            )? == write_name
-            {
-                written_values.insert([field_value, key, non_list_cell(value, cells)?]);
+            if step_name(name, write_name)? == write_name {
+                writes.insert(access(non_list_cell(value, cells)?));
             } else if is_ok {
                 // If the read returned a list, test only its last element.
-                let last_element = cells.as_seq(value).map_or(Some(&value), <[Cell]>::last);
-                read_values.extend(last_element.map(|value| [field_value, key, *value]));
+                match cells.as_seq(value) {
+                    Some([]) => {}
+                    Some([.., last]) => reads.push(access(*last)),
+                    None => reads.push(access(value)),
+                }
             }
         }
     }
-    let initial = initial
-        .as_seq()
-        .and_then(<[Value]>::last)
-        .unwrap_or(initial);
-    let initial = cells.find(initial);
-    let is_cross_key_read = |read @ [.., value]: [Cell; 3]| {
-        !value.is_nil_or_absent() && Some(value) != initial && !written_values.contains(&read)
+    let initial_value = match initial.as_seq() {
+        Some([.., last]) => last,
+        _ => initial,
     };
-    Some(read_values.into_iter().any(is_cross_key_read))
+    let initial_cell = cells.find(initial_value);
+    let is_cross_key_read = |read: &Access| {
+        let is_initial = read.value.is_nil_or_absent() || Some(read.value) == initial_cell;
+        !is_initial && !writes.contains(read)
+    };
+    Some(reads.iter().any(is_cross_key_read))
+}
+
+/// A value that a micro-operation read or wrote, and both parts of the assumed key.
+#[derive(PartialEq, Eq, Hash)]
+struct Access {
+    field_value: Cell,
+    key: Cell,
+    value: Cell,
 }

@@ -33,7 +33,8 @@ pub(super) fn check_each_object(
 ) -> Box<dyn Analysis> {
     let mut analyses = run_checker_threads(objects, checker, settings, on_key);
     if objects.len() == 1 && objects.get(0).key().is_none() {
-        return analyses.remove(0).1;
+        let (_, analysis) = analyses.remove(0);
+        return analysis;
     }
     let unchecked_reason = objects.first_keyless_operation.map(|index| {
         let operation = match objects.transcript.line_of(index) {
@@ -72,10 +73,11 @@ fn run_checker_threads(
             let sender = sender.clone();
             let next_index = &next_index;
             let run_worker = move || {
-                let indices = || Some(next_index.fetch_add(1, Ordering::Relaxed));
-                let indices =
-                    std::iter::from_fn(indices).take_while(|index| *index < objects.len());
-                for index in indices {
+                loop {
+                    let index = next_index.fetch_add(1, Ordering::Relaxed);
+                    if index >= objects.len() {
+                        break;
+                    }
                     let analysis = checker(&objects.get(index), settings);
                     // The send cannot fail, because the receiver stays open until all workers have finished.
                     let _ = sender.send((index, analysis));
@@ -86,12 +88,15 @@ fn run_checker_threads(
             workers.push(worker.expect("spawning a checker thread succeeds"));
         }
         drop(sender);
-        let report_verdict = |(index, analysis): &(usize, KeyAnalysis)| {
-            if let (Some(on_key), Some(key)) = (on_key, objects.get(*index).key()) {
+        let mut analyses = Vec::new();
+        for (index, analysis) in &results {
+            if let Some(on_key) = on_key
+                && let Some(key) = objects.get(index).key()
+            {
                 on_key(&key, analysis.verdict());
             }
-        };
-        let analyses = results.iter().inspect(report_verdict).collect();
+            analyses.push((index, analysis));
+        }
         // Dropping a handle would detach its thread. In glibc, that can crash if the thread exits at the same moment.
         for worker in workers {
             if let Err(panic) = worker.join() {

@@ -231,20 +231,10 @@ impl NamedModel {
         if let Some(reason) = consistency::unsupported_option_error(self, options) {
             return Box::new(CheckResult::unknown(reason));
         }
-        if options.strict {
-            let inferred_options = self
-                .cli_options(transcript, options)
-                .into_iter()
-                .filter(|cli_option| cli_option.is_inferred);
-            let missing_options: Vec<String> = inferred_options
-                .map(|cli_option| cli_option.option)
-                .collect();
-            if !missing_options.is_empty() {
-                return Box::new(CheckResult::unknown(format!(
-                    "--strict allows no inference, and this history needs more options; without --strict they would be: {}",
-                    missing_options.join(" ")
-                )));
-            }
+        if options.strict
+            && let Some(reason) = self.strict_mode_error(transcript, options)
+        {
+            return Box::new(CheckResult::unknown(reason));
         }
         let questions = questions::find_questions(self, transcript, options);
         // Each *question* asks about an unrecognized field, for example whether the field is a key.
@@ -280,6 +270,23 @@ impl NamedModel {
     pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
         let cli_options = self.cli_options(transcript, options).into_iter();
         cli_options.map(|cli_option| cli_option.option).collect()
+    }
+
+    /// Returns an error message if any option has to be inferred, which `--strict` forbids.
+    fn strict_mode_error(&self, transcript: &Transcript, options: &Options<'_>) -> Option<String> {
+        let missing_options: Vec<String> = self
+            .cli_options(transcript, options)
+            .into_iter()
+            .filter(|cli_option| cli_option.is_inferred)
+            .map(|cli_option| cli_option.option)
+            .collect();
+        if missing_options.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "--strict allows no inference, and this history needs more options; without --strict they would be: {}",
+            missing_options.join(" ")
+        ))
     }
 
     fn cli_options(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<CliOption> {
@@ -373,7 +380,10 @@ impl NamedModel {
         // violation exists whatever the response means. The exception is a check that relies on the
         // final reads: ignoring one of those reads can cause a false violation.
         let needs_final_reads = self.name == "log"
-            || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
+            || options
+                .consistency
+                .iter()
+                .any(|name| consistency::is_eventual(self, name));
         let analysis = match unknown_response_hint {
             Some(unknown_response_hint)
                 if analysis.verdict() != Verdict::Invalid || needs_final_reads =>
@@ -385,7 +395,7 @@ impl NamedModel {
         if notes.is_empty() {
             analysis
         } else {
-            Box::new(WithRemarks(notes, analysis))
+            Box::new(WithRemarks::new(notes, analysis))
         }
     }
 
@@ -484,6 +494,9 @@ fn check_entire_history(
     if has_invocations {
         analysis
     } else {
-        Box::new(WithRemarks(vec![NO_REAL_TIME_NOTE.to_owned()], analysis))
+        Box::new(WithRemarks::new(
+            vec![NO_REAL_TIME_NOTE.to_owned()],
+            analysis,
+        ))
     }
 }

@@ -39,9 +39,10 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
             &["send", "poll", "assign"],
         ));
     }
-    if !(history.clients())
-        .any(|operation| operation.kind == Kind::Ok && is_send_poll_or_txn(&operation.f))
-    {
+    let has_success = history
+        .clients()
+        .any(|operation| operation.kind == Kind::Ok && is_send_poll_or_txn(&operation.f));
+    if !has_success {
         return Box::new(CheckResult::unknown(
             "no send or poll succeeded, so nothing was tested",
         ));
@@ -54,7 +55,7 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     // `Unseen` means that an acknowledged message never appeared in a poll. If that is the only
     // error, the verdict rests on the assumption about the final polls, so tell the user.
     if errors.eq([&log::ErrorType::Unseen]) {
-        Box::new(WithRemarks(vec![note.to_owned()], analysis))
+        Box::new(WithRemarks::new(vec![note.to_owned()], analysis))
     } else {
         analysis
     }

@@ -117,34 +117,37 @@ pub(super) fn check_steps<M: Sequential>(
             stuck: unlinearizable_call,
             states,
         } => {
-            let describe_call = |call: usize| steps[call].1.describe();
+            let describe_call = |call: usize| {
+                let (_, attempt) = &steps[call];
+                attempt.describe()
+            };
             let mut text = format!(
                 "{name} is not linearizable: {} fits no order of the operations.",
                 describe_call(unlinearizable_call)
             );
-            let states: Vec<String> = states.iter().map(|state| model.describe(state)).collect();
-            let states = states.join(", or ");
+            let descriptions: Vec<String> =
+                states.iter().map(|state| model.describe(state)).collect();
+            let states = descriptions.join(", or ");
             if states.len() <= MAX_STATES_LENGTH {
                 text += &format!(" Just before, {states}.");
             }
             if conflicting_calls.len() > 1 {
-                text += "\nThese operations contradict each other, whatever others did:";
-                // If the list is too long, show only the latest calls. They are the closest to the
-                // call that could not be linearized.
-                let omitted_count = conflicting_calls
-                    .len()
-                    .saturating_sub(MAX_LISTED_OPERATIONS);
-                if omitted_count > 0 {
-                    text += &format!("\n  … {omitted_count} that began earlier");
-                }
-                text += &format_operation_list(
-                    conflicting_calls[omitted_count..]
-                        .iter()
-                        .map(|&call| describe_call(call)),
-                );
+                text += &list_conflicting_calls(&conflicting_calls, describe_call);
             }
             let operations = conflicting_calls.iter().map(|&call| calls[call].invoked);
             CheckResult::invalid("not-linearizable", text, operations.collect())
         }
     }
+}
+
+/// Lists calls that contradict each other. If there are too many, shows only the latest calls. They
+/// are the closest to the call that could not be linearized.
+fn list_conflicting_calls(calls: &[usize], describe_call: impl Fn(usize) -> String) -> String {
+    let mut text = "\nThese operations contradict each other, whatever others did:".to_owned();
+    let omitted_count = calls.len().saturating_sub(MAX_LISTED_OPERATIONS);
+    if omitted_count > 0 {
+        text += &format!("\n  … {omitted_count} that began earlier");
+    }
+    let lines = calls[omitted_count..].iter().copied().map(describe_call);
+    text + &format_operation_list(lines)
 }

@@ -96,13 +96,18 @@ impl OperationPair<'_> {
     /// Returns whether the operation has just one value, and that value is a response. Some files
     /// record only one value per operation, which can be either the argument or the response.
     pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
-        let is_recognized_response = || {
-            let value = transcript.cells.value(self.invocation.value);
-            value.as_name().is_none_or(|name| name.len() > 1)
-                && transcript.answer_kind(&value).is_some()
-        };
-        self.invocation.has_single_value
-            && (self.role == Role::Query || self.role == Role::Lock && is_recognized_response())
+        if !self.invocation.has_single_value {
+            return false;
+        }
+        match self.role {
+            Role::Query => true,
+            Role::Lock => {
+                let value = transcript.cells.value(self.invocation.value);
+                value.as_name().is_none_or(|name| name.len() > 1)
+                    && transcript.answer_kind(&value).is_some()
+            }
+            Role::Update | Role::Cas | Role::Increment => false,
+        }
     }
 }
 
@@ -142,14 +147,21 @@ impl PairedOperations {
                 well_formed.expect_err("some completion does not match its invocation"),
             ));
         }
-        let cli_options = (0..).zip(function_cache).filter_map(|(name, function)| {
-            let name = transcript.cells.interned_text(name);
-            let meaning = model.functions[usize::from(function?)].name;
-            (**name != *meaning)
-                .then(|| CliOption::inferred(format_option("operation", meaning, name)))
-        });
+        let mut cli_options = Vec::new();
+        for (name_id, function) in (0..).zip(function_cache) {
+            let Some(function) = function else { continue };
+            let name = transcript.cells.interned_text(name_id);
+            let meaning = model.functions[usize::from(function)].name;
+            if **name != *meaning {
+                cli_options.push(CliOption::inferred(format_option(
+                    "operation",
+                    meaning,
+                    name,
+                )));
+            }
+        }
         Ok(PairedOperations {
-            cli_options: cli_options.collect(),
+            cli_options,
             functions: model.functions,
             operations,
         })
@@ -293,11 +305,12 @@ impl<'t> Objects<'t> {
             options,
             &mut notes,
         );
+        let has_nonstandard_keys = keys.is_some() || !notes.is_empty();
         cli_options.extend(conventions.cli_options(
             &transcript,
             &paired_operations,
             options,
-            keys.is_some() || !notes.is_empty(),
+            has_nonstandard_keys,
         ));
         let responses = ResponseMeanings::new(
             &mut transcript,

@@ -132,65 +132,81 @@ struct UnknownField<'t> {
 impl<'t> UnknownField<'t> {
     /// Returns the field's possible meaning, and the verdicts that this meaning could change.
     fn possible_meaning(&self, options: &Options<'_>) -> Option<(CandidateMeaning, Impact)> {
-        let is_boolean_or_absent = |completion| {
-            matches!(
-                self.value_in(completion),
-                Cell::TRUE | Cell::FALSE | Cell::ABSENT
-            )
-        };
-        let is_in_every_invocation = self
-            .operations()
-            .all(|(invocation, _)| self.is_set_in(invocation));
-        let possible_key_meaning = || {
-            let may_be_key = is_in_every_invocation && options.keys != Some(Keys::None);
-            Some((AS_KEY, may_be_key.then(|| self.impact_as_key())??))
-        };
-        // A Jepsen history already records each outcome in `:type`. If another field also looks
-        // like an outcome, the question about it is only a remark.
-        let outcome_impact = |impact| {
-            if self.transcript.is_jepsen_format() {
-                Impact::Remark
-            } else {
-                impact
-            }
-        };
         let name = self.transcript.cells.interned_text(self.name);
         if self.transcript.dialect.field(name) == Some(Field::Label) {
-            possible_key_meaning()
-        } else if self
-            .ok_operations()
-            .all(|(_, completion)| is_boolean_or_absent(completion))
-            && self
-                .ok_operations()
-                .any(|(_, completion)| self.is_set_in(completion))
-        {
-            let is_ever_true = (self.ok_operations())
-                .any(|(_, completion)| self.value_in(completion) == Cell::TRUE);
-            let impact = if is_ever_true {
-                Impact::Any
-            } else {
-                Impact::Invalid
-            };
-            self.may_be_success_flag()
-                .then(|| (AS_SUCCESS_FLAG, outcome_impact(impact)))
-        } else if self.holds_outcomes() {
-            Some((AS_STATUS, outcome_impact(Impact::Any)))
+            return self.possible_key_meaning(options);
+        }
+        if self.holds_booleans() {
+            let impact = self.impact_as_success_flag()?;
+            return Some((AS_SUCCESS_FLAG, self.outcome_impact(impact)));
+        }
+        if self.holds_outcomes() {
+            Some((AS_STATUS, self.outcome_impact(Impact::Any)))
         } else if self.lacks_all_values() {
             Some((AS_VALUE, Impact::Any))
         } else if self.may_hold_answers() {
             Some((AS_ANSWER, Impact::Any))
-        } else if is_in_every_invocation {
-            possible_key_meaning()
+        } else if self.is_in_every_invocation() {
+            self.possible_key_meaning(options)
+        } else if self.may_hold_arguments() {
+            Some((AS_VALUE, Impact::Invalid))
         } else {
-            let mut invocations_with_field = self
-                .operations()
-                .filter(|(invocation, _)| self.is_set_in(invocation))
-                .peekable();
-            let may_be_argument = invocations_with_field.peek().is_some()
-                && invocations_with_field
-                    .all(|(invocation, _)| invocation.value.is_nil_or_absent());
-            may_be_argument.then_some((AS_VALUE, Impact::Invalid))
+            None
         }
+    }
+
+    fn possible_key_meaning(&self, options: &Options<'_>) -> Option<(CandidateMeaning, Impact)> {
+        if options.keys == Some(Keys::None) || !self.is_in_every_invocation() {
+            return None;
+        }
+        Some((AS_KEY, self.impact_as_key()?))
+    }
+
+    /// A Jepsen history already records each outcome in `:type`. If another field also looks like
+    /// an outcome, the question about it is only a remark.
+    fn outcome_impact(&self, impact: Impact) -> Impact {
+        if self.transcript.is_jepsen_format() {
+            Impact::Remark
+        } else {
+            impact
+        }
+    }
+
+    fn is_in_every_invocation(&self) -> bool {
+        self.operations()
+            .all(|(invocation, _)| self.is_set_in(invocation))
+    }
+
+    /// Returns whether some `ok` completion has the field, and its value is always a boolean.
+    fn holds_booleans(&self) -> bool {
+        self.ok_values()
+            .all(|value| matches!(value, Cell::TRUE | Cell::FALSE | Cell::ABSENT))
+            && self.ok_values().any(|value| !value.is_absent())
+    }
+
+    /// Returns whether some invocation has the field, and no such invocation has a value.
+    fn may_hold_arguments(&self) -> bool {
+        let mut invocations = self
+            .operations()
+            .map(|(invocation, _)| invocation)
+            .filter(|invocation| self.is_set_in(invocation))
+            .peekable();
+        invocations.peek().is_some()
+            && invocations.all(|invocation| invocation.value.is_nil_or_absent())
+    }
+
+    /// Returns the verdicts that could change if the field is a success flag, or `None` if it
+    /// cannot be one.
+    fn impact_as_success_flag(&self) -> Option<Impact> {
+        if !self.may_be_success_flag() {
+            return None;
+        }
+        let is_ever_true = self.ok_values().any(|value| value == Cell::TRUE);
+        Some(if is_ever_true {
+            Impact::Any
+        } else {
+            Impact::Invalid
+        })
     }
 
     /// Returns the question about this field, if there is one. The closure `objects` returns the
@@ -309,19 +325,21 @@ impl<'t> UnknownField<'t> {
     fn holds_outcomes(&self) -> bool {
         let cells = &self.transcript.cells;
         let mut words = BTreeSet::new();
-        let is_word = |cell: Cell| {
-            cell.is_nil_or_absent()
-                || cells.as_name(cell).is_some_and(|word| {
-                    words.insert(word);
-                    word.len() > 1 && words.len() <= MAX_STATUS_WORDS
-                })
-        };
-        self.ok_operations()
-            .map(|(_, completion)| self.value_in(completion))
-            .all(is_word)
-            && words.iter().any(|word| {
-                self.transcript.answer_kind(&(*word).into()) >= Some(AnswerKind::Failure)
-            })
+        for value in self.ok_values().filter(|value| !value.is_nil_or_absent()) {
+            let Some(word) = cells.as_name(value) else {
+                return false;
+            };
+            words.insert(word);
+            if word.len() <= 1 || words.len() > MAX_STATUS_WORDS {
+                return false;
+            }
+        }
+        words.into_iter().any(|word| {
+            matches!(
+                self.transcript.answer_kind(&word.into()),
+                Some(AnswerKind::Failure | AnswerKind::Indeterminate)
+            )
+        })
     }
 
     /// Returns the name of the field that holds the keys, if any.
@@ -338,15 +356,17 @@ impl<'t> UnknownField<'t> {
     fn is_sequence_number(&self) -> bool {
         let mut latest_by_client = BTreeMap::new();
         let mut increase_count = 0;
-        let is_ascending = self.operations().all(|(invocation, _)| {
-            let number = self.value_in(invocation).as_int();
-            let previous_number = latest_by_client
-                .insert(invocation.client(), number)
-                .flatten();
-            increase_count += usize::from(previous_number.is_some());
-            previous_number < number
-        });
-        is_ascending && increase_count > 1
+        for (invocation, _) in self.operations() {
+            let Some(number) = self.value_in(invocation).as_int() else {
+                return false;
+            };
+            match latest_by_client.insert(invocation.client(), number) {
+                Some(previous) if previous >= number => return false,
+                Some(_) => increase_count += 1,
+                None => {}
+            }
+        }
+        increase_count > 1
     }
 
     /// Returns the verdicts that could change if the field is a key, or `None` if the field does
@@ -381,8 +401,11 @@ impl<'t> UnknownField<'t> {
         let has_varying_values = !matches!(self.model.checker, Checker::EntireHistory(_))
             && !values().is_sorted_by(|a, b| a == b)
             && self.operations().all(is_same_in_completion);
-        if !has_varying_values || !self.has_repeated_values() {
-            return (has_varying_values && is_short_history_of_strings()).then_some(Impact::Remark);
+        if !has_varying_values {
+            return None;
+        }
+        if !self.has_repeated_values() {
+            return is_short_history_of_strings().then_some(Impact::Remark);
         }
         // The field is unlikely to be a key in two cases. Either the operations are transactions,
         // whose micro-operations already have keys, or the field looks like a sequence number. In
@@ -400,14 +423,9 @@ impl<'t> UnknownField<'t> {
     /// model does not list the function. For example, this happens with the models for transactions
     /// and logs.
     fn role(&self, entry: &Entry) -> Option<Role> {
-        let functions = self.model.functions;
-        Some(
-            functions[find(
-                functions,
-                self.transcript.cells.interned_text(entry.function),
-            )?]
-            .role,
-        )
+        let name = self.transcript.cells.interned_text(entry.function);
+        let index = find(self.model.functions, name)?;
+        Some(self.model.functions[index].role)
     }
 
     fn is_set_in(&self, entry: &Entry) -> bool {
@@ -417,6 +435,12 @@ impl<'t> UnknownField<'t> {
     fn ok_operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         self.operations()
             .filter(|(_, completion)| completion.kind == Some(Kind::Ok))
+    }
+
+    /// Returns the field's value in each `ok` completion.
+    fn ok_values(&self) -> impl Iterator<Item = Cell> {
+        self.ok_operations()
+            .map(|(_, completion)| self.value_in(completion))
     }
 
     fn value_in(&self, entry: &Entry) -> Cell {

@@ -14,19 +14,21 @@ use super::elements::{Element, violation_with_proof};
 /// In FIFO order, an element must leave the queue before every element that was enqueued after it.
 /// Its deadline is therefore the earliest `absent_from` of those later elements.
 pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
-    let mut lifetimes: Vec<(usize, usize)> = elements
+    let mut deadlines: Vec<(usize, usize)> = elements
         .iter()
         .map(|element| (element.addition.invocation_index, element.absent_from()))
         .collect();
-    lifetimes.sort();
-    // Compute the suffix minimum: entry `i` gets the earliest removal time in `lifetimes[i..]`.
-    for i in (1..lifetimes.len()).rev() {
-        lifetimes[i - 1].1 = lifetimes[i - 1].1.min(lifetimes[i].1);
+    deadlines.sort();
+    // Compute the suffix minimum: entry `i` gets the earliest removal time in `deadlines[i..]`.
+    let mut earliest_removal = usize::MAX;
+    for (_, removal_time) in deadlines.iter_mut().rev() {
+        earliest_removal = earliest_removal.min(*removal_time);
+        *removal_time = earliest_removal;
     }
     move |element| {
         let next_index =
-            lifetimes.partition_point(|(enqueue_start, _)| *enqueue_start < element.present_from());
-        lifetimes
+            deadlines.partition_point(|(enqueue_start, _)| *enqueue_start < element.present_from());
+        deadlines
             .get(next_index)
             .map_or(usize::MAX, |(_, removal_time)| *removal_time)
     }
@@ -35,8 +37,8 @@ pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>
 /// Finds an element that overtook an earlier one. The earlier element was either dequeued too late
 /// or never dequeued.
 pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
-    let (mut by_enqueue_end, mut by_enqueue_start): (Vec<_>, Vec<_>) =
-        (elements.to_vec(), elements.to_vec());
+    let mut by_enqueue_end = elements.to_vec();
+    let mut by_enqueue_start = elements.to_vec();
     by_enqueue_end.sort_by_key(Element::present_from);
     by_enqueue_start.sort_by_key(|element| element.addition.invocation_index);
     let mut by_enqueue_end = by_enqueue_end.into_iter().peekable();
@@ -48,10 +50,9 @@ pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
         while let Some(earlier) =
             by_enqueue_end.next_if(|earlier| earlier.present_from() < enqueue_start)
         {
-            last_removed = last_removed
-                .into_iter()
-                .chain([earlier])
-                .max_by_key(Element::present_until);
+            if last_removed.is_none_or(|last| earlier.present_until() >= last.present_until()) {
+                last_removed = Some(earlier);
+            }
         }
         if let Some(last_removed) = last_removed
             && last_removed.present_until() > later.absent_from()

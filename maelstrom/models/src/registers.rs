@@ -53,20 +53,19 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
     let history = object.history_with_mapped_values(|value| Value::vector([key.clone(), value]));
     let analysis = check_with_initial(&history, strict_nil, settings.initial.clone());
-    let possible_initial_value = match analysis.verdict() {
-        Verdict::Invalid if settings.initial.is_nil() => first_value_seen_before_write(&history),
-        _ => None,
-    };
+    if analysis.verdict() != Verdict::Invalid || !settings.initial.is_nil() {
+        return Box::new(analysis);
+    }
     let makes_history_valid = |initial: &Value| {
         check_with_initial(&history, strict_nil, initial.clone()).verdict() == Verdict::Valid
     };
-    let Some(initial) = possible_initial_value.filter(makes_history_valid) else {
+    let Some(initial) = first_value_seen_before_write(&history).filter(makes_history_valid) else {
         return Box::new(analysis);
     };
     let note = format!(
         "registers were assumed to be empty at first; if they hold {initial}, use --initial {initial}"
     );
-    Box::new(WithRemarks(vec![note], Box::new(analysis)))
+    Box::new(WithRemarks::new(vec![note], Box::new(analysis)))
 }
 
 /// Checks whether the operations on all registers fit into one sequence that explains every result.
@@ -131,12 +130,14 @@ fn is_certainly_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     };
     let mut calls = Vec::with_capacity(object.calls.len());
     for call in object.calls {
+        if call.outcome == Kind::Fail {
+            continue;
+        }
         let is_answered = call.outcome == Kind::Ok;
         // A read says nothing about the state if it got no response, or if it returned `nil` and
         // `strict_nil` is off.
         let is_uninformative = !is_answered || (call.result.is_nil_or_absent() && !strict_nil);
         let op = match (object.role(call), cells.as_seq(call.argument)) {
-            _ if call.outcome == Kind::Fail => continue,
             (Role::Query, _) if is_uninformative => continue,
             (Role::Query, _) => to_symbol(call.result).map(RegisterOp::Read),
             (Role::Cas, Some(&[from, to])) => to_symbol(from)

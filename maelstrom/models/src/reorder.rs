@@ -66,15 +66,17 @@ pub(super) fn check<M: Sequential>(
             Ok(object_steps) => object_steps,
             Err(unknown_result) => return unknown_result,
         };
-        let object_steps = object_steps.into_iter();
-        // Drop the reads that got no response, because they neither change nor reveal the state.
-        let object_steps =
-            object_steps.filter(|(op, attempt)| attempt.result.is_some() || !model.is_read(op));
-        steps.extend(object_steps.map(|(op, attempt)| Step {
-            object,
-            op,
-            attempt,
-        }));
+        for (op, attempt) in object_steps {
+            // Drop the reads that got no response, because they neither change nor reveal the
+            // state.
+            if attempt.result.is_some() || !model.is_read(&op) {
+                steps.push(Step {
+                    object,
+                    op,
+                    attempt,
+                });
+            }
+        }
     }
     let budget = SEARCH_BUDGET + SEARCH_BUDGET_PER_STEP * steps.len();
     // First, search each object separately. These searches find most violations, and their
@@ -180,7 +182,8 @@ impl<'a, M: Sequential> Search<'a, M> {
             order,
             successors,
             ready_steps,
-            unplaced_count: (steps.iter())
+            unplaced_count: steps
+                .iter()
                 .filter(|step| step.attempt.result.is_some())
                 .count(),
             path: Vec::new(),
@@ -236,7 +239,10 @@ impl<'a, M: Sequential> Search<'a, M> {
     fn possible_moves(&mut self, budget: &mut usize) -> Vec<Move> {
         // If a read's result matches the current state, return that read as the only move. A read
         // does not change the state, so placing it now cannot rule out any other step.
-        let (reads, updates): (Vec<usize>, Vec<usize>) = (self.ready_steps.iter().rev())
+        let (reads, updates): (Vec<usize>, Vec<usize>) = self
+            .ready_steps
+            .iter()
+            .rev()
             .map(|(_, step)| *step)
             .partition(|step| self.model.is_read(&self.steps[*step].op));
         *budget = budget.saturating_sub(self.ready_steps.len());

@@ -20,7 +20,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::canonical::{OperationSplitter, cas_arguments};
 use super::conventions::Conventions;
-use super::objects::PairedOperations;
+use super::objects::{OperationPair, PairedOperations};
 use super::operations::{Function, Role, truncate_for_display};
 use super::wrapping::{field_with_meaning, inferred_field_options};
 use super::{CasReturns, Options};
@@ -80,6 +80,52 @@ enum QueryResponse {
     Unknown,
 }
 
+impl QueryResponse {
+    /// Describes this meaning in a note for the user.
+    fn description(&self) -> &'static str {
+        match self {
+            QueryResponse::Value(_) => "the number that it shows",
+            QueryResponse::NotFound => "no value",
+            QueryResponse::Unknown => "a message without a value",
+        }
+    }
+}
+
+/// Returns the response of an operation, without the operation's key.
+fn response_of(splitter: &OperationSplitter<'_>, pair: &OperationPair<'_>) -> Cell {
+    splitter.response(pair, splitter.key(pair).unwrap_or(Cell::ABSENT))
+}
+
+/// Returns every value that an operation had as an argument, and the initial value.
+fn all_arguments(
+    splitter: &OperationSplitter<'_>,
+    paired_operations: &PairedOperations,
+    initial: &Value,
+) -> HashSet<Value> {
+    let mut values = HashSet::from_iter([initial.clone()]);
+    for pair in paired_operations.pairs(splitter.transcript) {
+        let argument = splitter.transcript.cells.value(splitter.argument(&pair));
+        if pair.role == Role::Cas
+            && let Some(from_and_to) = cas_arguments(argument.clone()).as_seq()
+        {
+            values.extend(from_and_to.iter().cloned());
+        } else {
+            values.insert(argument);
+        }
+    }
+    values
+}
+
+/// Returns a message that asks what `answer` means. No client wrote it, and it may be an error.
+fn possible_error_hint(answer: &Value, function: &str) -> String {
+    let [info, empty, value] = ["info", "empty", "value"]
+        .map(|meaning| format_option("answer", meaning, &format_option_value(answer)));
+    format!(
+        "no client wrote {answer}, which a {function} returned: use {info} if it is an error, {empty} if \
+         it means that there is no value, or {value} if it is a value"
+    )
+}
+
 /// Returns whether the user declared what `answer` means as the response to a compare-and-set.
 fn is_declared_for_cas(answer: Cell, transcript: &Transcript) -> bool {
     let answer = transcript.cells.value(answer);
@@ -102,7 +148,7 @@ fn query_responses_to_interpret(
         if pair.role != Role::Query || pair.completion.kind != Some(Kind::Ok) {
             continue;
         }
-        let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+        let answer = response_of(splitter, &pair);
         if answer.is_nil_or_absent() {
             continue;
         }
@@ -204,7 +250,7 @@ impl ResponseMeanings {
             if pair.role == Role::Query || pair.completion.kind != Some(Kind::Ok) {
                 continue;
             }
-            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let answer = response_of(splitter, &pair);
             let classifier = &mut self.classifiers[pair.function];
             if splitter.is_echo(&pair, answer) {
                 classifier.record_echo();
@@ -308,7 +354,7 @@ impl ResponseMeanings {
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Update && pair.completion.kind == Some(Kind::Ok));
         updates.find_map(|pair| {
-            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let answer = response_of(splitter, &pair);
             if answer.is_nil_or_absent()
                 || splitter.is_echo(&pair, answer)
                 || splitter.argument(&pair).is_nil_or_absent()
@@ -351,7 +397,7 @@ impl ResponseMeanings {
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Cas)
         {
-            let answer = splitter.response(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
+            let answer = response_of(splitter, &pair);
             let is_data = pair.completion.kind == Some(Kind::Ok)
                 && !splitter.is_echo(&pair, answer)
                 && self.classifiers[pair.function].outcome(answer).is_none();
@@ -361,7 +407,7 @@ impl ResponseMeanings {
                 match argument.as_seq() {
                     Some([from, _]) if *from == answer => inferred_kind = Some(CasReturns::Found),
                     Some([_, to]) if *to == answer => {
-                        _ = inferred_kind.get_or_insert(CasReturns::Left)
+                        inferred_kind.get_or_insert(CasReturns::Left);
                     }
                     _ => {}
                 }
@@ -374,14 +420,7 @@ impl ResponseMeanings {
         if self.cas_returns.is_some() {
             return;
         }
-        let mut written_values: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
-        for pair in paired_operations.pairs(transcript) {
-            let argument = value(splitter.argument(&pair));
-            match (pair.role, cas_arguments(argument.clone()).as_seq()) {
-                (Role::Cas, Some(values)) => written_values.extend(values.iter().cloned()),
-                _ => _ = written_values.insert(argument),
-            }
-        }
+        let written_values = all_arguments(splitter, paired_operations, &options.initial);
         if returned_values
             .iter()
             .all(|returned_value| written_values.contains(returned_value))
@@ -425,62 +464,38 @@ impl ResponseMeanings {
                 let may_be_error_message = declared_kind.is_none() && function.name != "get";
                 if may_be_error_message && answer.as_name().and_then(mentioned_outcome).is_some() {
                     self.results.insert(cell, None);
-                    self.unknown_response_hint.get_or_insert_with(|| {
-                        let [info, empty, value] = ["info", "empty", "value"]
-                            .map(|meaning| format_option("answer", meaning, &format_option_value(&answer)));
-                        format!(
-                            "no client wrote {answer}, which a {} returned: use {info} if it is an error, {empty} if \
-                             it means that there is no value, or {value} if it is a value",
-                            function.name
-                        )
-                    });
+                    self.unknown_response_hint
+                        .get_or_insert_with(|| possible_error_hint(&answer, function.name));
                 }
                 continue;
             };
-            let cli_option = match response {
-                _ if declared_kind.is_some() || answer.as_map().is_some() => None,
-                QueryResponse::Value(_) => Some("--numbers-as-text".to_owned()),
-                QueryResponse::NotFound => Some(format_answer_option(
+            let is_declared = declared_kind.is_some();
+            let is_map = answer.as_map().is_some();
+            if !is_declared && !is_map {
+                self.add_option_for_query_response(
                     function.name,
-                    AnswerKind::Empty,
                     &answer,
-                )),
-                QueryResponse::Unknown => Some(format_answer_option(
-                    function.name,
-                    AnswerKind::Indeterminate,
-                    &answer,
-                )),
-            };
-            if let Some(option) = cli_option.filter(|text| {
-                self.cli_options
-                    .last()
-                    .is_none_or(|last| last.option != *text)
-            }) {
-                let is_declared =
-                    written_values.numbers_as_text && matches!(response, QueryResponse::Value(_));
-                self.cli_options.push(if is_declared {
-                    CliOption::not_inferred(option)
-                } else {
-                    CliOption::inferred(option)
-                });
+                    &response,
+                    written_values,
+                );
             }
-            let is_not_found = matches!(response, QueryResponse::NotFound)
-                && transcript.answer_kind(&answer) == Some(AnswerKind::Empty);
-            let (result, meaning) = match response {
+            let result = match &response {
                 QueryResponse::Value(value) => {
                     let number = value.as_int().and_then(Cell::int);
-                    let cell =
-                        number.unwrap_or_else(|| transcript.to_mut().cells.store_value(&value));
-                    (Some(cell), "the number that it shows")
+                    Some(number.unwrap_or_else(|| transcript.to_mut().cells.store_value(value)))
                 }
-                QueryResponse::NotFound => (Some(Cell::NIL), "no value"),
-                QueryResponse::Unknown => (None, "a message without a value"),
+                QueryResponse::NotFound => Some(Cell::NIL),
+                QueryResponse::Unknown => None,
             };
             self.results.insert(cell, result);
-            self.has_explicit_not_found |=
-                is_not_found || (result == Some(Cell::NIL) && answer.as_map().is_none());
-            let is_certain =
-                (answer.as_map().is_some() && result.is_some()) || declared_kind.is_some();
+
+            let says_not_found = matches!(response, QueryResponse::NotFound)
+                && transcript.answer_kind(&answer) == Some(AnswerKind::Empty);
+            let stands_for_nil = !is_map && result == Some(Cell::NIL);
+            self.has_explicit_not_found |= says_not_found || stands_for_nil;
+
+            let is_certain = is_declared || (is_map && result.is_some());
+            let meaning = response.description();
             if !is_certain && !noted_meanings.contains(&meaning) {
                 noted_meanings.push(meaning);
                 let option = format_option("answer", "value", &answer.to_prose());
@@ -489,6 +504,38 @@ impl ResponseMeanings {
                 ));
             }
         }
+    }
+
+    /// Adds the option that declares `response` as the meaning of `answer`, unless that option was
+    /// the last one added.
+    fn add_option_for_query_response(
+        &mut self,
+        function: &str,
+        answer: &Value,
+        response: &QueryResponse,
+        written_values: &WrittenValues,
+    ) {
+        let option = match response {
+            QueryResponse::Value(_) => "--numbers-as-text".to_owned(),
+            QueryResponse::NotFound => format_answer_option(function, AnswerKind::Empty, answer),
+            QueryResponse::Unknown => {
+                format_answer_option(function, AnswerKind::Indeterminate, answer)
+            }
+        };
+        if self
+            .cli_options
+            .last()
+            .is_some_and(|last| last.option == option)
+        {
+            return;
+        }
+        let is_declared =
+            written_values.numbers_as_text && matches!(response, QueryResponse::Value(_));
+        self.cli_options.push(if is_declared {
+            CliOption::not_inferred(option)
+        } else {
+            CliOption::inferred(option)
+        });
     }
 
     /// Returns the value that a query response represents, which is `nil` if nothing was found.
@@ -553,7 +600,51 @@ impl WrittenValues {
         is_removal: bool,
         transcript: &Transcript,
     ) -> Option<QueryResponse> {
-        let answer_kind = declared_kind.or_else(|| match answer {
+        let answer_kind =
+            declared_kind.or_else(|| self.infer_answer_kind(answer, is_removal, transcript));
+        match answer_kind {
+            Some(AnswerKind::Data) => return None,
+            Some(AnswerKind::Empty) => return Some(QueryResponse::NotFound),
+            Some(AnswerKind::Failure | AnswerKind::Indeterminate) => {
+                return Some(QueryResponse::Unknown);
+            }
+            Some(AnswerKind::Success) | None => {}
+        }
+        // If clients wrote no maps, a map in a response is a wrapper.
+        if !self.has_maps
+            && let Some(map) = answer.as_map()
+        {
+            if map.is_empty() {
+                return Some(QueryResponse::NotFound);
+            }
+            let inner = field_with_meaning(answer, Field::Value, transcript)
+                .or_else(|| field_with_meaning(answer, Field::Answer, transcript));
+            if let Some(inner) = inner {
+                // Wrappers can be nested, as in `{"result": {"value": 5, "err": ""}}`.
+                if field_with_meaning(inner, Field::Value, transcript).is_some() {
+                    return self.interpret_response(inner, None, is_removal, transcript);
+                }
+                let number = self.parse_numeric_strings(inner, transcript);
+                return Some(QueryResponse::Value(
+                    number.unwrap_or_else(|| inner.clone()),
+                ));
+            }
+        }
+        if answer_kind == Some(AnswerKind::Success) {
+            return Some(QueryResponse::Unknown);
+        }
+        self.parse_numeric_strings(answer, transcript)
+            .map(QueryResponse::Value)
+    }
+
+    /// Returns the outcome that an undeclared response indicates, if any.
+    fn infer_answer_kind(
+        &self,
+        answer: &Value,
+        is_removal: bool,
+        transcript: &Transcript,
+    ) -> Option<AnswerKind> {
+        match answer {
             // `false`, 0, -1, `""` and `[]` mean "empty" only in response to a removal from a
             // collection. In a register, any of them could be the initial value.
             Value::Bool(false) => is_removal.then_some(AnswerKind::Empty),
@@ -567,34 +658,6 @@ impl WrittenValues {
             }
             Value::Map(_) if !self.has_maps => transcript.answer_kind(answer),
             _ => None,
-        });
-        let inner = if self.has_maps {
-            None
-        } else {
-            field_with_meaning(answer, Field::Value, transcript)
-                .or_else(|| field_with_meaning(answer, Field::Answer, transcript))
-        };
-        match (answer_kind, inner) {
-            (Some(AnswerKind::Data), _) => None,
-            (Some(AnswerKind::Empty), _) => Some(QueryResponse::NotFound),
-            (Some(AnswerKind::Failure | AnswerKind::Indeterminate), _) => {
-                Some(QueryResponse::Unknown)
-            }
-            // Wrappers can be nested, as in `{"result": {"value": 5, "err": ""}}`.
-            (_, Some(inner)) if field_with_meaning(inner, Field::Value, transcript).is_some() => {
-                self.interpret_response(inner, None, is_removal, transcript)
-            }
-            (_, Some(inner)) => Some(QueryResponse::Value(
-                self.parse_numeric_strings(inner, transcript)
-                    .unwrap_or(inner.clone()),
-            )),
-            _ if answer.as_map().is_some_and(|map| map.is_empty()) && !self.has_maps => {
-                Some(QueryResponse::NotFound)
-            }
-            (Some(AnswerKind::Success), None) => Some(QueryResponse::Unknown),
-            _ => self
-                .parse_numeric_strings(answer, transcript)
-                .map(QueryResponse::Value),
         }
     }
 
@@ -605,13 +668,14 @@ impl WrittenValues {
     /// is JSON and clients wrote neither strings nor lists. In all other cases, the result is
     /// `None`.
     fn parse_numeric_strings(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
+        let wrote_strings_or_lists = self.has_strings || self.has_lists;
+        let may_be_numbers =
+            self.numbers_as_text || (transcript.is_json && !wrote_strings_or_lists);
+        if !may_be_numbers {
+            return None;
+        }
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {
-            _ if !self.numbers_as_text
-                && (self.has_strings || self.has_lists || !transcript.is_json) =>
-            {
-                None
-            }
             Some([]) => None,
             Some(texts) => texts
                 .iter()

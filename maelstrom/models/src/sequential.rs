@@ -162,7 +162,10 @@ impl Model for Register {
             .observed_value
             .as_ref()
             .is_none_or(|observed_value| observed_value == state);
-        Vec::from_iter(is_consistent.then(|| op.written_value.as_ref().unwrap_or(state).clone()))
+        if !is_consistent {
+            return Vec::new();
+        }
+        vec![op.written_value.as_ref().unwrap_or(state).clone()]
     }
 
     fn is_read(&self, op: &RegisterAccess) -> bool {

@@ -40,8 +40,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 
 /// Finds a read that returned an element before any client had begun to add that element.
 ///
-/// An `Attempt` is an operation that took effect or may have taken effect. Its fields `invoked` and
-/// `returned` are the history indexes of its invocation and its completion.
+/// An `Attempt` is an operation that took effect or may have taken effect.
 fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
     let mut first_add_index: BTreeMap<&Value, usize> = BTreeMap::new();
     for add in attempts.iter().filter(|attempt| attempt.f == "add") {
@@ -49,26 +48,27 @@ fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
             .entry(&add.argument)
             .or_insert(add.invocation_index);
     }
-    attempts
-        .iter()
-        .filter(|attempt| attempt.f == "read")
-        .find_map(|read| {
-            let is_added = |element: &Value| {
-                first_add_index
-                    .get(element)
-                    .is_some_and(|add_index| *add_index < read.completion_index)
-            };
-            let read_elements = elements(read.result.as_ref()?)?;
-            let element = read_elements
-                .into_iter()
-                .find(|element| !is_added(element))?;
+    for read in attempts.iter().filter(|attempt| attempt.f == "read") {
+        let is_added = |element: &Value| {
+            first_add_index
+                .get(element)
+                .is_some_and(|add_index| *add_index < read.completion_index)
+        };
+        let read_elements = read.result.as_ref().and_then(elements).unwrap_or_default();
+        if let Some(element) = read_elements.into_iter().find(|element| !is_added(element)) {
             let summary = format!("a read shows {element}, which had not been added");
-            Some(CheckResult::with_proof(
-                "unexpected-element",
-                &summary,
-                &[(read, read.completion_index)],
-            ))
-        })
+            return Some(unexpected_element_result(read, &summary));
+        }
+    }
+    None
+}
+
+fn unexpected_element_result(read: &Attempt, summary: &str) -> CheckResult {
+    CheckResult::with_proof(
+        "unexpected-element",
+        summary,
+        &[(read, read.completion_index)],
+    )
 }
 
 /// Identifies an element. Elements are numbered in order of first appearance.
@@ -97,30 +97,13 @@ pub(super) fn check_linearizability(attempts: &[Attempt]) -> CheckResult {
         let Some(result) = read.result.as_ref() else {
             continue;
         };
-        let Some(elements) = elements(result) else {
-            return CheckResult::unknown(format!(
-                "a read must return a collection of elements: {}",
-                read.describe()
-            ));
-        };
-        let mut element_ids = Vec::with_capacity(elements.len());
-        for element in elements {
-            let Some(id) = ids_by_value.get(element) else {
-                let summary = format!("a read shows {element}, which was never added");
-                return CheckResult::with_proof(
-                    "unexpected-element",
-                    &summary,
-                    &[(read, read.completion_index)],
-                );
-            };
-            element_ids.push(*id);
+        match element_ids(read, result, &ids_by_value) {
+            Ok(element_ids) => reads.push(Read {
+                attempt: read,
+                element_ids,
+            }),
+            Err(result) => return result,
         }
-        element_ids.sort_unstable();
-        element_ids.dedup();
-        reads.push(Read {
-            attempt: read,
-            element_ids,
-        });
     }
     if reads.is_empty() {
         return CheckResult::unknown("no read shows the set, so nothing was tested");
@@ -130,6 +113,32 @@ pub(super) fn check_linearizability(attempts: &[Attempt]) -> CheckResult {
         Ok(operations) => check_real_time_order(operations),
         Err(violation) => violation,
     }
+}
+
+/// Returns the sorted, distinct IDs of the elements in `result`, which `read` returned. Fails if
+/// the result is not a collection, or has an element that was never added.
+fn element_ids(
+    read: &Attempt,
+    result: &Value,
+    ids_by_value: &BTreeMap<&Value, ElementId>,
+) -> Result<Vec<ElementId>, CheckResult> {
+    let Some(elements) = elements(result) else {
+        return Err(CheckResult::unknown(format!(
+            "a read must return a collection of elements: {}",
+            read.describe()
+        )));
+    };
+    let mut ids = Vec::with_capacity(elements.len());
+    for element in elements {
+        let Some(id) = ids_by_value.get(element) else {
+            let summary = format!("a read shows {element}, which was never added");
+            return Err(unexpected_element_result(read, &summary));
+        };
+        ids.push(*id);
+    }
+    ids.sort_unstable();
+    ids.dedup();
+    Ok(ids)
 }
 
 /// Returns the elements of a read's result, or `None` if the result is not a collection.
@@ -188,17 +197,21 @@ fn assign_layers<'h>(
             is_repeated_add: false,
         }));
     }
+    let top_layer = layer + 1;
     for (adds, read_layer) in adds.iter().zip(first_read_layer) {
+        let add_layer = read_layer.map_or(top_layer, |read_layer| read_layer - 1);
         // Keep an addition if it was acknowledged, or if some read returned the added element.
         // Ignore the other additions, because they may not have taken effect.
-        let is_kept = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
-        operations.extend(adds.iter().filter(is_kept).enumerate().map(|(i, add)| {
-            LayeredOperation {
-                layer: read_layer.unwrap_or(layer + 2) - 1,
+        let kept_adds = adds
+            .iter()
+            .filter(|add| read_layer.is_some() || add.result.is_some());
+        for (position, add) in kept_adds.enumerate() {
+            operations.push(LayeredOperation {
+                layer: add_layer,
                 attempt: add,
-                is_repeated_add: i > 0,
-            }
-        }));
+                is_repeated_add: position > 0,
+            });
+        }
     }
     operations.sort_by_key(|operation| operation.layer);
     Ok(operations)
@@ -230,9 +243,9 @@ fn check_real_time_order(operations: Vec<LayeredOperation<'_>>) -> CheckResult {
     let mut linearization_points = Vec::with_capacity(operations.len());
     for layer_operations in operations.chunk_by(|a, b| a.layer == b.layer) {
         for operation in layer_operations {
-            if let Some(last_to_start) = last_to_start.filter(|last_to_start| {
-                start_of(last_to_start) > operation.attempt.completion_index
-            }) {
+            if let Some(last_to_start) = last_to_start
+                && start_of(last_to_start) > operation.attempt.completion_index
+            {
                 return real_time_violation(last_to_start, operation);
             }
             linearization_points.push((

@@ -67,11 +67,11 @@ fn find_unnestable<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
     while let Some(mut part) = parts.pop() {
         // Discard the elements that can be popped right after they are pushed.
         part.retain(|element| element.present_from() < element.present_until());
-        let mut groups = split_where_empty(without_outermost(part));
-        if groups.len() == 1 {
-            return groups.pop().map(|(_, group)| group);
+        let mut periods = split_where_empty(without_outermost(part));
+        if periods.len() == 1 {
+            return periods.pop().map(|period| period.elements);
         }
-        parts.extend(groups.into_iter().map(|(_, part)| part));
+        parts.extend(periods.into_iter().map(|period| period.elements));
     }
     None
 }
@@ -79,67 +79,80 @@ fn find_unnestable<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
 /// Repeatedly discards an *outermost* element, and returns the elements that remain. An element is
 /// outermost if it can be pushed before all other elements and popped after them.
 fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
-    let mut is_retained = vec![true; elements.len()];
     let order_by = |key: &dyn Fn(&Element<'_>) -> usize| {
         let mut order: Vec<usize> = (0..elements.len()).collect();
         order.sort_by_key(|&position| key(&elements[position]));
         order
     };
-    let by_push_start = order_by(&|element| element.addition.invocation_index);
-    let by_push_end = order_by(&|element| element.present_from());
-    let mut by_pop_start = order_by(&|element| element.present_until());
-    by_pop_start.reverse();
-    // `starts` has one index for each of the three sorted lists above, in the same order. Each
-    // index points to the list's first element that has not been discarded.
-    let mut starts = [0; 3];
-    loop {
-        for (start, order) in starts
-            .iter_mut()
-            .zip([&by_push_start, &by_push_end, &by_pop_start])
-        {
-            while order
-                .get(*start)
-                .is_some_and(|&position| !is_retained[position])
-            {
-                *start += 1;
-            }
-        }
-        let first_except = |order: &[usize], position: usize| {
-            order
-                .iter()
-                .copied()
-                .find(|&other| is_retained[other] && other != position)
-        };
-        let is_outermost = |position: usize| {
-            let element = &elements[position];
-            let first_other_pushed = first_except(&by_push_end[starts[1]..], position);
-            let last_other_popped = first_except(&by_pop_start[starts[2]..], position);
-            first_other_pushed.is_none_or(|other| {
-                element.addition.invocation_index < elements[other].present_from()
-            }) && last_other_popped.is_none_or(|other| {
-                // An element that is never popped can stay at the bottom.
-                element.removal.is_none() || element.absent_from() > elements[other].present_until()
-            })
-        };
-        let Some(&first) = by_push_end.get(starts[1]) else {
-            break;
-        };
-        // An element cannot be the first one pushed if its push began after another push had ended.
-        let mut candidates = by_push_start[starts[0]..]
-            .iter()
-            .copied()
-            .filter(|&position| is_retained[position])
-            .take_while(|&position| {
-                elements[position].addition.invocation_index <= elements[first].present_from()
-            });
-        let Some(outermost) = candidates.find(|&position| is_outermost(position)) else {
-            break;
-        };
-        is_retained[outermost] = false;
+    let push_start_order = order_by(&|element| element.addition.invocation_index);
+    let push_end_order = order_by(&|element| element.present_from());
+    let mut pop_start_order = order_by(&|element| element.present_until());
+    pop_start_order.reverse();
+
+    let mut remaining = Remaining {
+        by_push_start: &push_start_order,
+        by_push_end: &push_end_order,
+        by_latest_pop_start: &pop_start_order,
+        is_retained: vec![true; elements.len()],
+    };
+    while let Some(outermost) = remaining.find_outermost(&elements) {
+        remaining.discard(outermost);
     }
-    let elements_with_flags = elements.into_iter().zip(is_retained);
+    let elements_with_flags = elements.into_iter().zip(remaining.is_retained);
     elements_with_flags
         .filter(|(_, is_retained)| *is_retained)
         .map(|(element, _)| element)
         .collect()
+}
+
+/// The positions of the elements that have not been discarded, in three orders. Each list begins
+/// with a retained element, but may contain discarded ones further on.
+struct Remaining<'o> {
+    by_push_start: &'o [usize],
+    by_push_end: &'o [usize],
+    by_latest_pop_start: &'o [usize],
+    is_retained: Vec<bool>,
+}
+
+impl Remaining<'_> {
+    fn find_outermost(&self, elements: &[Element<'_>]) -> Option<usize> {
+        // An element cannot be the first one pushed if its push began after another push had ended.
+        let first_push_end = elements[*self.by_push_end.first()?].present_from();
+        self.retained(self.by_push_start)
+            .take_while(|&position| elements[position].addition.invocation_index <= first_push_end)
+            .find(|&position| self.is_outermost(position, elements))
+    }
+
+    fn is_outermost(&self, position: usize, elements: &[Element<'_>]) -> bool {
+        let element = &elements[position];
+        let first_other = |order| self.retained(order).find(|&other| other != position);
+        let can_be_pushed_first = first_other(self.by_push_end)
+            .is_none_or(|other| element.addition.invocation_index < elements[other].present_from());
+        let can_be_popped_last = first_other(self.by_latest_pop_start)
+            .is_none_or(|other| element.absent_from() > elements[other].present_until());
+        // An element that is never popped can stay at the bottom.
+        can_be_pushed_first && (can_be_popped_last || element.removal.is_none())
+    }
+
+    fn retained(&self, order: &[usize]) -> impl Iterator<Item = usize> {
+        order
+            .iter()
+            .copied()
+            .filter(|&position| self.is_retained[position])
+    }
+
+    fn discard(&mut self, position: usize) {
+        self.is_retained[position] = false;
+        for order in [
+            &mut self.by_push_start,
+            &mut self.by_push_end,
+            &mut self.by_latest_pop_start,
+        ] {
+            while let Some((&first, rest)) = order.split_first()
+                && !self.is_retained[first]
+            {
+                *order = rest;
+            }
+        }
+    }
 }

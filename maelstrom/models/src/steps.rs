@@ -43,9 +43,9 @@ impl<'a> KeyField<'a> {
 
     /// Returns a copy of `step` with the composite key `[field_value step_key]`.
     fn qualify_step_key(self, step: &Value) -> Value {
-        let mut parts = step_parts(step).to_vec();
-        parts[1] = Value::vector([self.value.clone(), parts[1].clone()]);
-        Value::vector(parts)
+        let [name, step_key, value] = step_parts(step).clone();
+        let key = Value::vector([self.value.clone(), step_key]);
+        Value::vector([name, key, value])
     }
 }
 
@@ -60,7 +60,7 @@ pub(super) fn check(
 ) -> Box<dyn Analysis> {
     let is_canonical_step = |step: &Value| match step.as_seq() {
         Some([Value::Keyword(name), _, value]) => {
-            &**name == "r" || &**name == write_name && value.as_name().is_none()
+            &**name == "r" || (&**name == write_name && value.as_name().is_none())
         }
         _ => false,
     };
@@ -74,9 +74,8 @@ pub(super) fn check(
     };
     // Skip the conversion if the history is already canonical, or if `checker` will reject it as
     // malformed. A history without invocations is malformed too, but `checker` can still check it.
-    if history.clients().all(is_canonical)
-        || history.well_formed().is_err() && history.pairs().next().is_some()
-    {
+    let is_malformed = history.well_formed().is_err() && history.pairs().next().is_some();
+    if is_malformed || history.clients().all(is_canonical) {
         return checker(history);
     }
     let mut canonical_history = History::default();
@@ -92,17 +91,7 @@ pub(super) fn check(
                 transcript,
                 &mut |answer| transcript.answer_kind(answer),
             ) else {
-                let index = completion.index;
-                let f = &completion.f;
-                let value = &completion.value;
-                return Box::new(CheckResult::unknown_at(
-                    index,
-                    format!(
-                        "operation {index} is not a transaction of steps such as [:r key value] and [:{write_name} key \
-                         value]: {f} {value}. If its steps have other names, use --operation r=NAME and --operation \
-                         {write_name}=NAME. If this is an answer, give it a meaning with --answer"
-                    ),
-                ));
+                return Box::new(not_a_transaction_result(completion, write_name));
             };
             operation.f = "txn".into();
             operation.value = Value::vector(steps);
@@ -113,6 +102,18 @@ pub(super) fn check(
         canonical_history.push_numbered(operation);
     }
     checker(&canonical_history)
+}
+
+fn not_a_transaction_result(completion: &Operation, write_name: &str) -> CheckResult {
+    let Operation {
+        index, f, value, ..
+    } = completion;
+    let text = format!(
+        "operation {index} is not a transaction of steps such as [:r key value] and [:{write_name} key \
+         value]: {f} {value}. If its steps have other names, use --operation r=NAME and --operation \
+         {write_name}=NAME. If this is an answer, give it a meaning with --answer"
+    );
+    CheckResult::unknown_at(*index, text)
 }
 
 /// Returns command-line options that spell out how the file was interpreted. They give the meaning
@@ -178,83 +179,82 @@ fn canonical_transaction(
     let completion_steps = extract_steps(completion, write_name, key);
     let Some(invocation_steps) = invocation_steps else {
         // Some clients record the steps only in the completion.
-        return match (completion_steps, completion.kind) {
-            (Some(completion_steps), _) if invocation.value.is_nil() => {
-                Some((Kind::Ok, completion_steps))
-            }
-            (_, Kind::Fail) if invocation.value.is_nil() => Some((Kind::Fail, Vec::new())),
-            _ => None,
+        if !invocation.value.is_nil() {
+            return None;
+        }
+        return match completion_steps {
+            Some(completion_steps) => Some((Kind::Ok, completion_steps)),
+            None if completion.kind == Kind::Fail => Some((Kind::Fail, Vec::new())),
+            None => None,
         };
     };
     if completion.kind != Kind::Ok {
         return Some((completion.kind, invocation_steps));
     }
-    let is_read = |step: &Value| step_parts(step)[0].as_keyword() == Some("r");
-    let results: Vec<Value> = match (completion_steps, completion.value.as_seq()) {
-        // The transaction is a single write, and the completion does not simply echo it. The
-        // completion might hold a status word in place of the written value.
-        (Some(completion_steps), _)
-            if matches!(&invocation_steps[..], [only_step] if !is_read(only_step))
-                && completion_steps != invocation_steps =>
-        {
-            let answer = completion_steps.first().map(|step| &step_parts(step)[2]);
-            return Some((
-                answer.map_or(Some(Kind::Ok), |answer| {
-                    write_outcome(answer, classify_answer)
-                })?,
-                invocation_steps,
-            ));
-        }
-        (Some(completion_steps), _) => {
-            let is_same_access =
-                |(a, b): (&Value, &Value)| step_parts(a)[..2] == step_parts(b)[..2];
-            if completion_steps.len() != invocation_steps.len()
-                || !completion_steps
-                    .iter()
-                    .zip(&invocation_steps)
-                    .all(is_same_access)
-            {
-                return None;
-            }
-            completion_steps
-                .iter()
-                .map(|step| step_parts(step)[2].clone())
-                .collect()
-        }
-        // The response is a list with one result per step.
-        (None, Some(results)) if results.len() == invocation_steps.len() => results.to_vec(),
-        // If the response is only a status, the values that were read are unknown, so drop the
-        // reads.
-        (None, _) => {
-            let has_reads = invocation_steps.iter().any(is_read);
-            let is_recognized = completion.value.is_nil()
-                || !has_reads
-                || classify_answer(&completion.value).is_some();
-            if !is_recognized {
-                return None;
-            }
-            let outcome = write_outcome(&completion.value, classify_answer)?;
-            return Some((
-                outcome,
-                invocation_steps
-                    .into_iter()
-                    .filter(|step| !is_read(step))
-                    .collect(),
-            ));
-        }
-    };
-    let steps = invocation_steps.iter().zip(results).map(|(step, result)| {
+    if let Some(completion_steps) = completion_steps {
+        return merge_steps(invocation_steps, &completion_steps, classify_answer);
+    }
+    // The response may be a list with one result per step.
+    if let Some(results) = completion.value.as_seq()
+        && results.len() == invocation_steps.len()
+    {
+        return Some((Kind::Ok, with_read_results(&invocation_steps, results)));
+    }
+    // If the response is only a status, the values that were read are unknown, so drop the reads.
+    let has_reads = invocation_steps.iter().any(is_read);
+    let is_recognized =
+        completion.value.is_nil() || !has_reads || classify_answer(&completion.value).is_some();
+    if !is_recognized {
+        return None;
+    }
+    let outcome = write_outcome(&completion.value, classify_answer)?;
+    let writes = invocation_steps.into_iter().filter(|step| !is_read(step));
+    Some((outcome, writes.collect()))
+}
+
+/// Returns the outcome and the steps of a transaction whose invocation and `ok` completion both
+/// list steps. Returns `None` if the two lists do not fit together.
+fn merge_steps(
+    invocation_steps: Vec<Value>,
+    completion_steps: &[Value],
+    classify_answer: ClassifyAnswer<'_>,
+) -> Option<(Kind, Vec<Value>)> {
+    // If the completion of a single write does not simply echo it, the completion might hold a
+    // status word in place of the written value.
+    let is_single_write = matches!(&invocation_steps[..], [step] if !is_read(step));
+    if is_single_write && completion_steps != invocation_steps {
+        let outcome = match completion_steps.first() {
+            Some(step) => write_outcome(step_value(step), classify_answer)?,
+            None => Kind::Ok,
+        };
+        return Some((outcome, invocation_steps));
+    }
+    let are_same_accesses = completion_steps.len() == invocation_steps.len()
+        && completion_steps
+            .iter()
+            .zip(&invocation_steps)
+            .all(|(a, b)| is_same_access(a, b));
+    if !are_same_accesses {
+        return None;
+    }
+    let results = completion_steps.iter().map(step_value);
+    Some((Kind::Ok, with_read_results(&invocation_steps, results)))
+}
+
+/// Fills in the values of the read steps. `results` has one element per step.
+fn with_read_results<'v>(
+    steps: &[Value],
+    results: impl IntoIterator<Item = &'v Value>,
+) -> Vec<Value> {
+    let fill_in = |(step, result): (&Value, &Value)| {
         if is_read(step) {
-            Value::vector([
-                step_parts(step)[0].clone(),
-                step_parts(step)[1].clone(),
-                result,
-            ])
+            let [name, key, _] = step_parts(step);
+            Value::vector([name.clone(), key.clone(), result.clone()])
         } else {
             step.clone()
         }
-    });
-    Some((Kind::Ok, steps.collect()))
+    };
+    steps.iter().zip(results).map(fill_in).collect()
 }
 
 /// Returns the outcome of a write, given its response. A response that looks like data rather than
@@ -269,8 +269,26 @@ fn write_outcome(answer: &Value, classify_answer: ClassifyAnswer<'_>) -> Option<
 }
 
 /// Returns the three parts of a canonical step: its name, key and value.
-fn step_parts(step: &Value) -> &[Value] {
-    step.as_seq().expect("a step is a vector")
+fn step_parts(step: &Value) -> &[Value; 3] {
+    let parts = step.as_seq().expect("a step is a vector");
+    parts.try_into().expect("a canonical step has three parts")
+}
+
+fn step_value(step: &Value) -> &Value {
+    let [_, _, value] = step_parts(step);
+    value
+}
+
+fn is_read(step: &Value) -> bool {
+    let [name, _, _] = step_parts(step);
+    name.as_keyword() == Some("r")
+}
+
+/// Returns whether two steps have the same name and key.
+fn is_same_access(a: &Value, b: &Value) -> bool {
+    let [a_name, a_key, _] = step_parts(a);
+    let [b_name, b_key, _] = step_parts(b);
+    a_name == b_name && a_key == b_key
 }
 
 /// Returns an operation's steps in canonical form, or `None` if they are not recognized. A

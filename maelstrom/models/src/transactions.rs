@@ -89,7 +89,7 @@ fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<d
     match unknown_reason {
         Some(reason) => Box::new(CheckResult::unknown(reason)),
         None if have_all_searches_finished => Box::new(ValidAnalysis(data_type)),
-        None => Box::new(WithRemarks(
+        None => Box::new(WithRemarks::new(
             vec![NOT_RULED_OUT.to_owned()],
             Box::new(ValidAnalysis(data_type)),
         )),

@@ -111,31 +111,16 @@ impl WeakerModelCheck<'_> {
             _ => return self.undecided_result(name, "this model has no checker for it"),
         };
         let mut reason = "it is defined only for registers and transactions".to_owned();
-        // Check whether the objects are registers. Only registers have a compare-and-set function.
-        if self
+        // Only registers have a compare-and-set function.
+        let are_registers = self
             .objects
             .functions
             .iter()
-            .any(|function| function.role == Role::Cas)
-        {
-            let options = Options {
-                consistency: vec![name.to_owned()],
-                on_search: if self.options.consistency.len() == 1 {
-                    self.options.on_search
-                } else {
-                    None
-                },
-                ..self.options.clone()
-            };
-            match as_transactions(self.objects, &options) {
-                Ok(history) => {
-                    let analysis = transactions::rw_register(&history, &options);
-                    if analysis.verdict() != Verdict::Unknown {
-                        return analysis;
-                    }
-                    reason = analysis.explanation().unwrap_or_default();
-                }
-                Err(message) => reason = message.to_owned(),
+            .any(|function| function.role == Role::Cas);
+        if are_registers {
+            match self.check_as_transactions(name) {
+                Ok(analysis) => return analysis,
+                Err(message) => reason = message,
             }
         }
         if level.respects_real_time() || self.check_linearizability().verdict() != Verdict::Invalid
@@ -156,6 +141,22 @@ impl WeakerModelCheck<'_> {
         }
     }
 
+    /// Checks the consistency model `name` with the transaction checker. If the verdict is unknown,
+    /// returns the reason as an error.
+    fn check_as_transactions(&self, name: &str) -> Result<Box<dyn Analysis>, String> {
+        let mut options = self.options.clone();
+        options.consistency = vec![name.to_owned()];
+        if self.options.consistency.len() != 1 {
+            options.on_search = None;
+        }
+        let history = as_transactions(self.objects, &options)?;
+        let analysis = transactions::rw_register(&history, &options);
+        if analysis.verdict() == Verdict::Unknown {
+            return Err(analysis.explanation().unwrap_or_default());
+        }
+        Ok(analysis)
+    }
+
     fn search_without_real_time(&self, order: OrderRequirement) -> CheckResult {
         let mut findings = self.check_linearizability().findings();
         findings.retain(|finding| ORDER_INDEPENDENT_ANOMALIES.contains(&&*finding.anomaly));
@@ -170,17 +171,15 @@ impl WeakerModelCheck<'_> {
     }
 
     fn undecided_result(&self, name: &str, reason: &str) -> Box<dyn Analysis> {
-        Box::new(CheckResult::unknown(
-            match self.check_linearizability().verdict() {
-                Verdict::Invalid => format!(
-                    "the history is not linearizable, and --consistency {name} could not be decided: {reason}"
-                ),
-                _ => self
-                    .check_linearizability()
-                    .explanation()
-                    .unwrap_or_default(),
-            },
-        ))
+        let linearizability = self.check_linearizability();
+        let text = if linearizability.verdict() == Verdict::Invalid {
+            format!(
+                "the history is not linearizable, and --consistency {name} could not be decided: {reason}"
+            )
+        } else {
+            linearizability.explanation().unwrap_or_default()
+        };
+        Box::new(CheckResult::unknown(text))
     }
 }
 

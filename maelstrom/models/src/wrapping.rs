@@ -142,20 +142,9 @@ fn detect_wrapping(
 ) -> Option<(Wrapping, bool)> {
     let cells = &transcript.cells;
     let pairs = || paired_operations.pairs(transcript);
-    // Queries (such as reads) and lock operations need no argument. If such an operation has an
-    // argument anyway, that argument can only be a wrapper. `has_single_value` means that the
-    // history holds only the operation's result, and no argument.
-    let is_query_or_lock = |pair: &OperationPair<'_>| matches!(pair.role, Role::Query | Role::Lock);
-    let has_unneeded_argument =
-        |pair: &OperationPair<'_>| is_query_or_lock(pair) && !pair.invocation.has_single_value;
-    let is_empty = |cell| cells.as_seq(cell).is_some_and(<[Cell]>::is_empty);
-    if pairs().all(|pair| {
-        cells.as_seq(pair.invocation.value).is_some()
-            && is_query_or_lock(&pair) == is_empty(pair.invocation.value)
-    }) {
-        return pairs()
-            .any(|pair| has_unneeded_argument(&pair))
-            .then_some((Wrapping::List, false));
+    let found_unneeded_argument = pairs().any(|pair| has_unneeded_argument(&pair));
+    if pairs().all(|pair| has_argument_list(&pair, cells)) {
+        return found_unneeded_argument.then_some((Wrapping::List, false));
     }
     // Skip the operations for which the history holds only a result. A result need not be wrapped.
     let arguments = || {
@@ -174,37 +163,50 @@ fn detect_wrapping(
             .iter()
             .filter_map(|cell| as_map_value(*cell, cells))
     };
-    let has_keys = maps().all(|map| field_with_meaning(map, Field::Key, transcript).is_some());
+    let has_key_field = maps().all(|map| field_with_meaning(map, Field::Key, transcript).is_some());
     let has_value_field = maps().any(|map| {
         Wrapping::Fields
             .unwrap_value(map, false, transcript)
             .is_some_and(|content| !content.is_nil())
     });
-    let found_unneeded_argument = pairs().any(|pair| has_unneeded_argument(&pair));
-    let wrapping_and_keys = if has_keys || (has_value_field && found_unneeded_argument) {
-        (Wrapping::Fields, has_keys)
-    } else if !has_value_field
-        && maps().all(|map| {
-            Wrapping::SingleEntryMap
-                .unwrap_value(map, true, transcript)
-                .is_some()
-        })
-    {
+    let has_single_entry = |map: &Value| map.as_map().is_some_and(|entries| entries.len() == 1);
+    let (wrapping, has_keys) = if has_key_field {
+        (Wrapping::Fields, true)
+    } else if has_value_field && found_unneeded_argument {
+        (Wrapping::Fields, false)
+    } else if !has_value_field && maps().all(has_single_entry) {
         (Wrapping::SingleEntryMap, true)
     } else {
         return None;
     };
     let first = maps().next()?;
-    if wrapping_and_keys.1 && options.keys == Some(Keys::None) {
-        return (found_unneeded_argument && has_value_field)
-            .then_some((wrapping_and_keys.0, false));
+    if has_keys && options.keys == Some(Keys::None) {
+        return (found_unneeded_argument && has_value_field).then_some((wrapping, false));
     }
     if !found_unneeded_argument {
         notes.push(format!(
             "values such as {first} were read as keys with values; if there is one object, use --keys none"
         ));
     }
-    Some(wrapping_and_keys)
+    Some((wrapping, has_keys))
+}
+
+fn is_query_or_lock(pair: &OperationPair<'_>) -> bool {
+    matches!(pair.role, Role::Query | Role::Lock)
+}
+
+/// Queries (such as reads) and lock operations need no argument. If such an operation has an
+/// argument anyway, that argument can only be a wrapper. `has_single_value` means that the history
+/// holds only the operation's result, and no argument.
+fn has_unneeded_argument(pair: &OperationPair<'_>) -> bool {
+    is_query_or_lock(pair) && !pair.invocation.has_single_value
+}
+
+/// Returns whether the argument is a list that is empty exactly if the operation needs no argument.
+fn has_argument_list(pair: &OperationPair<'_>, cells: &Cells) -> bool {
+    cells
+        .as_seq(pair.invocation.value)
+        .is_some_and(|arguments| arguments.is_empty() == is_query_or_lock(pair))
 }
 
 impl Wrapping {
@@ -223,13 +225,12 @@ impl Wrapping {
                 let (key, value) = map.iter().next()?;
                 Some(Value::vector([key.clone(), value.clone()]))
             }
+            Wrapping::Fields if value.as_map().is_none() => None,
             Wrapping::Fields => {
-                value.as_map()?;
-                let new_value = field_value(Field::Replacement).or(field_value(Field::Value));
-                let argument = match (
-                    field_value(Field::Expected),
-                    new_value.or(field_value(Field::Answer)),
-                ) {
+                let new_value = [Field::Replacement, Field::Value, Field::Answer]
+                    .into_iter()
+                    .find_map(field_value);
+                let argument = match (field_value(Field::Expected), new_value) {
                     (Some(expected), Some(new_value)) => Value::vector([expected, new_value]),
                     (_, value) => value.unwrap_or_default(),
                 };
