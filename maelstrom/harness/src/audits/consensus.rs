@@ -54,8 +54,14 @@ struct CommittedEntry {
 /// The differences in one field of the entries that were reported as committed.
 struct Differences {
     indices: BTreeSet<u64>,
-    /// The first index that differed, and its two entries.
-    first: (u64, CommittedEntry, CommittedEntry),
+    first: Difference,
+}
+
+/// Two entries that were both reported as committed at `index`.
+struct Difference {
+    index: u64,
+    old: CommittedEntry,
+    new: CommittedEntry,
 }
 
 /// Two state reports that contradict each other.
@@ -136,11 +142,21 @@ impl Consensus {
             .as_str()
             .is_some_and(|role| LEADER_ROLES.contains(&role));
         if is_leader && let Some(term) = term {
-            let leaders = self.leaders.entry(term).or_default();
-            if leaders.iter().all(|(leader, _)| *leader != node) {
-                leaders.push((node, at));
-            }
+            self.record_leader(at, node, term);
         }
+        let owner = term.is_none().then_some(node);
+        self.record_log(at, node, owner, &state);
+    }
+
+    fn record_leader(&mut self, at: Duration, node: usize, term: u64) {
+        let leaders = self.leaders.entry(term).or_default();
+        if leaders.iter().all(|(leader, _)| *leader != node) {
+            leaders.push((node, at));
+        }
+    }
+
+    /// Compares the committed entries in `state` with the earlier reports of `owner`'s log.
+    fn record_log(&mut self, at: Duration, node: usize, owner: Option<usize>, state: &Json) {
         let (Some(log), Some(commit_count)) =
             (state["log"].as_array(), state["committed"].as_u64())
         else {
@@ -153,7 +169,6 @@ impl Consensus {
         self.has_unknown_indices |= log_offset.is_none()
             && commit_count > log.len() as u64
             && log.len() == self.max_log_len;
-        let owner = term.is_none().then_some(node);
         for (index, entry) in (log_offset.unwrap_or(0)..commit_count).zip(log) {
             let make_entry = || CommittedEntry {
                 at,
@@ -170,7 +185,11 @@ impl Consensus {
                     .entry(field)
                     .or_insert_with(|| Differences {
                         indices: BTreeSet::new(),
-                        first: (index, old.clone(), make_entry()),
+                        first: Difference {
+                            index,
+                            old: old.clone(),
+                            new: make_entry(),
+                        },
                     });
                 differences.indices.insert(index);
             }
@@ -202,10 +221,10 @@ impl Consensus {
         let differences = self.differences.iter().filter(|(field, _)| {
             !self.has_unknown_indices && warning_kind(field.as_deref()) == kind
         });
-        let (field, (index, old, new)) = differences
+        let (field, Difference { index, old, new }) = differences
             .clone()
             .map(|(field, differences)| (field, &differences.first))
-            .min_by_key(|(_, (.., new))| new.at)?;
+            .min_by_key(|(_, difference)| difference.new.at)?;
         let indices =
             BTreeSet::from_iter(differences.flat_map(|(_, differences)| &differences.indices));
         let reports = [old, new].map(|report| Report {
@@ -252,9 +271,12 @@ fn differing_fields(a: &Json, b: &Json) -> Vec<Option<String>> {
     if a == b {
         return Vec::new();
     }
-    let term = a.get("term").filter(|term| Some(*term) == b.get("term"));
-    let (Some(_), Some(fields)) = (term, a.as_object()) else {
-        return vec![None];
+    let have_same_term = a
+        .get("term")
+        .is_some_and(|term| b.get("term") == Some(term));
+    let fields = match a.as_object() {
+        Some(fields) if have_same_term => fields,
+        _ => return vec![None],
     };
     let is_data = |value: &Json| !value.is_null() && !value.is_boolean();
     let differing = fields.iter().filter(|(name, value)| {

@@ -33,23 +33,26 @@ fn untested_faults(run: &CompletedRun<'_>) -> Vec<Warning> {
     let counts = run.fault_counts;
     // `dropped` counts the messages that partitions dropped, and `lost` counts the messages that were lost at random.
     let drop_counts = [("partition", counts.dropped), ("loss", counts.lost)];
-    let untested_kinds = drop_counts
+    drop_counts
         .into_iter()
-        .filter(|(_, drop_count)| *drop_count == 0);
-    let findings = untested_kinds.filter_map(|(name, _)| {
-        let faults_of_kind = || run.faults.iter().filter(|fault| fault.name == name);
-        Some(Warning {
-            kind: WarningKind::UntestedFault,
-            node: None,
-            count: faults_of_kind().count() as u64,
-            // This text describes the first fault of its kind. In the printed warning, the text follows a label such as
-            // "1 fault that dropped nothing".
-            first: format!(
-                "the {name} at {}. This run does not show that the nodes tolerate this kind of fault. Try another \
-                 seed, or a shorter --nemesis-interval",
-                format_seconds(faults_of_kind().next()?.from)
-            ),
-        })
-    });
-    findings.collect()
+        .filter(|(_, drop_count)| *drop_count == 0)
+        .filter_map(|(name, _)| describe_untested(run, name))
+        .collect()
+}
+
+/// Returns a warning about the faults called `name`, or `None` if the run injected none.
+fn describe_untested(run: &CompletedRun<'_>, name: &str) -> Option<Warning> {
+    let faults = || run.faults.iter().filter(|fault| fault.name == name);
+    let first = faults().next()?;
+    Some(Warning {
+        kind: WarningKind::UntestedFault,
+        node: None,
+        count: faults().count() as u64,
+        // In the printed warning, this text follows a label such as "1 fault that dropped nothing".
+        first: format!(
+            "the {name} at {}. This run does not show that the nodes tolerate this kind of fault. Try another \
+             seed, or a shorter --nemesis-interval",
+            format_seconds(first.from)
+        ),
+    })
 }

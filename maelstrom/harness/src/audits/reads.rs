@@ -111,13 +111,13 @@ impl<'a> ReadCheck<'a> {
     }
 
     /// A read of a counter must be within reach of the additions that clients have tried by then. The workload's checker
-    /// judges the final reads.
+    /// checks the final reads.
     fn check_counter_reads(&mut self) {
         let mut lowest = 0_i128;
         let mut highest = 0_i128;
         for (entry, effect) in self.attempted_writes_and_successful_reads() {
             if effect.is_write() {
-                // No range is known after a delta beyond 64 bits, which only a request by hand can have.
+                // No range is known after a delta beyond 64 bits. Only a manual request has one.
                 let Some(delta) = as_integer(effect.value).map(i128::from) else {
                     return;
                 };
@@ -184,13 +184,21 @@ impl<'a> ReadCheck<'a> {
                         json_excerpt(key)
                     )
                 });
-            } else if let Some(own_value) = own_writes.get(key)
-                && values
-                    .iter()
-                    .all(|value| normalize(value) != normalize(own_value))
-                && (value.as_seq().is_some()
-                    || !writer_of(value).is_some_and(|other| self.may_interleave(other, txn)))
+                continue;
+            }
+            let Some(own_value) = own_writes.get(key) else {
+                continue;
+            };
+            if values
+                .iter()
+                .any(|value| normalize(value) == normalize(own_value))
             {
+                continue;
+            }
+            let is_register = value.as_seq().is_none();
+            let may_be_overwritten = is_register
+                && writer_of(value).is_some_and(|other| self.may_interleave(other, txn));
+            if !may_be_overwritten {
                 self.report(WarningKind::OwnWriteMissed, txn, || {
                     format!(
                         "wrote value {} to key {}, and then read {} from that key",

@@ -87,8 +87,9 @@ impl SideChannels {
             .filter(Effect::is_write)
         {
             if self.workload.data_model() == Some(DataModel::Counter) {
-                self.additions
-                    .extend(write.value.as_int().map(|delta| (request, delta.into())));
+                if let Some(delta) = write.value.as_int() {
+                    self.additions.push((request, delta.into()));
+                }
             } else {
                 self.add_writer(write.key, write.value, request);
             }

@@ -83,6 +83,99 @@ struct ReadSummary {
     overdue_misses: MissedReads,
 }
 
+impl ReadSummary {
+    /// Returns a warning about the first of the three cases that applies to the node `name`.
+    fn finding(&self, name: &str) -> Option<Warning> {
+        let warning = |misses: &MissedReads, problem: String| Warning {
+            kind: WarningKind::UnreadableWrites,
+            node: Some(name.to_owned()),
+            count: misses.count,
+            first: format!("{problem}: {}", misses.first_example),
+        };
+        if !self.saw_any_write && self.possible_local_misses.count >= MIN_MISSED_READS {
+            let problem = format!("no read on {name} ever saw a write of another transaction");
+            return Some(warning(&self.possible_local_misses, problem));
+        }
+        if !self.saw_remote_write && self.possible_remote_misses.count >= MIN_MISSED_READS {
+            let problem = format!("no read on {name} ever saw a write from another node");
+            return Some(warning(&self.possible_remote_misses, problem));
+        }
+        if self.overdue_misses.count > 0 {
+            let problem = format!("a key was still empty on {name} long after a write");
+            return Some(warning(&self.overdue_misses, problem));
+        }
+        None
+    }
+}
+
+/// The writes of a history, up to the transaction that is being examined.
+struct EarlierWrites<'r, 'a> {
+    run: &'r CompletedRun<'a>,
+    model: DataModel,
+    fault_free: Vec<Range<Duration>>,
+    /// The node to which the client sent each write, by key and value.
+    origins: BTreeMap<(&'a Value, &'a Value), &'a str>,
+    /// For each key, the first write that each node acknowledged.
+    first_by_key: BTreeMap<&'a Value, Vec<Write<'a>>>,
+}
+
+impl<'a> EarlierWrites<'_, 'a> {
+    fn record_acknowledgment(&mut self, key: &'a Value, write: Write<'a>) {
+        let writes = self.first_by_key.entry(key).or_default();
+        if writes.iter().all(|earlier| earlier.node != write.node) {
+            writes.push(write);
+        }
+    }
+
+    /// Compares a read on `node` with these writes, and adds the result to the node's summary.
+    fn check_read(
+        &self,
+        read: Effect<'a>,
+        node: &str,
+        read_at: Duration,
+        summary: &mut ReadSummary,
+    ) {
+        let values = self.model.values_in(read.value);
+        let is_remote = |value| {
+            self.origins
+                .get(&(read.key, value))
+                .is_some_and(|origin| *origin != node)
+        };
+        summary.saw_any_write |= !values.is_empty();
+        summary.saw_remote_write = summary.saw_remote_write || values.iter().any(is_remote);
+
+        let Some(writes) = self.first_by_key.get(read.key) else {
+            return;
+        };
+        let older_than = |min_age: Duration| {
+            writes.iter().copied().filter(move |write| {
+                had_time_to_propagate(
+                    self.run,
+                    &self.fault_free,
+                    write.acknowledged_at,
+                    read_at,
+                    min_age,
+                )
+            })
+        };
+        if let Some(write) = older_than(Duration::ZERO).find(|write| write.node == node) {
+            summary
+                .possible_local_misses
+                .add(read.key, write, node, read_at);
+        }
+        if let Some(write) = older_than(REPLICATION_TIME).find(|write| write.node != node) {
+            summary
+                .possible_remote_misses
+                .add(read.key, write, node, read_at);
+        }
+        if values.is_empty()
+            && let Some(write) = older_than(CONVERGENCE_TIME).next()
+        {
+            summary.overdue_misses.add(read.key, write, node, read_at);
+        }
+    }
+}
+
 pub(super) struct UnreadableWrites;
 
 impl Observer for UnreadableWrites {}
@@ -101,47 +194,19 @@ fn unreadable_writes(run: &CompletedRun<'_>, model: DataModel) -> Vec<Warning> {
     run.settings
         .nodes
         .iter()
-        .filter_map(|name| {
-            let summary = summaries.get(name.as_str())?;
-            let (misses, problem) = if !summary.saw_any_write
-                && summary.possible_local_misses.count >= MIN_MISSED_READS
-            {
-                (
-                    &summary.possible_local_misses,
-                    format!("no read on {name} ever saw a write of another transaction"),
-                )
-            } else if !summary.saw_remote_write
-                && summary.possible_remote_misses.count >= MIN_MISSED_READS
-            {
-                (
-                    &summary.possible_remote_misses,
-                    format!("no read on {name} ever saw a write from another node"),
-                )
-            } else if summary.overdue_misses.count > 0 {
-                (
-                    &summary.overdue_misses,
-                    format!("a key was still empty on {name} long after a write"),
-                )
-            } else {
-                return None;
-            };
-            Some(Warning {
-                kind: WarningKind::UnreadableWrites,
-                node: Some(name.clone()),
-                count: misses.count,
-                first: format!("{problem}: {}", misses.first_example),
-            })
-        })
+        .filter_map(|name| summaries.get(name.as_str())?.finding(name))
         .collect()
 }
 
 fn summarize_reads<'a>(run: &CompletedRun<'a>, model: DataModel) -> BTreeMap<&'a str, ReadSummary> {
     let mut summaries: BTreeMap<&str, ReadSummary> = BTreeMap::new();
-    let fault_free = &fault_free_intervals(run);
-    // `origins` maps each write, identified by key and value, to the node that the client sent it to. For each key,
-    // `first_writes` holds the first write that each node acknowledged.
-    let mut origins: BTreeMap<(&Value, &Value), &str> = BTreeMap::new();
-    let mut first_writes: BTreeMap<&Value, Vec<Write<'_>>> = BTreeMap::new();
+    let mut earlier = EarlierWrites {
+        run,
+        model,
+        fault_free: fault_free_intervals(run),
+        origins: BTreeMap::new(),
+        first_by_key: BTreeMap::new(),
+    };
     for transaction in run.history.clients() {
         let Process::Client(process) = transaction.process else {
             continue;
@@ -153,7 +218,9 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>, model: DataModel) -> BTreeMap<&'a
         let writes = effects.iter().copied().filter(Effect::is_write);
         let Some(invocation) = run.history.invocation(transaction) else {
             // This entry is itself an invocation.
-            origins.extend(writes.map(|effect| ((effect.key, effect.value), node)));
+            earlier
+                .origins
+                .extend(writes.map(|effect| ((effect.key, effect.value), node)));
             continue;
         };
         if transaction.kind != Kind::Ok {
@@ -163,50 +230,17 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>, model: DataModel) -> BTreeMap<&'a
         let written_keys: BTreeSet<&Value> = writes.clone().map(|write| write.key).collect();
         for read in effects.iter().copied().filter(Effect::is_read) {
             // Skip keys that this transaction writes, because its own write may hide the writes of other transactions.
-            if written_keys.contains(read.key) {
-                continue;
-            }
-            let values = model.values_in(read.value);
-            summary.saw_any_write |= !values.is_empty();
-            summary.saw_remote_write = summary.saw_remote_write
-                || values.iter().any(|value| {
-                    origins
-                        .get(&(read.key, value))
-                        .is_some_and(|origin| *origin != node)
-                });
-            let read_at = invocation.time;
-            let earlier_writes = first_writes.get(read.key).into_iter().flatten();
-            let writes_older_than = |min_age: Duration| {
-                earlier_writes.clone().filter(move |write| {
-                    had_time_to_propagate(run, fault_free, write.acknowledged_at, read_at, min_age)
-                })
-            };
-            if let Some(write) = writes_older_than(Duration::ZERO).find(|write| write.node == node)
-            {
-                summary
-                    .possible_local_misses
-                    .add(read.key, *write, node, read_at);
-            }
-            if let Some(write) =
-                writes_older_than(REPLICATION_TIME).find(|write| write.node != node)
-            {
-                summary
-                    .possible_remote_misses
-                    .add(read.key, *write, node, read_at);
-            }
-            if let Some(write) = writes_older_than(CONVERGENCE_TIME).find(|_| values.is_empty()) {
-                summary.overdue_misses.add(read.key, *write, node, read_at);
+            if !written_keys.contains(read.key) {
+                earlier.check_read(read, node, invocation.time, summary);
             }
         }
         for effect in writes {
-            let key_writes = first_writes.entry(effect.key).or_default();
-            if key_writes.iter().all(|write| write.node != node) {
-                key_writes.push(Write {
-                    node,
-                    value: effect.value,
-                    acknowledged_at: transaction.time,
-                });
-            }
+            let write = Write {
+                node,
+                value: effect.value,
+                acknowledged_at: transaction.time,
+            };
+            earlier.record_acknowledgment(effect.key, write);
         }
     }
     summaries
@@ -245,7 +279,8 @@ fn had_time_to_propagate(
     read_at: Duration,
     min_age: Duration,
 ) -> bool {
-    let required_time = min_age.saturating_add(run.settings.latency.saturating_mul(4));
+    let two_round_trips = run.settings.latency.saturating_mul(4);
+    let required_time = min_age.saturating_add(two_round_trips);
     let is_long_enough = |from: Duration, to: Duration| {
         to.min(read_at).saturating_sub(from.max(written_at)) > required_time
     };
@@ -256,10 +291,11 @@ fn had_time_to_propagate(
     };
     // `min_age` is zero if the read is on the node that executed the write. Such a read needs no replication, so faults
     // other than kills do not matter.
-    is_long_enough(written_at, read_at)
-        && (min_age.is_zero()
+    let had_fault_free_time = || {
+        min_age.is_zero()
             || fault_free
                 .iter()
-                .any(|interval| is_long_enough(interval.start, interval.end)))
-        && !was_any_node_killed()
+                .any(|interval| is_long_enough(interval.start, interval.end))
+    };
+    is_long_enough(written_at, read_at) && had_fault_free_time() && !was_any_node_killed()
 }

@@ -5,6 +5,7 @@
 //! its earlier requests.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 use std::time::Duration;
 
 use super::Link;
@@ -77,18 +78,22 @@ impl WaitForGraph {
         self.requests.retain(|link, _| !link.contains(&node));
     }
 
-    /// Reports the shortest cycle of waiting nodes as a deadlock. Returns `None` if there is no cycle.
-    pub fn finding(&self, run: &CompletedRun<'_>) -> Option<Warning> {
-        let oldest_requests = self
-            .requests
+    /// Returns the oldest unanswered request of each link on which that request had waited for at
+    /// least `MIN_WAIT` by `end`, with no other reply in that time.
+    fn long_waits(&self, end: Duration) -> BTreeMap<Link, &Request> {
+        self.requests
             .iter()
-            .filter_map(|(link, requests)| Some((*link, requests.front()?)));
-        let mut waits: BTreeMap<Link, &Request> = oldest_requests
+            .filter_map(|(link, requests)| Some((*link, requests.front()?)))
             .filter(|(link, request)| {
                 let last_reply = self.last_replies.get(link).copied().unwrap_or_default();
-                request.delivered_at.max(last_reply) + MIN_WAIT <= run.ended_at
+                request.delivered_at.max(last_reply) + MIN_WAIT <= end
             })
-            .collect();
+            .collect()
+    }
+
+    /// Reports the shortest cycle of waiting nodes as a deadlock. Returns `None` if there is no cycle.
+    pub fn finding(&self, run: &CompletedRun<'_>) -> Option<Warning> {
+        let mut waits = self.long_waits(run.ended_at);
         if waits.is_empty() {
             return None;
         }
@@ -105,7 +110,8 @@ impl WaitForGraph {
             .filter_map(|&node| shortest_cycle(&waits, node));
         let cycle = cycles.min_by_key(Vec::len)?;
         let descriptions = cycle.iter().map(|link| {
-            let (request, [from, to]) = (waits[link], link.map(|node| &run.settings.nodes[node]));
+            let request = waits[link];
+            let [from, to] = link.map(|node| &run.settings.nodes[node]);
             // The messages do not show whether the sender has given up.
             format!(
                 "{to} has not answered {}, which it received from {from} at {}",
@@ -132,10 +138,10 @@ fn nodes_with_client_timeouts(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         .map(|fault| fault.to)
         .max()
         .unwrap_or_default();
-    // Maps a node and an operation type (`f`) to the current streak of timeouts. A streak is a pair of times: when the
-    // first of its requests was invoked, and when the latest one timed out. Operation types that are not expected to
-    // succeed (`NEVER_OK`) are ignored.
-    let mut unanswered: BTreeMap<(&str, &str), (Duration, Duration)> = BTreeMap::new();
+    // Maps a node and an operation type (`f`) to the current streak of timeouts. A streak lasts
+    // from the invocation of its first request until its latest timeout. Operation types that are
+    // not expected to succeed (`NEVER_OK`) are ignored.
+    let mut unanswered: BTreeMap<(&str, &str), Range<Duration>> = BTreeMap::new();
     for (invocation, completion) in run.history.pairs() {
         let Process::Client(process) = invocation.process else {
             continue;
@@ -146,11 +152,13 @@ fn nodes_with_client_timeouts(run: &CompletedRun<'_>) -> BTreeSet<usize> {
         if is_answered(completion) {
             unanswered.remove(&(node, &*invocation.f));
         } else if invocation.time >= last_fault_end && !NEVER_OK.contains(&&*invocation.f) {
-            let streak = unanswered.entry((node, &*invocation.f));
-            streak.or_insert((invocation.time, completion.time)).1 = completion.time;
+            let streak = unanswered
+                .entry((node, &*invocation.f))
+                .or_insert(invocation.time..completion.time);
+            streak.end = completion.time;
         }
     }
-    unanswered.retain(|_, (from, to)| *from + MIN_WAIT <= *to);
+    unanswered.retain(|_, streak| streak.start + MIN_WAIT <= streak.end);
     let position = |name: &str| run.settings.nodes.iter().position(|node| node == name);
     unanswered
         .keys()
@@ -164,12 +172,13 @@ fn shortest_cycle(waits: &BTreeMap<Link, &Request>, start: usize) -> Option<Vec<
     let mut paths = VecDeque::from([(start, Vec::new())]);
     while let Some((node, path)) = paths.pop_front() {
         for (&link, _) in waits.range([node, 0]..=[node, usize::MAX]) {
-            if visited.insert(link[1]) {
+            let [_, peer] = link;
+            if visited.insert(peer) {
                 let extended_path = [&path[..], &[link]].concat();
-                if link[1] == start {
+                if peer == start {
                     return Some(extended_path);
                 }
-                paths.push_back((link[1], extended_path));
+                paths.push_back((peer, extended_path));
             }
         }
     }

@@ -67,37 +67,9 @@ impl Observer for Requests {
 
 impl Audit for Requests {
     fn omissions(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
-        let is_unexcused = |request: &Request| {
-            // A node needs time to notice that a fault has ended, so a recent fault is an excuse too.
-            let from = request.delivered_at.saturating_sub(self.timeout);
-            let deadline = request.delivered_at + self.timeout;
-            let has_ended =
-                request.problem == WarningKind::CrashedRequest || deadline <= run.ended_at;
-            has_ended
-                && !run
-                    .faults
-                    .iter()
-                    .any(|fault| fault.overlaps(from, deadline))
-        };
-        let warning = |kind: WarningKind| {
-            let requests: Vec<(&String, &Request)> = self
-                .by_client
-                .iter()
-                .flat_map(|(name, open)| open.iter().map(move |request| (name, request)))
-                .filter(|(_, request)| request.problem == kind && is_unexcused(request))
-                .collect();
-            let (_, first) = requests
-                .iter()
-                .min_by_key(|(name, request)| (request.delivered_at, *name))?;
-            Some(Warning::of_cluster(
-                kind,
-                requests.len() as u64,
-                self.describe(first, !run.faults.is_empty()),
-            ))
-        };
         [WarningKind::UnansweredRequest, WarningKind::CrashedRequest]
             .into_iter()
-            .filter_map(warning)
+            .filter_map(|kind| self.finding(kind, run))
             .collect()
     }
 }
@@ -163,6 +135,38 @@ impl Requests {
                 open.remove(index);
             }
         }
+    }
+
+    /// Returns a warning about the requests with one kind of problem, or `None` if there are none.
+    fn finding(&self, kind: WarningKind, run: &CompletedRun<'_>) -> Option<Warning> {
+        let requests: Vec<(&String, &Request)> = self
+            .by_client
+            .iter()
+            .flat_map(|(client, open)| open.iter().map(move |request| (client, request)))
+            .filter(|(_, request)| request.problem == kind && self.is_unexcused(request, run))
+            .collect();
+        let (_, first) = requests
+            .iter()
+            .min_by_key(|(client, request)| (request.delivered_at, *client))?;
+        let description = self.describe(first, !run.faults.is_empty());
+        Some(Warning::of_cluster(
+            kind,
+            requests.len() as u64,
+            description,
+        ))
+    }
+
+    /// Returns whether a request crashed or timed out, and no fault was active around that time.
+    fn is_unexcused(&self, request: &Request, run: &CompletedRun<'_>) -> bool {
+        // A node needs time to notice that a fault has ended, so a recent fault is an excuse too.
+        let from = request.delivered_at.saturating_sub(self.timeout);
+        let deadline = request.delivered_at + self.timeout;
+        let has_ended = request.problem == WarningKind::CrashedRequest || deadline <= run.ended_at;
+        has_ended
+            && !run
+                .faults
+                .iter()
+                .any(|fault| fault.overlaps(from, deadline))
     }
 
     fn describe(&self, request: &Request, has_faults: bool) -> String {

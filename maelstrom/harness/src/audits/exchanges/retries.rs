@@ -84,10 +84,8 @@ impl RetryCheck {
         body: &Body,
     ) -> u32 {
         // If the body has a `msg_id`, hash only the text before and after that field.
-        let key = (
-            link,
-            FixedState::default().hash_one(id.map_or([&**body, ""], |id| id.surrounding_text)),
-        );
+        let hashed_text = id.map_or([&**body, ""], |id| id.surrounding_text);
+        let key = (link, FixedState::default().hash_one(hashed_text));
         let new_entry = || Deliveries {
             count: 0,
             first_at: at,
@@ -113,14 +111,18 @@ impl RetryCheck {
             }
         }
         if self.by_message.len() > PRUNE_THRESHOLD.max(2 * self.size_after_pruning) {
-            self.by_message.retain(|_, deliveries| {
-                at.saturating_sub(deliveries.last_at) <= MAX_RETRY_INTERVAL
-            });
-            self.awaiting_reply
-                .retain(|_, key| self.by_message.contains_key(key));
-            self.size_after_pruning = self.by_message.len();
+            self.prune(at);
         }
         count
+    }
+
+    /// Forgets the messages whose senders had stopped retrying by the time `now`.
+    fn prune(&mut self, now: Duration) {
+        self.by_message
+            .retain(|_, deliveries| now.saturating_sub(deliveries.last_at) <= MAX_RETRY_INTERVAL);
+        self.awaiting_reply
+            .retain(|_, key| self.by_message.contains_key(key));
+        self.size_after_pruning = self.by_message.len();
     }
 
     /// Records that a request was answered. `link` and `id` are the link and the `msg_id` of the request.
@@ -138,65 +140,82 @@ impl RetryCheck {
         }
     }
 
+    /// Returns one warning for each link with endless retries.
     pub fn findings(&self, run: &CompletedRun<'_>) -> Vec<Warning> {
-        let nodes = &run.settings.nodes;
+        let mut warnings = Vec::new();
+        for ([from, to], mut retries) in self.repeated_messages(run) {
+            // Unless there are many, repeated messages count only if they wait for a reply.
+            if retries.len() < MIN_RETRY_BACKLOG {
+                let expects_replies = !self.nodes_with_ids_in_replies.contains(&from);
+                retries.retain(|message| expects_replies && message.has_id && !message.is_answered);
+            }
+            let nodes = &run.settings.nodes;
+            if let Some(warning) = describe_retries(&nodes[from], &nodes[to], &retries) {
+                warnings.push(warning);
+            }
+        }
+        warnings
+    }
+
+    /// Returns the messages that nodes were still repeating at the end of the run, by link. Omits
+    /// forwarded client requests, and messages to a paused node, which cannot reply.
+    fn repeated_messages(&self, run: &CompletedRun<'_>) -> BTreeMap<Link, Vec<&Deliveries>> {
+        let requests = self.repeated_client_requests();
         let mut by_link: BTreeMap<Link, Vec<&Deliveries>> = BTreeMap::new();
-        let (requests, messages): (Vec<_>, Vec<_>) = self
-            .by_message
-            .iter()
-            .partition(|((link, _), _)| *link == FROM_CLIENTS);
-        let requests: Vec<(Json, u32)> = requests
-            .iter()
-            .filter_map(|(_, request)| Some((request.body_json()?, request.count)))
-            .collect();
-        for ((link, _), deliveries) in messages {
-            // Ignore retries to a paused node. The network delivers such retries, but the node cannot reply.
-            let was_receiver_paused = run.faults.iter().any(|fault| {
-                fault.name == "pause"
-                    && fault.affects(&nodes[link[1]])
-                    && fault.to >= deliveries.last_at
-            });
-            if deliveries.is_still_repeating_at(run.ended_at)
-                && !was_receiver_paused
+        for (&(link, _), deliveries) in &self.by_message {
+            let [_, receiver] = link;
+            if link != FROM_CLIENTS
+                && deliveries.is_still_repeating_at(run.ended_at)
+                && !is_paused_since(run, receiver, deliveries.last_at)
                 && !deliveries.is_forwarded_request(&requests)
             {
-                by_link.entry(*link).or_default().push(deliveries);
+                by_link.entry(link).or_default().push(deliveries);
             }
         }
         by_link
-            .into_iter()
-            .filter_map(|([from, to], mut retries)| {
-                if retries.len() < MIN_RETRY_BACKLOG {
-                    let expects_replies = !self.nodes_with_ids_in_replies.contains(&from);
-                    retries.retain(|message| {
-                        expects_replies && message.has_id && !message.is_answered
-                    });
-                }
-                let oldest = retries
-                    .iter()
-                    .min_by_key(|message| (message.first_at, &message.body))?;
-                let sender = &nodes[from];
-                let receiver = &nodes[to];
-                let outcome = match (oldest.has_id, oldest.is_answered) {
-                    (true, true) => format!(", although {receiver} replied"),
-                    (true, false) => ", without a reply".to_owned(),
-                    (false, _) => String::new(),
-                };
-                Some(Warning {
-                    kind: WarningKind::EndlessRetry,
-                    node: Some(sender.clone()),
-                    count: retries.len() as u64,
-                    first: format!(
-                        "{sender} delivered {} to {receiver} {} times from {} to {}{outcome}",
-                        short_excerpt(oldest.body.as_deref()?),
-                        oldest.count,
-                        format_seconds(oldest.first_at),
-                        format_seconds(oldest.last_at)
-                    ),
-                })
-            })
+    }
+
+    /// Returns the body of each request that clients sent more than once, with its count.
+    fn repeated_client_requests(&self) -> Vec<(Json, u32)> {
+        self.by_message
+            .iter()
+            .filter(|((link, _), _)| *link == FROM_CLIENTS)
+            .filter_map(|(_, request)| Some((request.body_json()?, request.count)))
             .collect()
     }
+}
+
+/// Returns whether `node` was paused at any time from `since` on.
+fn is_paused_since(run: &CompletedRun<'_>, node: usize, since: Duration) -> bool {
+    run.faults.iter().any(|fault| {
+        fault.name == "pause" && fault.affects(&run.settings.nodes[node]) && fault.to >= since
+    })
+}
+
+/// Returns a warning that counts `retries` and quotes the oldest, or `None` if there are none.
+fn describe_retries(sender: &str, receiver: &str, retries: &[&Deliveries]) -> Option<Warning> {
+    let oldest = retries
+        .iter()
+        .min_by_key(|message| (message.first_at, &message.body))?;
+    let outcome = if !oldest.has_id {
+        String::new()
+    } else if oldest.is_answered {
+        format!(", although {receiver} replied")
+    } else {
+        ", without a reply".to_owned()
+    };
+    Some(Warning {
+        kind: WarningKind::EndlessRetry,
+        node: Some(sender.to_owned()),
+        count: retries.len() as u64,
+        first: format!(
+            "{sender} delivered {} to {receiver} {} times from {} to {}{outcome}",
+            short_excerpt(oldest.body.as_deref()?),
+            oldest.count,
+            format_seconds(oldest.first_at),
+            format_seconds(oldest.last_at)
+        ),
+    })
 }
 
 impl Deliveries {
