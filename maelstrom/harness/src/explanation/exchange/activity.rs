@@ -165,16 +165,13 @@ impl<'a> Activity<'a> {
     /// A fault precedes the messages of its instant, but an aimed crash and its partition follow
     /// the reply that set them off.
     fn moment_of_fault(&self, time: Duration) -> Moment {
-        let mut faults = self.records.faults.iter();
-        let is_aimed = faults.any(|fault| {
-            fault.from == time
-                && self
-                    .records
-                    .history
-                    .get(fault.index)
-                    .and_then(Aim::of)
-                    .is_some()
-        });
+        let records = self.records;
+        let is_aimed = records
+            .faults
+            .iter()
+            .filter(|fault| fault.from == time)
+            .filter_map(|fault| records.history.get(fault.index))
+            .any(|entry| Aim::of(entry).is_some());
         if is_aimed {
             Moment::after(time)
         } else {

@@ -8,6 +8,7 @@ use crate::check::references::{Part, parts};
 use crate::explanation::onset::warning_with_operation;
 use crate::explanation::records::{Row, to_history_time};
 use crate::explanation::{EVENTS_MAX, Explanation, Record};
+use crate::trace::MessageRow;
 use crate::warning::{Warning, format_seconds};
 
 /// Returns the sentences below which the exchange appears.
@@ -35,31 +36,29 @@ pub(super) fn unanswered_requests_in_breach(activity: &Activity<'_>) -> Vec<Row>
         return Vec::new();
     };
     let words = parts(&breach.headline);
-    let find_request = |time: &String| {
-        (0..records.table.rows.len()).find(|&row| {
-            let request = activity.message(row);
-            let invocation = request
-                .operation
-                .and_then(|index| records.history.get(index));
-            let times = [
-                request.received_us.map(to_history_time),
-                invocation.map(|entry| entry.time),
-            ];
-            request.answer.is_none()
-                && request.msg_id.is_some()
-                && words.contains(&Part::Word(records.table.ends(request)[1]))
-                && times
-                    .into_iter()
-                    .flatten()
-                    .any(|at| format_seconds(at) == *time)
-        })
+    let is_named = |request: &MessageRow| {
+        let [_, node] = records.table.ends(request);
+        request.answer.is_none() && request.msg_id.is_some() && words.contains(&Part::Word(node))
     };
+    let is_at = |request: &MessageRow, time: &str| {
+        let invocation = request
+            .operation
+            .and_then(|index| records.history.get(index));
+        let arrival = request.received_us.map(to_history_time);
+        arrival.is_some_and(|at| format_seconds(at) == time)
+            || invocation.is_some_and(|entry| format_seconds(entry.time) == time)
+    };
+    let rows = &records.table.rows;
     times_in(&breach.headline)
         .iter()
-        .filter_map(find_request)
+        .filter_map(|time| {
+            rows.iter()
+                .position(|row| is_named(row) && is_at(row, time))
+        })
         .collect()
 }
 
+/// Returns the history indices of the first operations that `text` names.
 pub(super) fn operations_in(text: &str) -> Vec<usize> {
     parts(text)
         .into_iter()
@@ -71,6 +70,7 @@ pub(super) fn operations_in(text: &str) -> Vec<usize> {
         .collect()
 }
 
+/// Returns the times that `text` states, such as `1.204 s`.
 pub(super) fn times_in(text: &str) -> Vec<String> {
     parts(text)
         .into_iter()
@@ -97,9 +97,11 @@ pub(super) fn cited_items(
     // The line of a fault says when it ended.
     let is_repair_of_cited_fault = |record: Record| {
         records.faults.iter().any(|fault| {
-            let mut events = activity.story.iter();
             fault.repair.map(Record::Fault) == Some(record)
-                && events.any(|event| event.record == Record::Fault(fault.index))
+                && activity
+                    .story
+                    .iter()
+                    .any(|event| event.record == Record::Fault(fault.index))
         })
     };
     for (index, event) in activity.story.iter().enumerate() {
@@ -109,8 +111,10 @@ pub(super) fn cited_items(
             items.insert(Item::Event(index));
         }
     }
-    if activity.story.is_empty() {
-        rows.extend(records.failing_request(warnings));
+    if activity.story.is_empty()
+        && let Some(row) = records.failing_request(warnings)
+    {
+        rows.push(row);
     }
     for row in rows {
         items.insert(Item::Message(activity.request_of(row).unwrap_or(row)));

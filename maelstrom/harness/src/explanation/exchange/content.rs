@@ -1,4 +1,4 @@
-//! Tells which of the clients' keys and values a message has, in any protocol.
+//! Finds out which of the clients' keys and values a message has, in any protocol.
 
 use super::activity::{Activity, Item, Step};
 use crate::edn::Value;
@@ -16,12 +16,8 @@ impl Activity<'_> {
         let request = self.message(row);
         if let Some(index) = request.operation {
             let invocation = records.history.get(index)?;
-            return Some(
-                records
-                    .ok_completion(invocation)
-                    .unwrap_or(invocation)
-                    .clone(),
-            );
+            let entry = records.ok_completion(invocation).unwrap_or(invocation);
+            return Some(entry.clone());
         }
         // The history lacks the requests of the recovery check.
         let [_, node] = records.table.ends(request);
@@ -76,17 +72,21 @@ impl Activity<'_> {
 
     /// Returns whether a message is about one of `keys`.
     pub fn has_any_key(&self, row: Row, keys: &[Value]) -> bool {
-        keys.iter().any(|key| {
-            if !self.has_text(row, key) {
-                return false;
-            }
-            let payload = self.records.payload(self.message(row));
-            let json = key.to_plain_json();
-            !self.records.parts(&payload, key).is_empty()
-                || key_text(&payload.data["key"]) == key_text(&json)
-                || pairs(&payload.data).iter().any(|[name, _]| **name == json)
-                || json.is_string() && scalars(&payload.data).any(|scalar| *scalar == json)
-        })
+        keys.iter().any(|key| self.has_key(row, key))
+    }
+
+    fn has_key(&self, row: Row, key: &Value) -> bool {
+        if !self.has_text(row, key) {
+            return false;
+        }
+        let payload = self.records.payload(self.message(row));
+        let json = key.to_plain_json();
+        let has_it_as_string =
+            || json.is_string() && scalars(&payload.data).any(|scalar| *scalar == json);
+        !self.records.parts(&payload, key).is_empty()
+            || key_text(&payload.data["key"]) == key_text(&json)
+            || pairs(&payload.data).iter().any(|[name, _]| **name == json)
+            || has_it_as_string()
     }
 
     /// Returns whether a message has a client's `value` for `key`.

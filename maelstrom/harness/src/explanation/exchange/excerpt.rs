@@ -58,10 +58,15 @@ impl Scope<'_> {
             .iter()
             .map(|strand| self.ends_of_runs(strand))
             .collect();
-        for take_end in [VecDeque::pop_front, VecDeque::pop_back]
-            .into_iter()
-            .cycle()
-        {
+        // Each round takes one item from every strand, alternately from the front and the back.
+        let mut is_from_front = true;
+        while !strands.is_empty() {
+            let take_end = if is_from_front {
+                VecDeque::pop_front
+            } else {
+                VecDeque::pop_back
+            };
+            is_from_front = !is_from_front;
             // A strand is done once it is empty, or one of its items does not fit.
             strands.retain_mut(|strand| {
                 let mut ends = std::iter::from_fn(|| take_end(strand));
@@ -78,9 +83,6 @@ impl Scope<'_> {
                 }
                 fits
             });
-            if strands.is_empty() {
-                break;
-            }
         }
         excerpt
     }
@@ -90,11 +92,10 @@ impl Scope<'_> {
     fn ends_of_runs(&self, strand: &[Item]) -> VecDeque<Item> {
         let is_near_end = |index: usize| index.min(strand.len() - 1 - index) < END_LEN_MAX;
         let is_inside_run = |index: usize| {
-            let neighbors = index
-                .checked_sub(1)
-                .and_then(|before| strand.get(before..=index + 1));
-            neighbors
-                .is_some_and(|three| three.windows(2).all(|pair| self.repeats(pair[0], pair[1])))
+            index > 0
+                && index + 1 < strand.len()
+                && self.repeats(strand[index - 1], strand[index])
+                && self.repeats(strand[index], strand[index + 1])
         };
         (0..strand.len())
             .filter(|&index| is_near_end(index) && !is_inside_run(index))

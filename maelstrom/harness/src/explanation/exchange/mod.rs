@@ -48,7 +48,9 @@ pub(super) fn find(records: &Records<'_>, log: &Log, warnings: &[Warning]) -> Ex
         match item {
             Item::Message(row) => {
                 send_times.insert(activity.message(row).sent_us);
-                send_times.extend(activity.reply(row).map(|reply| reply.sent_us));
+                if let Some(reply) = activity.reply(row) {
+                    send_times.insert(reply.sent_us);
+                }
             }
             Item::Log(index) => log_lines.push(log.lines[index].clone()),
             Item::Event(_) | Item::Fault(_) => {}

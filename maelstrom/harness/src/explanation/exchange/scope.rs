@@ -54,7 +54,6 @@ pub(super) struct Scope<'a> {
 impl<'a> Scope<'a> {
     /// Returns `None` if the failure cites no message.
     pub fn of(activity: &'a Activity<'a>, warnings: &[Warning]) -> Option<Scope<'a>> {
-        let records = activity.records;
         let headline = headline(activity, warnings);
         let named_operations = operations_in(&headline);
         let mut anchors = cited_items(activity, warnings, &named_operations);
@@ -65,40 +64,22 @@ impl<'a> Scope<'a> {
         );
         let mut requests = client_requests(activity, &anchors);
 
-        let mut subject = records.results.subject.clone();
-        if subject.key.is_none() && subject.member.is_none() {
-            let mut keys = shared_keys(activity, &requests).into_iter();
-            subject.key = keys.next();
-            subject.other_keys = keys.collect();
-            if named_operations.len() > 1 && subject.other_keys.is_empty() {
-                subject.member = written_value(activity, &requests, &subject);
-            }
-        }
-        let topic = match requests.last() {
-            _ if subject.member.is_some() => Topic::Value,
-            Some(&row) if records.service(activity.message(row)) >= Service::Refused => {
-                Topic::Request(row)
-            }
-            _ if subject.key.is_some() => Topic::Keys,
-            _ => Topic::State,
-        };
-        let messages = |anchors: &BTreeSet<Item>| -> Vec<Item> {
-            let items = anchors.iter().copied();
-            items
-                .filter(|item| matches!(item, Item::Message(_)))
-                .collect()
-        };
+        let subject = find_subject(activity, &requests, &named_operations);
+        let topic = find_topic(activity, &requests, &subject);
         if let [request] = requests[..]
-            && messages(&anchors).first() == Some(&Item::Message(request))
+            && messages_among(&anchors).next() == Some(Item::Message(request))
             && let Some(earlier) = last_right(activity, request, topic, &subject)
         {
             anchors.insert(Item::Message(earlier));
             requests.insert(0, earlier);
         }
 
-        let messages = messages(&anchors);
-        let from = messages.iter().map(|&item| activity.start(item)).min()?;
-        let to = messages.iter().map(|&item| activity.end(item)).max()?;
+        let from = messages_among(&anchors)
+            .map(|item| activity.start(item))
+            .min()?;
+        let to = messages_among(&anchors)
+            .map(|item| activity.end(item))
+            .max()?;
         let sentences = activity.story.iter().map(|event| &event.text);
         let mut scope = Scope {
             activity,
@@ -180,15 +161,15 @@ impl<'a> Scope<'a> {
     /// Returns the line above the exchange.
     pub fn heading(&self) -> String {
         let keys: Vec<String> = self.subject.keys().iter().map(Value::to_prose).collect();
-        let keys = match keys.len() {
-            0 => None,
-            1 => Some(format!("key {}", list(keys))),
-            _ => Some(format!("keys {}", list(keys))),
-        };
-        let topic = match (self.topic, &self.subject.member, keys) {
-            (Topic::Request(_), _, _) | (_, None, None) => String::new(),
-            (_, Some(value), None) => format!(" about value {}", value.to_prose()),
-            (_, _, Some(keys)) => format!(" about {keys}"),
+        let topic = if matches!(self.topic, Topic::Request(_)) {
+            String::new()
+        } else if !keys.is_empty() {
+            let noun = if keys.len() == 1 { "key" } else { "keys" };
+            format!(" about {noun} {}", list(keys))
+        } else if let Some(value) = &self.subject.member {
+            format!(" about value {}", value.to_prose())
+        } else {
+            String::new()
         };
         let nodes = list_nodes(&self.node_names());
         format!("The exchange{topic} on {nodes} (← is the reply):")
@@ -214,6 +195,42 @@ impl<'a> Scope<'a> {
     }
 }
 
+/// Returns the subject of the diagnosis. If that has neither a key nor a value, derives them from
+/// the cited `requests`.
+fn find_subject(activity: &Activity<'_>, requests: &[Row], named_operations: &[usize]) -> Subject {
+    let mut subject = activity.records.results.subject.clone();
+    if subject.key.is_none() && subject.member.is_none() {
+        let mut keys = shared_keys(activity, requests).into_iter();
+        subject.key = keys.next();
+        subject.other_keys = keys.collect();
+        if named_operations.len() > 1 && subject.other_keys.is_empty() {
+            subject.member = written_value(activity, requests, &subject);
+        }
+    }
+    subject
+}
+
+fn find_topic(activity: &Activity<'_>, requests: &[Row], subject: &Subject) -> Topic {
+    if subject.member.is_some() {
+        Topic::Value
+    } else if let Some(&row) = requests.last()
+        && activity.records.service(activity.message(row)) >= Service::Refused
+    {
+        Topic::Request(row)
+    } else if subject.key.is_some() {
+        Topic::Keys
+    } else {
+        Topic::State
+    }
+}
+
+fn messages_among(items: &BTreeSet<Item>) -> impl Iterator<Item = Item> {
+    items
+        .iter()
+        .copied()
+        .filter(|item| matches!(item, Item::Message(_)))
+}
+
 fn client_requests(activity: &Activity<'_>, items: &BTreeSet<Item>) -> Vec<Row> {
     items
         .iter()
@@ -227,11 +244,14 @@ fn client_requests(activity: &Activity<'_>, items: &BTreeSet<Item>) -> Vec<Row> 
 /// Returns the keys that several requests have, or all keys of a single request.
 fn shared_keys(activity: &Activity<'_>, requests: &[Row]) -> BTreeSet<Value> {
     let mut seen = BTreeSet::new();
-    requests
-        .iter()
-        .flat_map(|&row| activity.keys_of(row))
-        .filter(|key| !seen.insert(key.clone()) || requests.len() == 1)
-        .collect()
+    let mut shared = Vec::new();
+    for key in requests.iter().flat_map(|&row| activity.keys_of(row)) {
+        let is_repeated = !seen.insert(key.clone());
+        if is_repeated || requests.len() == 1 {
+            shared.push(key);
+        }
+    }
+    BTreeSet::from_iter(shared)
 }
 
 /// Returns the value that the requests wrote to the subject's key, if they wrote only one.
@@ -284,12 +304,10 @@ fn nodes(activity: &Activity<'_>, anchors: &BTreeSet<Item>, subject: &Subject) -
     let mut nodes = BTreeSet::new();
     for &item in anchors {
         if let Item::Message(row) = item {
-            let rows = [Some(row), activity.message(row).answer];
-            nodes.extend(
-                rows.into_iter()
-                    .flatten()
-                    .flat_map(|row| node_ends(activity, row)),
-            );
+            nodes.extend(node_ends(activity, row));
+            if let Some(reply) = activity.message(row).answer {
+                nodes.extend(node_ends(activity, reply));
+            }
         }
     }
     // An event's place is the node that served a forwarded request.

@@ -248,9 +248,11 @@ impl<'a> Page<'a> {
         let end = Moment::of_sending(reply);
         // The order of two reads changes nothing.
         let is_read = activity.is_client_read(row);
-        let is_interrupted = self.marks.iter().any(|mark| {
-            start < mark.moment && mark.moment < end && !(is_read && mark.is_client_read)
-        });
+        let is_interrupted = self
+            .marks
+            .iter()
+            .filter(|mark| start < mark.moment && mark.moment < end)
+            .any(|mark| !(is_read && mark.is_client_read));
         // A node's bare acknowledgement is not worth a line, so a note has its time.
         let is_bare = activity.records.table.data(reply).is_empty();
         let needs_own_place = is_interrupted && (!is_bare || activity.is_from_client(row));
@@ -313,12 +315,16 @@ impl<'a> Page<'a> {
         } else if let Some(at_us) = invoked_us.filter(|&at_us| self.is_named(at_us, start)) {
             notes.push(format!("began at {}", format_time(at_us)));
         }
-        notes.extend(self.fate(request));
+        if let Some(fate) = self.fate(request) {
+            notes.push(fate);
+        }
         if request.is_duplicated {
             notes.push("duplicated".to_owned());
         }
-        if activity.reply(row).is_none() {
-            notes.extend(self.named_completion(row, start));
+        if activity.reply(row).is_none()
+            && let Some(note) = self.named_completion(row, start)
+        {
+            notes.push(note);
         }
         let bystanders: BTreeSet<&String> = self
             .scope
@@ -372,14 +378,18 @@ impl<'a> Page<'a> {
         if let Some(Picture::Cycle(transactions)) =
             records.results.diagnosis().map(|story| &story.picture)
         {
-            let mut events = activity.story.iter().take(transactions.len());
-            return Some(format!(
-                "T{}",
-                events.position(|event| is_request(event.record))? + 1
-            ));
+            let position = activity
+                .story
+                .iter()
+                .take(transactions.len())
+                .position(|event| is_request(event.record))?;
+            return Some(format!("T{}", position + 1));
         }
-        let mut operations = self.scope.named_operations.iter();
-        let index = operations.find(|&&index| is_request(Record::Operation(index)))?;
+        let index = self
+            .scope
+            .named_operations
+            .iter()
+            .find(|&&index| is_request(Record::Operation(index)))?;
         Some(format!("operation {index}"))
     }
 

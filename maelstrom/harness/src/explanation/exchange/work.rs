@@ -74,6 +74,7 @@ impl Activity<'_> {
         keys.into_iter().collect()
     }
 
+    /// Returns the work for a request, and recursively that for the calls which its node awaited.
     fn follow(&self, request: Row, keys: &[Value], hops_left: usize) -> Vec<Item> {
         let mut work = Handler::new(self, request, keys).map_or_else(Vec::new, Handler::run);
         if hops_left == 0 {
@@ -144,6 +145,7 @@ impl<'a> Handler<'a> {
     fn run(mut self) -> Vec<Item> {
         let activity = self.activity;
         let node = activity.message(self.request).dest;
+        // The first step is the arrival itself.
         for &(moment, step) in &activity.steps_from(node, self.arrival)[1..] {
             let trigger = self.trigger_at(moment);
             // A node may reply first, and then pass a write on.
@@ -195,6 +197,7 @@ impl<'a> Handler<'a> {
             .push(Item::Message(self.activity.request_of(row).unwrap_or(row)));
     }
 
+    /// Returns whether the node sent the message `row` as part of handling this request.
     fn is_work(&self, row: Row, trigger: Trigger) -> bool {
         let activity = self.activity;
         let message = activity.message(row);
@@ -227,6 +230,7 @@ impl<'a> Handler<'a> {
             .iter()
             .flat_map(|&rival| activity.keys_of(rival))
             .collect();
+        // Other requests are open too, so the keys decide if they tell the requests apart.
         if has_own_key == activity.has_any_key(row, &rival_keys) {
             follows_own_step
         } else {
@@ -234,9 +238,12 @@ impl<'a> Handler<'a> {
         }
     }
 
-    /// Returns whether a call repeats one of the work.
+    /// Returns whether a call repeats an earlier call for this request.
     fn is_retry(&self, row: Row) -> bool {
-        let is_repeated = |item: &Item| matches!(*item, Item::Message(call) if self.activity.is_repetition(row, call));
+        let is_repeated = |item: &Item| match *item {
+            Item::Message(call) => self.activity.is_repetition(row, call),
+            _ => false,
+        };
         self.activity.message(row).msg_id.is_some() && self.work.iter().any(is_repeated)
     }
 }

@@ -36,10 +36,11 @@ impl Scope<'_> {
                 .rows
                 .partition_point(|row| to_history_time(row.sent_us) < *time)
         });
-        let previous = link
-            .from
-            .as_ref()
-            .and_then(|_| (0..start).rfind(|&row| is_on_link(row)));
+        let previous = if link.from.is_some() {
+            (0..start).rfind(|&row| is_on_link(row))
+        } else {
+            None
+        };
         previous
             .into_iter()
             .chain((start..end).filter(|&row| is_on_link(row)))
@@ -47,8 +48,9 @@ impl Scope<'_> {
             .collect()
     }
 
-    /// Returns the messages with the value, up to its first arrival at each node. All of those
-    /// count that went to the wrong node or to a service, or that a blamed sender sent elsewhere.
+    /// Returns the messages that carried the value, up to its first arrival at each node. Later
+    /// ones count too if they went to a service or to the node with the wrong result, or if the
+    /// blamed sender sent them.
     pub(super) fn with_value(&self) -> Strand {
         let activity = self.activity;
         let Some(value) = &self.subject.member else {
@@ -61,6 +63,7 @@ impl Scope<'_> {
             _ => activity.has_value(row, key, value),
         };
         let wrong_node = self.wrong_node();
+        let blamed_sender = self.blamed_sender();
         let mut updates: Vec<Row> = self.updates_in(self.period.clone()).collect();
         updates.sort_by_key(|&row| activity.start(Item::Message(row)));
 
@@ -68,14 +71,13 @@ impl Scope<'_> {
         let mut strand = Strand::new();
         for update in updates {
             let carrier = self.with_reply(update).find(|&row| {
-                let receiver = activity.message(row).dest;
-                let is_news = self.nodes.contains(&receiver) && !holders.contains(&receiver);
-                let is_from_blamed_sender = Some(activity.message(row).src) == self.blamed_sender();
-                (is_news
-                    || is_from_blamed_sender
-                    || Some(receiver) == wrong_node
-                    || activity.is_to_service(row))
-                    && has_value(row)
+                let message = activity.message(row);
+                let is_new_to_receiver =
+                    self.nodes.contains(&message.dest) && !holders.contains(&message.dest);
+                let is_always_shown = Some(message.src) == blamed_sender
+                    || Some(message.dest) == wrong_node
+                    || activity.is_to_service(row);
+                (is_new_to_receiver || is_always_shown) && has_value(row)
             });
             if let Some(carrier) = carrier.map(|row| activity.message(row)) {
                 strand.push(Item::Message(update));

@@ -25,9 +25,13 @@ impl Scope<'_> {
             .collect();
         let is_proven_read = |row: &Row| proof.contains(row) && self.activity.is_client_read(*row);
         let has_proven_read = self.requests.iter().any(is_proven_read);
-        self.requests.iter().copied().filter(move |&row| {
-            !has_proven_read || proof.contains(&row) || !self.activity.is_client_read(row)
-        })
+        let is_for_contrast = move |row: Row| {
+            has_proven_read && !proof.contains(&row) && self.activity.is_client_read(row)
+        };
+        self.requests
+            .iter()
+            .copied()
+            .filter(move |&row| !is_for_contrast(row))
     }
 
     /// Returns the work for a request, without that on other keys. Of a message to all peers, the
@@ -55,13 +59,20 @@ impl Scope<'_> {
                     .with_reply(row)
                     .any(|row| activity.has_any_key(row, &keys))
         };
-        work.retain(|&item| match item {
-            Item::Message(row) if names_keys && is_about_other_key(row) => false,
-            Item::Message(row) if !is_for_subject(row) => !activity
+        let has_copy_for_subject = |row: Row| {
+            activity
                 .copies_for_others(row)
                 .into_iter()
-                .any(is_for_subject),
-            _ => true,
+                .any(is_for_subject)
+        };
+        work.retain(|&item| {
+            let Item::Message(row) = item else {
+                return true;
+            };
+            if names_keys && is_about_other_key(row) {
+                return false;
+            }
+            is_for_subject(row) || !has_copy_for_subject(row)
         });
         work
     }
@@ -111,7 +122,7 @@ impl Scope<'_> {
             call.msg_id.is_some()
                 && !activity.is_from_client(row)
                 && activity.request_of(row).is_none()
-                && call.answer.is_none_or(|_| activity.closing(row) > closing)
+                && (call.answer.is_none() || activity.closing(row) > closing)
         };
         activity
             .steps_from(activity.message(request).dest, *self.period.start())
